@@ -28,7 +28,6 @@ pub mod state;
 mod stored;
 mod time;
 
-pub use api::routes::NEEDS_RELEASE;
 pub use config::{Config, ConfigError};
 pub use node::{
     InitOptions, Initialized, Joined, NodeError, Operator, RestoreOptions, Restored, init, join,

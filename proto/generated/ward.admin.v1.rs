@@ -9859,7 +9859,7 @@ pub struct CheckRoutesRequest {
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct CheckRoutesResponse {
-    /// Empty if the changes can be stored.
+    /// Empty if the changes are valid.
     #[prost(message, repeated, tag = "1")]
     pub errors: ::prost::alloc::vec::Vec<super::super::v1::EntryError>,
     /// The devices that would be enrolled.
@@ -9868,6 +9868,9 @@ pub struct CheckRoutesResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "3")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// The changes that concern a contained device which the caller may not release.
+    #[prost(message, repeated, tag = "4")]
+    pub denied: ::prost::alloc::vec::Vec<super::super::v1::EntryError>,
 }
 /// Requests a page of routes.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

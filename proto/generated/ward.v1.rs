@@ -4413,7 +4413,7 @@ pub struct GatewayFault {
     /// The reason code, such as `NO_LEASE` or `ARCHIVE_STALLED`.
     #[prost(string, tag = "1")]
     pub reason: ::prost::alloc::string::String,
-    /// The effect on the devices: `not_served`, `partly_served` or `not_archived`.
+    /// The effect on the devices: `not_served`, `partly_served`, `not_archived` or `at_risk`.
     #[prost(string, tag = "2")]
     pub effect: ::prost::alloc::string::String,
     /// The number of affected devices.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::route::{
-    EntryName, MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX, RouteProgress, RouteUpdate,
+    EntryError, EntryName, MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX, RouteProgress, RouteUpdate,
 };
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
@@ -44,12 +44,29 @@ impl Client {
     ///
     /// `INVALID_ARGUMENT` for too many changes.
     pub async fn check_routes(&self, changes: &RouteChanges) -> Result<RoutesChecked, Error> {
+        Ok(self.check_routes_with_denials(changes).await?.0)
+    }
+
+    /// As [`Self::check_routes`], with the changes that would be `DENIED` because they concern a
+    /// contained device which the caller may not release.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub async fn check_routes_with_denials(
+        &self,
+        changes: &RouteChanges,
+    ) -> Result<(RoutesChecked, Vec<EntryError>), Error> {
         let changes = Some(changes.into());
         let response = self.call(admin::CheckRoutesRequest { changes }).await?;
-        Ok(RoutesChecked {
+        let checked = RoutesChecked {
             errors: response.errors.into_iter().map(Into::into).collect(),
             new_devices: response.new_devices,
-        })
+        };
+        Ok((
+            checked,
+            response.denied.into_iter().map(Into::into).collect(),
+        ))
     }
 
     /// Has the gateways reset the open flows that use a former version of these routes and

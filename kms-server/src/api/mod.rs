@@ -48,7 +48,7 @@ pub(crate) mod request_limits;
 pub(crate) mod retention;
 pub(crate) mod rewraps;
 mod route_entries;
-pub(crate) mod routes;
+mod routes;
 mod seals;
 mod secrets;
 pub(crate) mod server;

@@ -152,9 +152,10 @@ pub(crate) async fn check(
     let changes = request.changes.unwrap_or_default();
     let plan = call.node.replica.read(|index| Plan::new(index, &changes))?;
     let denied = contained::denied(call, &plan.entries)?;
-    let errors = plan.conflicts.iter().chain(&plan.errors).chain(&denied);
+    let errors = plan.conflicts.iter().chain(&plan.errors);
     Ok(CheckRoutesResponse {
         errors: errors.map(Into::into).collect(),
+        denied: denied.iter().map(Into::into).collect(),
         new_devices: plan.enroll.into_keys().collect(),
         applied,
     })

@@ -15,9 +15,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::ChangedEntry;
 use crate::state::{ContainLevel, Index, RouteKey};
 
-/// Part of the message of such a refusal, by which `ward` recognises it among those of CheckRoutes.
-pub const NEEDS_RELEASE: &str = "which needs the permission to release it";
-
 /// Checks that the caller may release each contained device that these changes concern.
 pub(super) fn check(call: &RequestContext, entries: &[ChangedEntry]) -> Result<(), ApiError> {
     for (device_id, (_, why)) in call.node.replica.read(|index| concerned(index, entries))? {
@@ -61,7 +58,7 @@ fn authorize(call: &RequestContext, device_id: &str, why: &str) -> Result<(), Ap
     };
     if error.reason == Reason::Denied {
         error.message = format!(
-            "{device_id} is contained, and {why}, {NEEDS_RELEASE}: {}",
+            "{device_id} is contained, and {why}, which needs the permission to release it: {}",
             error.message
         );
     }

@@ -7,5 +7,3 @@ mod fields;
 pub(crate) mod follow;
 pub(crate) mod list;
 mod listener;
-
-pub use contained::NEEDS_RELEASE;

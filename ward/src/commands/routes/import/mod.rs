@@ -12,7 +12,6 @@ use std::path::PathBuf;
 use clap::Args;
 use common::route::CHANGE_ENTRIES_MAX;
 use kms_client::Client;
-use kms_server::NEEDS_RELEASE;
 use spreadsheet::{Options, Origin, Sheet};
 
 use self::columns::{Columns, HEADER};
@@ -86,9 +85,13 @@ pub(super) async fn run(
 
 fn table(bytes: &[u8], options: &Options) -> Result<(Columns, Sheet), String> {
     let sheet = Sheet::read(bytes, options, Origin::Ward, &Columns::is_known)?;
-    let sheet = sheet.ok_or_else(|| format!("no line names the columns: {HEADER}"))?;
+    let mut sheet = sheet.ok_or_else(|| format!("no line names the columns: {HEADER}"))?;
     let columns = Columns::of(&sheet.header)?;
     sheet.check_not_empty()?;
+    sheet.skip(inventory::import::disposal);
+    if sheet.rows.is_empty() {
+        return Err("the status of every row says that its device is disposed".to_owned());
+    }
     Ok((columns, sheet))
 }
 
@@ -101,11 +104,11 @@ async fn check(client: &Client, plan: &mut Plan, is_dry_run: bool) -> Result<Vec
     match changes.routes.len() + changes.services.len() {
         0 => Ok(Vec::new()),
         1..=CHANGE_ENTRIES_MAX => {
-            let mut checked = client.check_routes(&changes).await?;
+            let (mut checked, denied) = client.check_routes_with_denials(&changes).await?;
             // A real attempt goes to the cluster, which answers DENIED and audits it.
-            checked
-                .errors
-                .retain(|error| is_dry_run || !error.message.contains(NEEDS_RELEASE));
+            if is_dry_run {
+                checked.errors.extend(denied);
+            }
             plan.add_errors(checked.errors);
             Ok(checked.new_devices)
         }
