@@ -14,6 +14,7 @@ use super::journal::Journal;
 use super::pin::SnapshotPin;
 use crate::raft::AppliedPosition;
 use crate::raft::limits::CHANGES_MAX;
+use crate::state::RecordId::{Identity, Incarnation};
 use crate::state::{Change, Event, Index, Record, RecordId, Write};
 
 /// The live state of a replica.
@@ -170,8 +171,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         RecordId::RoutesRevision => Some(Event::Routes),
         RecordId::ManualSeal => Some(Event::Everything), // Caches must drop every key.
         RecordId::Gateway(gateway_id) => Some(Event::Gateway(gateway_id.clone())),
-        RecordId::Identity(role, id) => Some(Event::Identity(*role, id.clone())),
-        RecordId::Incarnation(role, id) => Some(Event::Identity(*role, id.clone())),
+        Identity(role, id) | Incarnation(role, id) => Some(Event::Identity(*role, id.clone())),
         RecordId::Counters
         | RecordId::Cluster
         | RecordId::KeyVersion(..)
