@@ -59,6 +59,16 @@ impl Status {
         Self::observed(seen, Some(Duration::ZERO), Duration::ZERO)
     }
 
+    /// The result of checking `count` things just now: bad with a `fault`, which includes its
+    /// remedy, and unknown, as `missing` says, if there was nothing to check.
+    pub fn checked(count: u64, fault: Option<String>, missing: impl Into<String>) -> Self {
+        match fault {
+            Some(fault) => Self::bad(fault, ""),
+            None if count == 0 => Self::unknown(missing),
+            None => Self::observed_now(format!("{count} passed the check")),
+        }
+    }
+
     /// A failure that was seen.
     pub fn bad(cause: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self::Bad {
@@ -162,6 +172,13 @@ mod tests {
         let never = Status::unknown("nothing shows that it answered");
         assert_eq!(answered_at(0), never);
         assert_eq!(answered_at(NOW_MS + 3_600_000), never);
+    }
+
+    #[test]
+    fn a_check_of_nothing_is_not_good() {
+        assert!(Status::checked(1, None, "empty").is_good());
+        assert_eq!(Status::checked(0, None, "empty"), Status::unknown("empty"));
+        assert!(Status::checked(1, Some("torn".into()), "empty").is_bad());
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use std::{fmt, io};
 
 use common::reason::Reason as KmsReason;
+use common::status::Status;
 
 /// Why a command failed.
 #[derive(Clone, Debug)]
@@ -103,6 +104,14 @@ impl Failure {
             reason,
             sentence: sentence.into(),
         }
+    }
+
+    /// Fails with what a status says unless it is good, so that exit code 0 needs evidence.
+    pub(crate) fn unless_good(reason: Reason, status: &Status) -> Result<(), Self> {
+        if status.is_good() {
+            return Ok(());
+        }
+        Err(Self::new(reason, status.to_string()))
     }
 
     /// Makes the failure of an input or output: `what` was being done when it came.

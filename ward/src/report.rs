@@ -39,9 +39,9 @@ pub(crate) struct Finding {
 pub(crate) struct Report(Vec<Finding>);
 
 impl Report {
-    /// Adds a passed check.
+    /// Adds a check that has passed just now.
     pub(crate) fn ok(&mut self, subject: impl Into<String>, finding: impl Into<String>) {
-        self.push(Level::Ok, subject.into(), finding.into(), None);
+        self.status(&subject.into(), Status::observed_now(finding));
     }
 
     /// Adds a warning: it works, and should be changed.
@@ -95,17 +95,14 @@ impl Report {
     /// Prints the findings; fails when a check failed.
     pub(crate) fn finish(self, format: Format) -> Result<(), Failure> {
         print(format, &self)?;
-        match self.failures() {
-            0 => Ok(()),
-            failed => Err(Failure::new(
-                Reason::CHECK_FAILED,
-                format!(
-                    "{failed} of {} checks failed: fix what is marked `fail` above, and check \
-                     again",
-                    self.0.len()
-                ),
-            )),
-        }
+        let (failed, all) = (self.failures(), self.0.len() as u64);
+        let fault = (failed > 0).then(|| {
+            format!(
+                "{failed} of {all} checks failed: fix what is marked `fail` above, and check again"
+            )
+        });
+        let status = Status::checked(all, fault, "nothing was checked");
+        Failure::unless_good(Reason::CHECK_FAILED, &status)
     }
 
     /// How many things do not work.
@@ -146,6 +143,11 @@ impl Output for Report {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_report_without_checks_does_not_pass() {
+        assert!(Report::default().finish(Format::Json).is_err());
+    }
 
     #[test]
     fn only_a_failure_fails() {

@@ -2,6 +2,7 @@
 
 use common::error::Error;
 use common::route::{EntryError, EntryName, Route, Service};
+use common::status::Status;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
@@ -84,7 +85,16 @@ impl EntryStatus {
     /// Whether every gateway that is concerned has applied it, and still runs.
     #[must_use]
     pub fn is_in_force(&self) -> bool {
-        self.pending.is_empty() && self.errors.is_empty()
+        self.status().is_good()
+    }
+
+    /// The same, with the first error or the gateways that have not confirmed it.
+    pub fn status(&self) -> Status {
+        match self.errors.first() {
+            Some((_, message)) => Status::bad(message, ""),
+            None if self.pending.is_empty() => Status::observed_now("its gateways report it"),
+            None => Status::unknown(format!("pending at {}", self.pending.join(", "))),
+        }
     }
 }
 

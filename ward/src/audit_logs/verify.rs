@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use common::status::Status;
 use envelope::id::ClusterId;
 use kms_server::audit::{
     AnchorsDocument, Expired, InvalidDocument, LogName, LogReport, LogVerifier, PublicKey,
@@ -159,12 +160,8 @@ impl Checker {
         self.close_file();
         if let Some(log) = self.log.take() {
             let report = log.finish();
-            if report.findings_count == 0 {
+            if status_of(&report).is_good() {
                 self.removed.extend(&report.removed);
-            }
-            if report.lines == 0 && report.findings_count == 0 {
-                let why = broken("its log has no record; check the folder, or find a copy");
-                return self.verdict.missing.push((report.node, why));
             }
             self.verdict.logs.push(report);
         }
@@ -177,6 +174,12 @@ impl Checker {
             log.end_file();
         }
     }
+}
+
+/// Whether a log is sound.
+pub(crate) fn status_of(log: &LogReport) -> Status {
+    let fault = (log.findings_count > 0).then(|| "it has findings".to_owned());
+    Status::checked(log.lines, fault, NO_RECORD)
 }
 
 fn cut_out() -> Failure {
@@ -278,5 +281,25 @@ impl LogVisitor for Checker {
         self.verdict.missing.extend(missing);
         self.verdict.absent = absent;
         Ok(())
+    }
+}
+
+/// Why an empty log is not sound.
+pub(crate) const NO_RECORD: &str = "its log has no record; check the folder, or find a copy";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_empty_log_that_was_never_anchored_is_not_sound() {
+        let mut checker = Checker::new(Trust::default(), Scope::Named);
+        checker.ground = Some(VerifyContext {
+            cluster_id: ClusterId::from_bytes([1; 16]),
+            ca: Vec::new(),
+        });
+        checker.node(1).unwrap();
+        checker.end().unwrap();
+        assert!(status_of(&checker.finish().logs[0]).is_bad());
     }
 }

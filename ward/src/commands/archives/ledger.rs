@@ -149,10 +149,6 @@ impl LedgerView {
         }
     }
 
-    pub(super) fn is_intact(&self) -> bool {
-        self.not_compared.is_none() && self.refuse().is_ok()
-    }
-
     /// Fails with the worst finding.
     pub(super) fn refuse(&self) -> Result<(), Failure> {
         let refuse = |sentence: String| Err(Failure::new(Reason::CHECK_FAILED, sentence));

@@ -4,6 +4,7 @@ use archive::reader::{
     Archive, Filter, SignatureReport, StructureReport, VerifyFailure as Finding, VerifyReport,
 };
 use common::archive_read::Purpose;
+use common::status::Status;
 use envelope::segment::segment_name;
 use kms_client::Client;
 use kms_client::client::SigningKey;
@@ -50,25 +51,30 @@ pub(crate) async fn run(
             name,
         };
         let signatures = archive.verify_signatures(&key).await?;
-        found.intact &= signatures.are_sound();
         found.signatures = Some(SignaturesView::from(&signatures));
     }
-    let is_empty = found.intact && found.is_empty(&archive)?;
-    found.intact &= !is_empty;
+    let faults = refuse_faults(&found, report);
+    let status = found.status(&archive, &faults)?;
+    found.intact = status.is_good();
     print(global.format(), &found)?;
-    if is_empty {
-        return Err(nothing_verified());
-    }
+    faults.and(Failure::unless_good(Reason::CHECK_FAILED, &status))
+}
+
+/// Fails with the worst thing that was found, or with what was not checked.
+fn refuse_faults(found: &ReportView, report: VerifyReport) -> Result<(), Failure> {
     if found.is_damaged() {
-        return Err(damage(&found));
+        return Err(damage(found));
     }
     if let Some(ledger) = &found.ledger {
         ledger.refuse()?;
     }
-    if let Some(signatures) = found.signatures.filter(|_| !found.intact) {
+    if let Some(signatures) = &found.signatures {
         signatures.refuse()?;
     }
-    let not_compared = found.ledger.and_then(|ledger| ledger.not_compared);
+    let not_compared = found
+        .ledger
+        .as_ref()
+        .and_then(|ledger| ledger.not_compared.clone());
     let unfinished = refuse_unfinished(
         report,
         not_compared,
@@ -124,21 +130,14 @@ pub(crate) fn without_kms(global: &GlobalOptions) -> Result<(), Failure> {
     let structure = archive.verify_structure()?;
     let mut found = ReportView::new(&structure, &VerifyReport::default());
     found.compare_ledger(LedgerView::alone(&archive)?);
-    (found.intact, found.finished) = (false, false);
+    found.finished = false;
     print(global.format(), &found)?;
     if found.is_damaged() {
         return Err(damage(&found));
     }
-    if found.is_empty(&archive)? {
-        return Err(nothing_verified());
-    }
-    found.ledger.map_or(Ok(()), |ledger| ledger.refuse())
-}
-
-fn nothing_verified() -> Failure {
-    let sentence = "nothing was verified: there is neither an object nor a ledger here; check the \
-                    folder, or compare it with the cluster's anchor by --gateway ID";
-    Failure::new(Reason::CHECK_FAILED, sentence)
+    let faults = found.ledger.as_ref().map_or(Ok(()), LedgerView::refuse);
+    let status = found.status(&archive, &faults)?;
+    faults.and(Failure::unless_good(Reason::CHECK_FAILED, &status))
 }
 
 fn damage(found: &ReportView) -> Failure {
@@ -248,7 +247,7 @@ impl From<&Finding> for FindingView {
 impl ReportView {
     fn new(structure: &StructureReport, report: &VerifyReport) -> Self {
         Self {
-            intact: structure.is_sound() && report.is_sound(),
+            intact: false,
             finished: report.stopped.is_none(),
             decrypted: false,
             objects: report.opened,
@@ -271,16 +270,25 @@ impl ReportView {
     }
 
     fn compare_ledger(&mut self, ledger: Option<LedgerView>) {
-        self.intact &= ledger.as_ref().is_none_or(LedgerView::is_intact);
         self.finished &= ledger.as_ref().is_none_or(|it| it.not_compared.is_none());
         self.ledger = ledger;
     }
 
-    /// Whether there was nothing to check, as in a folder whose files were all removed.
-    fn is_empty(&self, archive: &Archive) -> Result<bool, Failure> {
-        Ok(self.ledger.is_none()
-            && self.gaps == 0
-            && archive.list(Filter::default())?.next().is_none())
+    /// Unknown if there was nothing to check, as in a folder whose files were all removed.
+    fn status(&self, archive: &Archive, faults: &Result<(), Failure>) -> Result<Status, Failure> {
+        if let Err(fault) = faults {
+            return Ok(Status::bad(fault.sentence(), ""));
+        }
+        if self.ledger.is_some()
+            || self.gaps > 0
+            || archive.list(Filter::default())?.next().is_some()
+        {
+            return Ok(Status::observed_now("its content passed the checks"));
+        }
+        Ok(Status::unknown(
+            "nothing was verified: there is neither an object nor a ledger here; check the \
+             folder, or compare it with the cluster's anchor by --gateway ID",
+        ))
     }
 
     fn is_damaged(&self) -> bool {

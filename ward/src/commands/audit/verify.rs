@@ -1,12 +1,13 @@
 //! `ward audit verify`: checks every node's log and prints where one was changed.
 
 use common::identity::IdentityDir;
+use common::status::Status;
 use kms_server::audit::{Finding, LogReport, authority_sha256};
 use serde::Serialize;
 
 use super::VerifyArguments;
 use crate::arguments::GlobalOptions;
-use crate::audit_logs::verify::{Checker, Scope, Trust, VerifyResult};
+use crate::audit_logs::verify::{Checker, NO_RECORD, Scope, Trust, VerifyResult, status_of};
 use crate::audit_logs::{LogSource, LogVisitor};
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
@@ -38,11 +39,13 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> R
     }
     source.read(global, &mut checker).await?;
     let verdict = checker.finish();
-    let view = VerdictView::new(&verdict, &names);
+    let mut view = VerdictView::new(&verdict, &names);
+    let records = verdict.logs.iter().map(|log| log.lines).sum();
+    let fault = failure(verdict, &view, &names);
+    let status = Status::checked(records, fault.as_ref().map(Failure::to_string), NO_RECORD);
+    view.intact = status.is_good();
     print(global.format(), &view)?;
-    if let Some(failure) = failure(verdict, &view, &names) {
-        return Err(failure);
-    }
+    fault.map_or_else(|| Failure::unless_good(Reason::AUDIT_BROKEN, &status), Err)?;
     if !has_authority {
         print_note(
             "warning: the logs were checked against the authority that they name themselves; \
@@ -171,9 +174,7 @@ impl VerdictView {
             why: why.to_string(),
         };
         Self {
-            intact: nodes.iter().all(|node| node.intact)
-                && verdict.problems.is_empty()
-                && verdict.missing.is_empty(),
+            intact: false,
             cluster_id: verdict.cluster_id.clone(),
             ca_sha256: verdict.ca_sha256.clone(),
             nodes,
@@ -195,7 +196,7 @@ impl LogView {
         Self {
             node,
             node_id: log.node,
-            intact: log.findings_count == 0,
+            intact: status_of(log).is_good(),
             files: log.files,
             records: log.lines,
             checkpoints: log.checkpoints,

@@ -4,8 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use common::status::Status;
 use kms_client::Client;
-use kms_server::backup::Backup;
+use kms_server::backup::{Backup, BackupError};
 use kms_server::seal::{SealSecret, SealSettings};
 use kms_server::{Config, NodeError};
 use serde::Serialize;
@@ -58,6 +59,9 @@ pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<
         (file, None) => backup.secret(&SealSettings { file, pkcs11: None })?,
     };
     let sample_keys = backup.verify(&secret)?.sample_keys;
+    let status = Status::observed_now(format!(
+        "whole; {sample_keys} of {sample_keys} sample keys open"
+    ));
     let seal = secret.name();
     drop(secret);
     let file = FileView::of(&backup)?;
@@ -67,6 +71,7 @@ pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<
         same_cluster,
         seal,
         sample_keys,
+        status,
         recorded: recorded.is_ok(),
         not_recorded: recorded.err().map(|failure| match same_cluster {
             Some(_) => failure.sentence().to_owned(),
@@ -84,8 +89,18 @@ fn secret_of_node(backup: &Backup, seals: SealSettings) -> Result<SealSecret, Fa
     let SealSettings { file, pkcs11 } = seals;
     let token = backup.secret(&SealSettings { file: None, pkcs11 });
     let file = backup.secret(&SealSettings { file, pkcs11: None });
+    let (secret, warning) = either_seal(token, file)?;
+    warning.into_iter().for_each(print_note);
+    Ok(secret)
+}
+
+/// The secret of the token or else of the file, with a warning if only one has opened.
+fn either_seal<T>(
+    token: Result<T, BackupError>,
+    file: Result<T, BackupError>,
+) -> Result<(T, Option<String>), Failure> {
     let (secret, failed, error) = match (token, file) {
-        (Ok(secret), Ok(_)) => return Ok(secret),
+        (Ok(secret), Ok(_)) => return Ok((secret, None)),
         (Ok(secret), Err(error)) => (secret, "seal file", error),
         (Err(error), Ok(secret)) => (secret, "PKCS#11 token", error),
         (Err(token), Err(file)) => {
@@ -96,10 +111,8 @@ fn secret_of_node(backup: &Backup, seals: SealSettings) -> Result<SealSecret, Fa
         }
     };
     let why = sys::talk::chain(&error);
-    print_note(format_args!(
-        "warning: the {failed} does not open this backup: {why}"
-    ));
-    Ok(secret)
+    let warning = format!("warning: the {failed} does not open this backup: {why}");
+    Ok((secret, Some(warning)))
 }
 
 /// Reads shares until they yield the secret of one of the backup's seals.
@@ -143,6 +156,8 @@ struct VerifiedView {
     seal: String,
     /// How many key versions were tried; all of them have opened.
     sample_keys: usize,
+    #[serde(skip)]
+    status: Status,
     /// Whether the cluster has recorded the verification.
     recorded: bool,
     /// Why it has not.
@@ -151,8 +166,7 @@ struct VerifiedView {
 
 impl Output for VerifiedView {
     fn text(&self) -> String {
-        let (signer, keys) = (self.file.signer(self.same_cluster), self.sample_keys);
-        let mut text = format!("{signer}, whole; {keys} of {keys} sample keys open\n");
+        let mut text = format!("{}, {}\n", self.file.signer(self.same_cluster), self.status);
         text += &self.file.increments();
         text += &format!("opened with the seal {}\n", self.seal);
         if let Some(why) = &self.not_recorded {
@@ -164,3 +178,26 @@ impl Output for VerifiedView {
 
 /// Short, since a backup is often verified because its cluster is lost.
 const RECORD_DEADLINE: Duration = Duration::from_secs(3);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seal_that_fails_is_named_although_the_other_opens() {
+        let failed = |why| Err(BackupError::Damaged(why));
+        assert_eq!(either_seal(Ok(1), Ok(2)).unwrap(), (1, None));
+        for (token, file, named) in [
+            (failed("absent"), Ok(1), "PKCS#11 token"),
+            (Ok(1), failed("absent"), "seal file"),
+        ] {
+            let warning = either_seal(token, file).unwrap().1.unwrap();
+            assert!(
+                warning.contains(named) && warning.contains("absent"),
+                "{warning}"
+            );
+        }
+        let both = either_seal(failed("locked"), failed("absent")).unwrap_err();
+        assert!(both.sentence().contains("locked") && both.sentence().contains("absent"));
+    }
+}

@@ -62,7 +62,8 @@ fn clock(report: &mut Report) {
     if status.is_good() {
         report.ok("clock", finding);
     } else {
-        let remedy = "run systemd-timesyncd or chrony; `timedatectl` says whether one does";
+        let remedy = "run systemd-timesyncd or chrony; `timedatectl` says whether one does. \
+                      Only root may be able to read the file of chrony";
         report.warn("clock", finding, remedy);
     }
 }

@@ -1,5 +1,6 @@
 //! The state of the backups, as `ward cluster status` words it.
 
+use common::status::Status;
 use kms_client::model::BackupStatus;
 
 use crate::duration::approximate;
@@ -7,22 +8,7 @@ use crate::text::counted;
 
 /// One line, and one for each warning.
 pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
-    let unsaved = counted(status.unsaved_changes, "change");
-    let mut text = match status.verified_age(now_ms) {
-        Some(age) if status.failure.is_some() && status.unsaved_changes == 0 => format!(
-            "backup: the newest verified one is {} old; whether its files still exist is \
-             not known\n",
-            approximate(age)
-        ),
-        Some(age) => format!(
-            "backup: the newest verified one is {} old; {unsaved} in no backup\n",
-            approximate(age)
-        ),
-        None => format!(
-            "backup: warning: none is verified; {unsaved} in no backup; run \
-             `ward backup save FILE` and `ward backup verify FILE --shares`\n"
-        ),
-    };
+    let mut text = format!("backup: {}\n", coverage(status, now_ms));
     if status.target.is_none() && status.verified_through_ms.is_some() {
         text +=
             "backup: without [backup] in node.toml, nothing checks that its file still exists\n";
@@ -43,4 +29,25 @@ pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
         text += &format!("backup: warning: none is written to {target}: {failure}\n");
     }
     text
+}
+
+/// Whether the cluster now lists a verified backup. Its age is shown, and is no fault: a cluster
+/// without changes needs no newer one.
+fn coverage(status: &BackupStatus, now_ms: u64) -> Status {
+    let unsaved = counted(status.unsaved_changes, "change");
+    let Some(age) = status.verified_age(now_ms) else {
+        return Status::bad(
+            format!("warning: none is verified; {unsaved} in no backup"),
+            "run `ward backup save FILE` and `ward backup verify FILE --shares`",
+        );
+    };
+    let newest = format!("the newest verified one is {} old", approximate(age));
+    let counts = format!("{newest}; {unsaved} in no backup");
+    match (&status.failure, status.unsaved_changes) {
+        (None, 0) => Status::observed_now(counts),
+        (Some(_), 0) => Status::unknown(format!(
+            "{newest}; whether its files still exist is not known"
+        )),
+        (_, 1..) => Status::unknown(counts),
+    }
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use common::status::Status;
 use kms_client::model::{ClusterHealth, NodeStatus};
 
 /// The health of one node.
@@ -75,10 +76,12 @@ pub(super) fn summary<'a>(
         1 => "1 voter may fail".to_owned(),
         more => format!("{more} voters may fail"),
     };
-    match health.healthy {
-        true => format!("healthy; {may_fail}\n"),
-        false => format!("not healthy: {}; {may_fail}\n", failing.join("; ")),
-    }
+    let status = if health.healthy {
+        Status::observed_now("healthy")
+    } else {
+        Status::bad(format!("not healthy: {}", failing.join("; ")), "")
+    };
+    format!("{status}; {may_fail}\n")
 }
 
 #[cfg(test)]

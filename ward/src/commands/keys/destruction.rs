@@ -5,6 +5,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
+use common::status::Status;
 use envelope::id::KeyVersion;
 use kms_client::Client;
 use kms_client::model::{Destruction, DestructionCertificate, DestructionStage, DeviceState, Key};
@@ -241,9 +242,10 @@ impl Output for DestructionView {
                 as_arguments(name, version)
             );
         }
-        let state = match destruction.irrecoverable {
-            true => "irrecoverable",
-            false => "copies may still exist",
+        let state = if destruction.irrecoverable {
+            Status::observed_now("irrecoverable")
+        } else {
+            Status::unknown("copies may still exist")
         };
         let (stages, exceptions) = (self.stages(), self.exceptions());
         format!("{subject} is destroyed, {state}; scheduled by {by}\n{stages}{exceptions}")

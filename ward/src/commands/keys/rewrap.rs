@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
+use common::status::Status;
 use indicatif::ProgressBar;
 use kms_client::Client;
 use kms_client::model::{GatewayRewrap, KeySelector, Rewrap, RewrapState};
@@ -63,13 +64,18 @@ pub(super) async fn run(
         rewrap,
     };
     print(format, &view)?;
-    if arguments.watch && view.rewrap.state != RewrapState::Complete {
-        let state = view.rewrap.state.as_str();
-        let sentence =
-            format!("the rewrap is {state}, not complete; `ward key rewrap {name}` begins another");
-        return Err(Failure::new(Reason::CHECK_FAILED, sentence));
+    if arguments.watch {
+        Failure::unless_good(Reason::CHECK_FAILED, &completion(view.rewrap.state, name))?;
     }
     Ok(())
+}
+
+fn completion(state: RewrapState, name: &str) -> Status {
+    if state == RewrapState::Complete {
+        return Status::observed_now("every core gateway has reported that nothing is left");
+    }
+    let cause = format!("the rewrap is {}, not complete", state.as_str());
+    Status::bad(cause, format!("`ward key rewrap {name}` begins another"))
 }
 
 /// The last job of a key.

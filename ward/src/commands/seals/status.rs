@@ -1,5 +1,6 @@
 //! `ward seal status`.
 
+use common::status::Status;
 use kms_client::Client;
 use kms_client::model::{Seal, SealKind, Seals};
 use serde::Serialize;
@@ -39,16 +40,21 @@ struct SealsView {
 impl SealsView {
     fn row(&self, seal: &Seal) -> [String; 4] {
         let opens_at = match (seal.kind == SealKind::Shares, &*seal.opens_at) {
-            (true, _) => "needs people".to_owned(),
-            (false, []) => "no node".to_owned(),
-            (false, nodes) => self.names.list(nodes),
+            (true, _) => Status::unknown("needs people"),
+            (false, []) => Status::bad("no node", ""),
+            (false, nodes) => Status::observed_now(self.names.list(nodes)),
         };
         let proved = match (seal.pending, seal.proved_ms) {
             (true, _) => "pending: opens nothing".to_owned(),
             (false, Some(proved_ms)) => time(proved_ms),
             (false, None) => "never".to_owned(),
         };
-        [seal.name.clone(), description(seal), opens_at, proved]
+        [
+            seal.name.clone(),
+            description(seal),
+            opens_at.to_string(),
+            proved,
+        ]
     }
 }
 

@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use archive::reader::ObjectInfo;
+use common::status::Status;
 use serde::Serialize;
 use sys::talk::visible_value;
 use tokio::time::{sleep, timeout};
@@ -265,11 +266,10 @@ impl AnswerLog<'_> {
             )
         });
         let (failure, remedy) = match (stopped, &refusal) {
-            (Ok(()), None) if self.sent == 0 => {
-                let sentence = format!("{count}: each was left out, and its line has the cause");
-                return Err(Failure::new(Reason::CHECK_FAILED, sentence));
-            }
             (Ok(()), None) => {
+                let nothing = format!("{count}: each was left out, and its line has the cause");
+                let status = Status::checked(self.sent, None, nothing);
+                Failure::unless_good(Reason::CHECK_FAILED, &status)?;
                 if self.unanswered > 0 {
                     count += &format!(", {} not acknowledged", self.unanswered);
                 }
