@@ -200,12 +200,21 @@ impl fmt::Display for EntryError {
 /// The value of `from` for a device that may have any address.
 pub const FROM_ANY: &str = "any";
 
-/// How a gateway's error for an entry without firewall rules begins. Nodes and tools of other
-/// versions recognize the error by this text, so it never changes.
+/// How a gateway's error for an entry without firewall rules begins. Nodes store only the text of
+/// an error, so it never changes.
 pub const RULES_NOT_LOADED: &str = "its firewall rules are not loaded";
+
+/// Whether a gateway's error says that the entry lacks its firewall rules.
+#[must_use]
+pub fn lacks_firewall_rules(message: &str) -> bool {
+    message.starts_with(RULES_NOT_LOADED)
+}
 
 /// The reason of the same fault in a gateway's health.
 pub const NO_FIREWALL_RULES: &str = "NO_FIREWALL_RULES";
+
+/// The reason in a gateway's health while nothing checks rules that were loaded by hand.
+pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";
 
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);

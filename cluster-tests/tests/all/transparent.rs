@@ -344,6 +344,30 @@ fn nothing_is_served_in_clear(lab: &Lab, rules: &str) {
     }
 }
 
+fn rules_that_nothing_checks_are_a_risk(lab: &Lab, script: &str) {
+    for (change, fault) in [
+        // As if the script had run at the boot.
+        (
+            r#"sed -i 's/"loaded_s": [0-9]*/"loaded_s": 0/'"#,
+            "ago, and not since",
+        ),
+        // The scripts of former releases write no file.
+        ("rm", "NO_FIREWALL_RULES"),
+    ] {
+        lab.sh("edge", &format!("{script}\n{change} \"$file\""));
+        let status = lab.manage("edge", "status --output json");
+        assert!(
+            status.contains(fault) && status.contains("at_risk"),
+            "{status}"
+        );
+        assert!(
+            status.contains(r#""ready""#) && !status.contains("not_served"),
+            "{status}"
+        );
+    }
+    lab.sh("edge", script);
+}
+
 /// Begins with rules that were loaded by hand with `--closed`.
 fn missing_rules_are_loaded_and_none_is_removed(lab: &mut Lab) {
     lab.follow("edge");
@@ -452,6 +476,7 @@ fn nobody_notices(family: Family) {
     // Without the rules there is no route.
     lab.refusal("mon-1");
     assert!(lab.lacks_rules("edge") && lab.lacks_rules("core"));
+    assert!(lab.manage("edge", "status").contains("not served"));
     let (edge, core) = (lab.rules("edge", &[]), lab.rules("core", &[]));
     for _ in 0..2 {
         // Again, as at the next start of the host.
@@ -462,6 +487,7 @@ fn nobody_notices(family: Family) {
         lab.assert_answered("mon-1", 2);
     }
     assert!(!lab.lacks_rules("edge") && !lab.lacks_rules("core"));
+    rules_that_nothing_checks_are_a_risk(&lab, &edge);
     long_answers_pass_a_narrow_network(&lab);
     nothing_is_served_in_clear(&lab, &edge);
     // mon-2 is not mistaken for mon-1, and has no route to that server.

@@ -18,8 +18,11 @@ pub struct LoadedRules {
     /// Rules do not outlast a boot.
     pub boot_id: String,
     /// When `--follow` last found them in the kernel, on `CLOCK_BOOTTIME`. `None` from the printed
-    /// script, whose rules count for the whole boot.
+    /// script.
     pub checked_ms: Option<u64>,
+    /// When the printed script has loaded them, on the same clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub loaded_s: Option<u64>,
     /// The rules.
     pub intercepted: RuleSet,
 }
@@ -31,19 +34,31 @@ impl LoadedRules {
         state_dir.join("firewall.json")
     }
 
-    /// Whether the file is recent enough to count.
-    pub(super) fn status(&self, boot_id: &str, now: Duration) -> Status {
-        if boot_id.is_empty() || self.boot_id != boot_id {
-            return Status::unknown("the rules were loaded before this boot");
-        }
-        match self.checked_ms {
-            Some(checked_ms) => {
-                let age = now.checked_sub(Duration::from_millis(checked_ms));
-                Status::observed("the kernel had the rules", age, FIREWALL_CHECK_AGE_MAX)
-            }
-            None => Status::observed("the script ran after the boot", Some(now), Duration::MAX),
-        }
+    /// Whether a file of this boot shows that the kernel still has the rules.
+    pub(super) fn status(&self, now: Duration) -> Status {
+        let checked = self.checked_ms.map(Duration::from_millis);
+        let seen = checked.or(self.loaded_s.map(Duration::from_secs));
+        let age = seen.and_then(|seen| now.checked_sub(seen));
+        Status::observed(
+            "their firewall rules were seen in the kernel",
+            age,
+            FIREWALL_CHECK_AGE_MAX,
+        )
     }
+}
+
+/// Whether the kernel has the local default route that every script of rules adds, also one of a
+/// release that wrote no `firewall.json`. Without that route nothing is intercepted.
+pub(super) fn has_routing() -> bool {
+    let read =
+        |name| std::fs::read_to_string(Path::new("/proc/self/net").join(name)).unwrap_or_default();
+    // The list of IPv6 names no tables: its second field is the prefix length, its ninth the flags.
+    let is_local_default = |route: &str| {
+        let field = |at| u32::from_str_radix(route.split_whitespace().nth(at)?, 16).ok();
+        field(1) == Some(0) && field(8).is_some_and(|flags| flags & RTF_LOCAL != 0)
+    };
+    read("fib_trie").contains(&format!("Id {ROUTING_TABLE}:"))
+        || read("ipv6_route").lines().any(is_local_default)
 }
 
 /// Reads a file of rules.
@@ -58,27 +73,6 @@ pub fn read_json<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
     Ok(serde_json::from_slice(&bytes)?)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_check_counts_for_ten_seconds_and_a_script_for_its_boot() {
-        for (boot_id, checked_ms, is_good) in [
-            ("this", Some(90_000), true),
-            ("this", Some(89_999), false),
-            ("this", Some(100_001), false),
-            ("this", None, true),
-            ("former", Some(100_000), false),
-            ("former", None, false),
-        ] {
-            let loaded = LoadedRules {
-                boot_id: boot_id.to_owned(),
-                checked_ms,
-                intercepted: RuleSet::default(),
-            };
-            let status = loaded.status("this", Duration::from_secs(100));
-            assert_eq!(status.is_good(), is_good, "{loaded:?}");
-        }
-    }
-}
+/// The routing table for intercepted packets.
+pub const ROUTING_TABLE: u32 = 157;
+const RTF_LOCAL: u32 = 1 << 31;

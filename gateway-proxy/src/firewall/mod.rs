@@ -6,7 +6,7 @@ mod loaded;
 mod required;
 mod rules;
 
-pub use loaded::{LoadedRules, read_json};
+pub use loaded::{LoadedRules, ROUTING_TABLE, read_json};
 pub use required::rules_of;
-pub(crate) use required::{REMEDY, RequiredRules};
+pub(crate) use required::{REMEDY, RequiredRules, RulesFault};
 pub use rules::{Rule, RuleSet};

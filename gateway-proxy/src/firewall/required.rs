@@ -1,13 +1,15 @@
 //! Which rules each route and service of a gateway needs, and which of them lack theirs.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use common::ids::DeviceId;
 use common::route::{EntryName, RULES_NOT_LOADED};
+use common::status::Status;
 
-use super::loaded::{LoadedRules, read_json};
+use super::loaded::{LoadedRules, has_routing, read_json};
 use super::rules::{Rule, RuleSet};
 use crate::config::{AllowedSources, Config, Entries, RoleConfig, Service};
 
@@ -19,12 +21,50 @@ pub(crate) struct RequiredRules {
     by_entry: BTreeMap<EntryName, Vec<Rule>>,
 }
 
-/// What `firewall.json` does not show as loaded.
+/// The required rules, compared with `firewall.json`.
 #[derive(Default)]
-pub(crate) struct MissingRules<'a> {
-    pub(crate) entries: Vec<&'a EntryName>,
-    /// Whether `--follow` runs, and so may load them in a moment.
+pub(crate) struct RulesCheck<'a> {
+    faults: BTreeMap<&'a EntryName, RulesFault>,
+    /// Whether `--follow` runs, and so may load missing rules in a moment.
     pub(crate) is_followed: bool,
+    /// Of the file, if there is one of this boot.
+    pub(crate) status: Option<Status>,
+}
+
+/// Why an entry's rules are not known to be in the kernel; the worst last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RulesFault {
+    /// They were loaded by hand, and nothing has checked them since.
+    Unconfirmed,
+    /// They may work, and count as not loaded: `--follow` has ended, or a script wrote no file.
+    Unrecorded,
+    /// They are not loaded.
+    Missing,
+}
+
+impl RulesCheck<'_> {
+    /// The entries that are not in force, in order.
+    pub(crate) fn not_loaded(&self) -> Vec<&EntryName> {
+        let failed = self
+            .faults
+            .iter()
+            .filter(|(_, fault)| **fault != RulesFault::Unconfirmed);
+        failed.map(|(name, _)| *name).collect()
+    }
+
+    /// The worst fault among the routes of each device.
+    pub(crate) fn by_device(&self) -> HashMap<DeviceId, RulesFault> {
+        let mut devices = HashMap::new();
+        for (name, &fault) in &self.faults {
+            if let EntryName::Route { device, .. } = name
+                && let Ok(device) = device.parse()
+            {
+                let worst = devices.entry(device).or_insert(fault);
+                *worst = fault.max(*worst);
+            }
+        }
+        devices
+    }
 }
 
 /// All rules for a configuration. `closed`: nobody else gets past an edge to the same servers.
@@ -75,40 +115,49 @@ impl RequiredRules {
     }
 
     /// Reads `firewall.json`, unless nothing needs rules.
-    pub(crate) fn missing(&self) -> MissingRules<'_> {
+    pub(crate) fn check(&self) -> RulesCheck<'_> {
         if self.by_entry.is_empty() {
-            return MissingRules::default();
+            return RulesCheck::default();
         }
-        let loaded = read_json::<LoadedRules>(&LoadedRules::path(&self.state_dir)).ok();
-        let (boot_id, now) = (sys::clock::boot_id(), sys::clock::boottime());
-        let Some(loaded) = loaded.filter(|loaded| loaded.status(&boot_id, now).is_good()) else {
-            return MissingRules {
-                entries: self.by_entry.keys().collect(),
-                is_followed: false,
-            };
+        let boot_id = sys::clock::boot_id();
+        if let Ok(loaded) = read_json::<LoadedRules>(&LoadedRules::path(&self.state_dir))
+            && !boot_id.is_empty()
+            && loaded.boot_id == boot_id
+        {
+            return self.compare(&loaded, sys::clock::boottime());
+        }
+        let fault = if has_routing() {
+            RulesFault::Unrecorded
+        } else {
+            RulesFault::Missing
         };
-        let is_loaded = |rule| loaded.intercepted.covers(rule);
-        let missing = self
-            .by_entry
-            .iter()
-            .filter(|(_, rules)| !rules.iter().all(is_loaded));
-        MissingRules {
-            entries: missing.map(|(name, _)| name).collect(),
-            is_followed: loaded.checked_ms.is_some(),
+        RulesCheck {
+            faults: self.by_entry.keys().map(|name| (name, fault)).collect(),
+            ..RulesCheck::default()
         }
     }
 
-    /// The devices with a route that lacks its rules.
-    pub(crate) fn devices_without_rules(&self) -> HashSet<DeviceId> {
-        let device = |name: &EntryName| match name {
-            EntryName::Route { device, .. } => device.parse().ok(),
-            EntryName::Service(_) => None,
+    fn compare(&self, loaded: &LoadedRules, now: Duration) -> RulesCheck<'_> {
+        let status = loaded.status(now);
+        let if_listed = match loaded.checked_ms {
+            _ if status.is_good() => None,
+            Some(_) => Some(RulesFault::Unrecorded),
+            None => Some(RulesFault::Unconfirmed),
         };
-        self.missing()
-            .entries
-            .into_iter()
-            .filter_map(device)
-            .collect()
+        let faults = self.by_entry.iter().filter_map(|(name, rules)| {
+            let is_listed = rules.iter().all(|rule| loaded.intercepted.covers(rule));
+            let fault = if is_listed {
+                if_listed?
+            } else {
+                RulesFault::Missing
+            };
+            Some((name, fault))
+        });
+        RulesCheck {
+            faults: faults.collect(),
+            is_followed: status.is_good() && loaded.checked_ms.is_some(),
+            status: Some(status),
+        }
     }
 
     /// What is wrong with an entry that lacks its rules.
@@ -157,3 +206,46 @@ fn route_name(device: &DeviceId, service: &str) -> EntryName {
 
 /// What to do about missing rules.
 pub(crate) const REMEDY: &str = "enable ward-gateway-rules-follow";
+
+#[cfg(test)]
+mod tests {
+    use super::RulesFault::{Missing, Unconfirmed, Unrecorded};
+    use super::*;
+
+    #[test]
+    fn rules_are_confirmed_for_ten_seconds_and_only_in_their_boot() {
+        let (dir, device) = (tempfile::tempdir().unwrap(), "mon-1".parse().unwrap());
+        let (name, rule) = (
+            route_name(&device, "lab"),
+            Rule::closed(([192, 0, 2, 7], 2575).into()),
+        );
+        let required = RequiredRules {
+            state_dir: dir.path().to_owned(),
+            is_edge: true,
+            by_entry: [(name.clone(), vec![rule])].into(),
+        };
+        for (checked_ms, loaded_s, listed, fault, errors) in [
+            (Some(90_000), None, Some(rule), None, 0),
+            (Some(89_999), None, Some(rule), Some(Unrecorded), 1),
+            (Some(100_001), None, Some(rule), Some(Unrecorded), 1),
+            (Some(100_000), None, None, Some(Missing), 1),
+            (None, Some(90), Some(rule), None, 0),
+            (None, Some(89), Some(rule), Some(Unconfirmed), 0),
+            (None, Some(89), None, Some(Missing), 1),
+        ] {
+            let loaded = LoadedRules {
+                boot_id: "former".to_owned(),
+                checked_ms,
+                loaded_s,
+                intercepted: listed.into_iter().collect(),
+            };
+            let check = required.compare(&loaded, Duration::from_secs(100));
+            assert_eq!(check.by_device().remove(&device), fault, "{loaded:?}");
+            assert_eq!(check.not_loaded().len(), errors, "{loaded:?}");
+            let json = serde_json::to_vec(&loaded).unwrap();
+            std::fs::write(LoadedRules::path(dir.path()), json).unwrap();
+            assert_eq!(required.check().not_loaded(), [&name]);
+        }
+        assert!(common::route::lacks_firewall_rules(&required.cause(&name)));
+    }
+}

@@ -28,7 +28,7 @@ use crate::admin::{Fault, TimeLeft};
 use crate::admission::{DeviceTable, Leave};
 use crate::config::Config;
 use crate::edge::{EdgeRoutes, UnservedReason};
-use crate::firewall::RequiredRules;
+use crate::firewall::{RequiredRules, RulesFault};
 use crate::limits::{HEALTH_INTERVAL, NAME_RETRY_INTERVAL};
 use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
@@ -85,7 +85,7 @@ pub(crate) struct Condition {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Cause {
     Revoked,
-    NoFirewallRules,
+    Firewall(RulesFault),
     NoLease,
     Unknown,
     NoCertificate,
@@ -205,7 +205,7 @@ impl Health {
         let (routed, unrouted) = (self.0.devices.load(), self.0.unrouted.load());
         let devices: Vec<_> = routed.union(&unrouted).collect();
         let (mut expected, mut unserved, mut unarchived) = (0, 0, 0);
-        let without_rules = self.0.required_rules.load().devices_without_rules();
+        let rules_faults = self.0.required_rules.load().check().by_device();
         let mut concerned = BTreeMap::<Cause, Vec<&DeviceId>>::new();
         let unserved_devices = self
             .0
@@ -215,9 +215,13 @@ impl Health {
         let no_lease = self.0.no_lease.load();
         let is_revoked = no_lease.as_ref().is_some_and(|it| it.is_revoked);
         for &device in &devices {
+            // Also if it is contained: without its rules the order does not reach it.
+            let mut firewall = rules_faults.get(device).copied().map(Cause::Firewall);
+            if let Some(risk) = firewall.take_if(|cause| cause.effect() != NOT_SERVED) {
+                concerned.entry(risk).or_default().push(device);
+            }
             let cause = match self.0.device_table.leave(device) {
-                // Also if it is contained: the order does not reach it.
-                _ if without_rules.contains(device) => Some(Cause::NoFirewallRules),
+                _ if firewall.is_some() => firewall,
                 Leave::Forbidden => continue,
                 Leave::Unknown => {
                     concerned.entry(Cause::Unknown).or_default().push(device);
@@ -396,6 +400,11 @@ impl Health {
         {
             return refusal;
         }
+        if cause == Cause::Firewall(RulesFault::Unconfirmed)
+            && let Some(status) = self.0.required_rules.load().check().status
+        {
+            return format!("{status}: {}", cause.explanation());
+        }
         let no_lease = self.0.no_lease.load();
         match (cause, no_lease.as_ref()) {
             (Cause::Revoked | Cause::NoLease, Some(refused)) => {
@@ -408,7 +417,8 @@ impl Health {
 
 /// The reason for a `state`, of a gateway that can serve so many devices.
 fn readiness(state: &str, served: usize, faults: &[Fault]) -> Status {
-    match (state, faults.iter().max_by_key(|fault| fault.devices)) {
+    let causes = faults.iter().filter(|fault| fault.effect != AT_RISK);
+    match (state, causes.max_by_key(|fault| fault.devices)) {
         ("ready", _) if served == 0 => Status::observed_now("it runs, and has no device to serve"),
         ("ready", _) => Status::observed_now(format!("it can serve {served} of its devices")),
         ("not_ready", Some(fault)) => Status::bad(&fault.reason, &fault.sentence),
@@ -432,8 +442,10 @@ fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
 }
 
 impl Cause {
-    const ALL: [Self; 19] = [
-        Self::NoFirewallRules,
+    const ALL: [Self; 21] = [
+        Self::Firewall(RulesFault::Unconfirmed),
+        Self::Firewall(RulesFault::Unrecorded),
+        Self::Firewall(RulesFault::Missing),
         Self::Revoked,
         Self::NoLease,
         Self::Unknown,
@@ -458,7 +470,7 @@ impl Cause {
     fn effect(self) -> &'static str {
         match self {
             Self::Revoked
-            | Self::NoFirewallRules
+            | Self::Firewall(RulesFault::Missing)
             | Self::NoLease
             | Self::Unknown
             | Self::NoCertificate
@@ -471,7 +483,8 @@ impl Cause {
                 "partly_served"
             }
             Self::Archive(_, false) => "not_archived",
-            Self::StaleAddress => "at_risk",
+            Self::Firewall(RulesFault::Unconfirmed | RulesFault::Unrecorded)
+            | Self::StaleAddress => AT_RISK,
         }
     }
 
@@ -479,7 +492,8 @@ impl Cause {
     fn reason(self) -> &'static str {
         match self {
             Self::Revoked => "DENIED",
-            Self::NoFirewallRules => common::route::NO_FIREWALL_RULES,
+            Self::Firewall(RulesFault::Unconfirmed) => common::route::FIREWALL_UNCONFIRMED,
+            Self::Firewall(_) => common::route::NO_FIREWALL_RULES,
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
             Self::NoCertificate => "NO_CERTIFICATE",
@@ -498,7 +512,14 @@ impl Cause {
     fn explanation(self) -> &'static str {
         match self {
             Self::Revoked => "the KMS has revoked this gateway; enrol it again",
-            Self::NoFirewallRules => {
+            Self::Firewall(RulesFault::Unconfirmed) => {
+                "nothing checks rules that were loaded by hand; enable ward-gateway-rules-follow"
+            }
+            Self::Firewall(RulesFault::Unrecorded) => {
+                "nothing shows that their firewall rules are loaded, so their packets may pass \
+                    this gateway unencrypted; enable ward-gateway-rules-follow"
+            }
+            Self::Firewall(RulesFault::Missing) => {
                 "their firewall rules are not loaded, so their packets pass this gateway \
                     unencrypted; enable ward-gateway-rules-follow"
             }
@@ -543,5 +564,6 @@ impl Cause {
 }
 
 const NOT_SERVED: &str = "not_served";
+const AT_RISK: &str = "at_risk";
 /// Devices that are named of each fault.
 const NAMES_MAX: usize = 10;

@@ -36,7 +36,7 @@ pub struct GatewayCondition {
 pub struct GatewayFault {
     /// Why, in one word such as `NO_LEASE` or `ARCHIVE_STALLED`.
     pub reason: String,
-    /// What that means for the devices: `not_served`, `partly_served` or `not_archived`.
+    /// What that means for the devices: `not_served`, `partly_served`, `not_archived`, `at_risk`.
     pub effect: String,
     /// How many devices.
     pub devices: u32,

@@ -239,6 +239,20 @@ fn progress_follows_the_loaded_rules(site: &Site, listen: SocketAddr) {
         });
     };
     until_complete(true);
+    // The edge can apply the route only with a capability.
+    if site
+        .stack
+        .json(&["route", "show", "pump-1"])
+        .to_string()
+        .contains("in-force")
+    {
+        let warning = "rules of edge were loaded by hand";
+        wait_for("the edge to report its rules as unconfirmed", || {
+            let device = site.stack.json(&["device", "describe", "pump-1"]);
+            device.to_string().contains(warning).then_some(())
+        });
+        check_text(site, "route list", true, &[warning]);
+    }
     std::fs::remove_file(state_dir.join("firewall.json")).unwrap();
     until_complete(false);
 }

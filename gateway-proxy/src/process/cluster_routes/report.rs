@@ -71,13 +71,14 @@ impl Outcome {
     /// With an error for each entry that lacks its firewall rules now. Those of the settings file
     /// are among them, so that the cluster knows which containment orders cannot be enforced.
     pub(super) fn with_firewall_errors(&self) -> Self {
-        let (mut checked, missing) = (self.clone(), self.required_rules.missing());
-        let is_pending = missing.is_followed
+        let (mut checked, rules) = (self.clone(), self.required_rules.check());
+        let missing = rules.not_loaded();
+        let is_pending = rules.is_followed
             && sys::clock::boottime() < self.required_since + FIREWALL_PENDING_MAX;
         checked
             .applied
-            .retain(|name| missing.entries.binary_search(&name).is_err());
-        for name in missing.entries {
+            .retain(|name| missing.binary_search(&name).is_err());
+        for name in missing {
             let cause = self.required_rules.cause(name);
             if let Ok(at) = self.errors.binary_search_by(|error| error.entry.cmp(name)) {
                 checked.errors[at]

@@ -12,8 +12,14 @@ pub(crate) fn gateway_runs(health: Option<&GatewayHealth>) -> Status {
     let Some(health) = health else {
         return Status::unknown("it has had no lease since the nodes started");
     };
-    let condition = health.condition.as_ref();
-    if condition.is_some_and(|condition| !condition.ready && condition.faults.is_empty()) {
+    // A mere risk does not explain why it is not ready.
+    if let Some(condition) = &health.condition
+        && !condition.ready
+        && condition
+            .faults
+            .iter()
+            .all(|fault| fault.effect == "at_risk")
+    {
         return Status::unknown("it starts or stops");
     }
     let [age, lease] = [health.heard_ms, health.lease_ms].map(Duration::from_millis);
@@ -87,10 +93,14 @@ mod tests {
 
     #[test]
     fn a_gateway_is_good_only_with_a_lease_and_without_a_fault() {
-        let check = |received_ms, ready, faults| {
+        let check = |received_ms, ready, effect: Option<&str>| {
+            let fault = effect.map(|effect| GatewayFault {
+                effect: effect.to_owned(),
+                ..GatewayFault::default()
+            });
             let condition = Some(GatewayCondition {
                 ready,
-                faults: vec![GatewayFault::default(); faults],
+                faults: Vec::from_iter(fault),
                 ..GatewayCondition::default()
             });
             let health = GatewayHealth {
@@ -103,10 +113,12 @@ mod tests {
                 gateway(Some(&health)).is_good(),
             ]
         };
-        assert_eq!(check(10_000, true, 0), [true, true]);
-        assert_eq!(check(10_001, true, 0), [false, false]);
-        assert_eq!(check(1, false, 0), [false, false]);
-        assert_eq!(check(1, true, 1), [true, false]);
+        assert_eq!(check(10_000, true, None), [true, true]);
+        assert_eq!(check(10_001, true, None), [false, false]);
+        assert_eq!(check(1, false, None), [false, false]);
+        assert_eq!(check(1, true, Some("at_risk")), [true, false]);
+        assert_eq!(check(1, false, Some("at_risk")), [false, false]);
+        assert_eq!(check(1, false, Some("not_served")), [true, false]);
         assert!(!gateway_runs(None).is_good());
     }
 

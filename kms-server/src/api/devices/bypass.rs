@@ -1,7 +1,7 @@
 //! The transparent routes on which a device passes its edge, as the edges report them. No
 //! containment order reaches those connections (ADR 0030).
 
-use common::route::{BYPASSED_WAIT, RULES_NOT_LOADED};
+use common::route::{BYPASSED_WAIT, lacks_firewall_rules};
 use ward_proto::admin::v1::BypassedRoute;
 
 use crate::containment::Pending;
@@ -46,7 +46,7 @@ pub(super) fn add_edges(index: &Index, device_id: &str, pending: &mut Vec<Pendin
 /// An empty name if the report was cut, and may have left out a route of the device.
 fn services(report: &RouteReportRecord, device_id: &str) -> Vec<String> {
     let errors = report.errors.iter();
-    let mut bypassed = errors.filter(|error| error.message.starts_with(RULES_NOT_LOADED));
+    let mut bypassed = errors.filter(|error| lacks_firewall_rules(&error.message));
     let own = bypassed
         .clone()
         .filter(|error| error.entry.device_id == device_id);

@@ -3,8 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
-use common::status::Status;
-use kms_client::model::{GatewayCondition, GatewayHealth};
+use common::route::FIREWALL_UNCONFIRMED;
+use common::status::{Status, rounded};
+use kms_client::Client;
+use kms_client::model::{ClusterReport, GatewayCondition, GatewayFault, GatewayHealth};
 
 /// The health of one gateway, as far as the nodes know.
 #[derive(Debug, PartialEq, Eq)]
@@ -34,7 +36,9 @@ impl<'a> State<'a> {
         match self {
             Self::Unknown | Self::Leased(None) => None,
             Self::NoLease(..) => Some(false),
-            Self::Leased(Some(condition)) if !condition.faults.is_empty() => Some(false),
+            Self::Leased(Some(condition)) if !condition.faults.is_empty() => {
+                (!condition.faults.iter().all(is_unconfirmed)).then_some(false)
+            }
             Self::Leased(Some(condition)) => condition.ready.then_some(true),
         }
     }
@@ -80,6 +84,35 @@ pub(crate) fn summary<'a>(ids: impl Iterator<Item = &'a str>, all: &[GatewayHeal
     Status::worst(good).unwrap_or_else(|| Status::unknown("none has announced itself"))
 }
 
+/// The cluster's report, for a note that must neither fail a command nor delay it for long.
+pub(crate) async fn report_if_prompt(client: &Client) -> Option<ClusterReport> {
+    let report = tokio::time::timeout(NOTE_TIMEOUT, Box::pin(client.cluster_report()));
+    report.await.ok()?.ok()
+}
+
+/// A warning for each gateway whose firewall rules nothing checks.
+pub(crate) async fn firewall_warnings(client: &Client) -> Vec<String> {
+    let report = report_if_prompt(client).await;
+    let gateways = report.iter().flat_map(|report| &report.gateways);
+    gateways.filter_map(firewall_warning).collect()
+}
+
+fn firewall_warning(health: &GatewayHealth) -> Option<String> {
+    let faults = &health.condition.as_ref()?.faults;
+    let fault = faults.iter().find(|fault| is_unconfirmed(fault))?;
+    Some(format!(
+        "the firewall rules of {} were loaded by hand, and are unconfirmed for at least {}: if \
+         they were removed, its transparent routes are not in force and contain no device; enable \
+         ward-gateway-rules-follow there",
+        health.gateway_id,
+        rounded(fault.lasts)
+    ))
+}
+
+fn is_unconfirmed(fault: &GatewayFault) -> bool {
+    fault.reason == FIREWALL_UNCONFIRMED
+}
+
 fn write_condition(condition: &GatewayCondition, out: &mut fmt::Formatter<'_>) -> fmt::Result {
     if condition.faults.is_empty() {
         return out.write_str(if condition.ready {
@@ -100,10 +133,10 @@ fn write_condition(condition: &GatewayCondition, out: &mut fmt::Formatter<'_>) -
     Ok(())
 }
 
+const NOTE_TIMEOUT: Duration = Duration::from_secs(2);
+
 #[cfg(test)]
 mod tests {
-    use kms_client::model::GatewayFault;
-
     use super::*;
 
     #[test]
@@ -138,6 +171,20 @@ mod tests {
                 (healthy, text.to_owned())
             );
         };
+        let by_hand = ready(
+            3,
+            &[GatewayFault {
+                reason: FIREWALL_UNCONFIRMED.to_owned(),
+                ..fault.clone()
+            }],
+        );
+        assert_eq!(State::of(Some(&by_hand)).is_healthy(), None);
+        assert!(
+            firewall_warning(&by_hand)
+                .unwrap()
+                .contains("at least 12 s")
+        );
+        assert_eq!(firewall_warning(&ready(3, &[])), None);
         check(None, None, "no lease since the nodes started");
         check(Some(&report(false, 3, &[])), None, "starting or stopping");
         check(Some(&ready(3, &[])), Some(true), "healthy");

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::edit::RouteName;
 use super::fields::Field;
+use super::rollout::warn_of_unconfirmed_rules;
 use super::status::{Shown, State, explain_pending};
 use super::{lookup, values};
 use crate::error::Failure;
@@ -68,6 +69,7 @@ pub(super) async fn list(
     let list = client.list_routes(arguments.device.as_deref()).await?;
     let routes = select(client, &list, arguments).await?;
     explain_pending(client, &list.routes).await;
+    warn_of_unconfirmed_rules(client, &list).await;
     let all = list.routes.len();
     print(format, &RouteTable { routes, all })
 }
@@ -100,6 +102,7 @@ pub(super) async fn show(client: &Client, format: Format, name: &RouteName) -> R
         }
     };
     explain_pending(client, &list.routes).await;
+    warn_of_unconfirmed_rules(client, &list).await;
     let list = &list;
     print(format, &Descriptions { routes, list })
 }

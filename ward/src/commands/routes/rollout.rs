@@ -14,8 +14,9 @@ use sys::talk::visible_value;
 use super::outdated::{OutdatedConnections, Progress};
 use super::{contained, lookup};
 use crate::commands::backup_wait;
+use crate::commands::gateways::health::firewall_warnings;
 use crate::error::{Failure, Reason};
-use crate::output::Output;
+use crate::output::{Output, print_note};
 use crate::text::counted;
 
 /// How long to wait for the gateways, and what they do with open connections.
@@ -186,6 +187,7 @@ impl Change<'_> {
                 (pending, end) = (rollout.pending.len(), now + idle);
             }
             if rollout.pending.is_empty() || now >= end {
+                warn_of_unconfirmed_rules(client, &list).await;
                 return Ok(rollout);
             }
             tokio::time::sleep(interval).await;
@@ -288,6 +290,17 @@ impl Rollout {
             return Err(Failure::new(Reason::NOT_APPLIED, sentence));
         }
         Ok(())
+    }
+}
+
+/// Qualifies `in force`. Only an entry with a profile can need firewall rules.
+pub(super) async fn warn_of_unconfirmed_rules(client: &Client, list: &RouteList) {
+    let of_routes = list.routes.iter().map(|(route, _)| &route.profile);
+    let of_services = list.services.iter().map(|(service, _)| &service.profile);
+    if of_routes.chain(of_services).any(Option::is_some) {
+        for warning in firewall_warnings(client).await {
+            print_note(format_args!("warning: {warning}"));
+        }
     }
 }
 

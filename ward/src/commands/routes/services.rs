@@ -9,7 +9,7 @@ use super::edit::check_revision;
 use super::lookup::{self, invalid};
 use super::outcome::{Edit, Editor, Entry};
 use super::outdated::has_connections_to;
-use super::rollout::WaitArgument;
+use super::rollout::{WaitArgument, warn_of_unconfirmed_rules};
 use super::status::{Shown, explain_pending};
 use super::{fields, values};
 use crate::arguments::GlobalOptions;
@@ -130,11 +130,15 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(),
     let editor = Editor { client, format };
     let (edit, wait) = match verb {
         ServiceVerb::List => {
+            warn_of_unconfirmed_rules(client, &list).await;
             explain_pending(client, &list.services).await;
             let views = list.services.iter().map(|it| ServiceView::new(&list, it));
             return print(format, &views.collect::<Vec<_>>());
         }
-        ServiceVerb::Show(which) => return print(format, &ServiceView::new(&list, find(&which)?)),
+        ServiceVerb::Show(which) => {
+            warn_of_unconfirmed_rules(client, &list).await;
+            return print(format, &ServiceView::new(&list, find(&which)?));
+        }
         ServiceVerb::Add(arguments) => (addition(&list, &arguments)?, arguments.wait),
         ServiceVerb::Edit(arguments) => {
             let (before, status) = find(&arguments.service)?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
+use common::status::Status;
 use kms_client::Client;
 use kms_client::model::EntryStatus;
 use serde::{Serialize, Serializer};
@@ -28,10 +29,10 @@ pub(crate) enum State {
 
 impl State {
     pub(super) fn of(status: &EntryStatus) -> Self {
-        match (status.errors.is_empty(), status.pending.is_empty()) {
-            (false, _) => Self::Failed,
-            (true, false) => Self::Pending,
-            (true, true) => Self::InForce,
+        match status.status() {
+            Status::Good(_) => Self::InForce,
+            Status::Bad { .. } => Self::Failed,
+            Status::Unknown { .. } => Self::Pending,
         }
     }
 }
@@ -86,7 +87,7 @@ pub(super) async fn explain_pending<T>(client: &Client, entries: &[(T, EntryStat
     let pending = entries.iter().flat_map(|(_, status)| &status.pending);
     let pending: BTreeSet<_> = pending.map(String::as_str).collect();
     if !pending.is_empty()
-        && let Ok(report) = Box::pin(client.cluster_report()).await
+        && let Some(report) = health::report_if_prompt(client).await
     {
         let status = health::summary(pending.into_iter(), &report.gateways);
         if !status.is_good() {

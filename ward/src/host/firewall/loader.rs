@@ -88,7 +88,7 @@ impl Loader {
         let listing = kernel::load(&self.id, rules).inspect_err(|_| {
             // Where this fails too, the last check expires.
             if self.has_loaded() {
-                drop(std::fs::remove_file(LoadedRules::path(&self.state_dir)));
+                drop(self.record(&RuleSet::default()));
             }
         })?;
         tracing::info!(rules = rules.iter().count(), "firewall rules loaded");
@@ -101,16 +101,20 @@ impl Loader {
         let retained = write_json(&self.retained_path(), rules);
         let boot_script = self.boot_script.as_ref();
         let saved = boot_script.map_or(Ok(()), |path| write(path, &script(&self.id, rules)));
+        self.record(rules).and(retained).and(saved)
+    }
+
+    /// Writes that the kernel has these rules now.
+    fn record(&self, rules: &RuleSet) -> Result<(), Failure> {
         // Rounded down, so that the file changes less often than the kernel is checked.
         let now_s = sys::clock::boottime().as_secs();
         let loaded = LoadedRules {
             boot_id: sys::clock::boot_id(),
             checked_ms: Some((now_s - now_s % RECORD_INTERVAL.as_secs()) * 1_000),
+            loaded_s: None,
             intercepted: rules.clone(),
         };
         write_json(&LoadedRules::path(&self.state_dir), &loaded)
-            .and(retained)
-            .and(saved)
     }
 
     fn retained_path(&self) -> PathBuf {

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use common::ids::GatewayId;
-use gateway_proxy::firewall::{LoadedRules, RuleSet};
+use gateway_proxy::firewall::{LoadedRules, ROUTING_TABLE as TABLE, RuleSet};
 
 use crate::error::{Failure, Reason};
 use crate::output::shell_quoted;
@@ -33,7 +33,7 @@ pub(crate) fn recording_script(
     // Root writes into a folder of the gateway's user: `conv=excl` and `-T` follow no link there.
     Ok(format!(
         r#"{script}
-# By this file the gateway counts the rules as loaded, until the next boot. When you undo them:
+# By this file the gateway knows when these rules were loaded. When you undo them:
 #   rm -f {file}
 file={file}
 dir=$(dirname "$file")
@@ -44,7 +44,8 @@ fi
 umask 022
 rm -f "$file" "$file.new"
 dd of="$file.new" conv=excl status=none <<END
-{{"boot_id": "$(cat /proc/sys/kernel/random/boot_id)", "intercepted": [
+{{"boot_id": "$(cat /proc/sys/kernel/random/boot_id)",
+"loaded_s": $(cut -d . -f 1 /proc/uptime), "intercepted": [
 {entries}
 ]}}
 END
@@ -254,8 +255,6 @@ const FAMILIES: [Family; 2] = [
 
 /// `W`, which nobody else is likely to use.
 const MARK: &str = "0x57";
-/// The routing table for what has the mark.
-const TABLE: u32 = 157;
 
 #[cfg(test)]
 mod tests {

@@ -7,6 +7,7 @@ use kms_client::model::{ContainLevel, ContainOrder, RouteList};
 
 use crate::arguments::GlobalOptions;
 use crate::commands::devices::impact::CLUSTER_WAIT;
+use crate::commands::gateways::health::firewall_warnings;
 use crate::commands::policies::known_services;
 use crate::error::{Failure, Reason};
 use crate::output::print_note;
@@ -44,14 +45,16 @@ pub(super) async fn addresses(client: &Client, ids: &[String], level: ContainLev
     notes(client, ids).await.into_iter().for_each(print_note);
 }
 
-/// The sentences of [`addresses`].
+/// The sentences of [`addresses`], and those about firewall rules that nothing checks.
 pub(super) async fn notes(client: &Client, ids: &[String]) -> Vec<String> {
-    match routes(client).await {
+    let (routes, firewall) = futures::join!(Box::pin(routes(client)), firewall_warnings(client));
+    let addresses = match routes {
         Some(list) => address_notes(&list.routes, ids),
         None => {
             vec!["whether routes of other ids accept the same address could not be read".into()]
         }
-    }
+    };
+    [addresses, firewall].concat()
 }
 
 async fn routes(client: &Client) -> Option<RouteList> {
