@@ -39,6 +39,29 @@ fn each_division_of_the_devices_adds_up() {
 }
 
 #[test]
+fn an_unrated_weakness_is_not_presented_as_less_serious() {
+    let mut hospital = Hospital::new();
+    let mentions = |hospital: &Hospital| {
+        hospital
+            .report("2031-03")
+            .document()
+            .html()
+            .matches("Unrated")
+            .count()
+    };
+    assert_eq!(mentions(&hospital), 0);
+    hospital.listed.totals.as_mut().unwrap().unrated_devices = 1;
+    let all = figures(&hospital, "2031-03");
+    assert_eq!(numbers(&all["exposure"], ["unrated", "lesser"]), [1, 0]);
+    assert!(
+        summary(&hospital, "2031-03").contains("had an unrated weakness, which may be serious")
+    );
+    assert_eq!(mentions(&hospital), 1);
+    hospital.listed.findings[0].worst = "unrated".to_owned();
+    assert!(mentions(&hospital) > 1);
+}
+
+#[test]
 fn the_conclusion_does_not_present_acceptances_as_fixes() {
     let summary = summary(&Hospital::new(), "2031-03");
     let expected = "On 10 March 2031, 4 of the hospital's 10 networked medical devices had a \

@@ -2,13 +2,14 @@
 
 use collector_api::v1::{self, ImportSightingsRequest};
 use findings::Outcome;
-use inventory::{GatewayRow, Row, State};
+use inventory::{GatewayRow, Row, RowRoute, State};
 use serde_json::json;
 
 use super::site::{Site, devices};
 use crate::discovery::import::{Import, Known};
 use crate::discovery::list::list;
 use crate::discovery::stored::{StoredHost, StoredHosts};
+use crate::findings::refused::Refused;
 use crate::findings::resolution;
 use crate::findings::rules::RULES;
 use crate::findings::rules::testing::{device, direct, talking};
@@ -82,6 +83,10 @@ impl Network {
 
 fn history(site: &mut Site, row: Row) -> String {
     site.snapshot.rows = vec![row];
+    changes(site)
+}
+
+fn changes(site: &mut Site) -> String {
     let changes = site.evaluate().into_iter().zip(&site.messages);
     changes
         .map(|(change, message)| format!("{change}: {message}\n"))
@@ -283,6 +288,102 @@ fn what_gateways_have_found_ends_only_by_later_traffic() {
     check("sent again", |_, seen| {
         seen.reported_silent_since_ms = seen.last_seen_ms
     });
+}
+
+#[test]
+fn a_rejection_ends_only_by_a_later_positive_answer() {
+    let mut site = Site::default();
+    let mut answered = |rejecting, accepted_ms| {
+        let row = talking(|talk| {
+            talk.last_seen_ms = site.now_ms();
+            talk.answers = Some(v1::Answers {
+                rejecting,
+                accepted_ms,
+                rejected_ms: 2,
+                ..Default::default()
+            });
+        });
+        history(&mut site, row)
+    };
+    assert!(answered(true, 1).contains("opened"));
+    assert_unresolved(&answered(false, 1));
+    assert_resolved(&answered(false, 3), "was answered positively");
+}
+
+#[test]
+fn an_unused_route_ends_by_its_use_change_or_removal() {
+    let check = |reason, change: fn(&mut Row, u64)| {
+        let (mut site, mut row) = (Site::default(), talking(|_| {}));
+        row.routes.push(RowRoute {
+            service: "pacs".to_owned(),
+            ..Default::default()
+        });
+        let mut edge = GatewayRow::default();
+        edge.reporter.get_or_insert_default().last_report_ms = site.now_ms();
+        site.snapshot.gateways.push(edge);
+        assert!(history(&mut site, row.clone()).contains("opened"));
+        site.snapshot.gateways.clear();
+        assert_unresolved(&history(&mut site, row.clone()));
+        change(&mut row, site.now_ms());
+        assert_resolved(&history(&mut site, row), reason);
+    };
+    check("was used", |row, now_ms| row.peers[0].last_seen_ms = now_ms);
+    check("was changed", |row, now_ms| {
+        row.routes[0].changed_ms = now_ms
+    });
+    check("was removed", |row, _| row.routes.clear());
+    check("not expected to send", |row, _| row.state = State::Absent);
+}
+
+#[test]
+fn an_unused_port_ends_by_its_use_or_a_scan_and_not_by_a_pause_of_the_log() {
+    let used = json!({"ts": "NOW", "id.orig_h": "10.7.0.8", "id.resp_h": "10.7.0.9",
+        "id.resp_p": 4000, "proto": "tcp", "conn_state": "SF", "orig_bytes": 9, "resp_bytes": 9});
+    for (evidence, reason) in [
+        (used.to_string(), "carried data"),
+        (scan(4000, "closed", ""), "tcp/4000 closed"),
+    ] {
+        let mut network = Network::default();
+        network.import(0, &scan(4000, "open", ""));
+        let month: String = (0..7).map(|_| network.import(5, &connection(53))).collect();
+        assert!(month.contains("opened"), "{month}");
+        assert_unresolved(&network.import(10, &connection(53)));
+        assert_resolved(&network.import(1, &evidence), reason);
+    }
+}
+
+#[test]
+fn a_shared_name_ends_by_another_name_or_a_retirement_and_not_by_silence() {
+    let check = |reason, change: fn(&mut Row)| {
+        let mut site = Site::default();
+        site.snapshot.rows = vec![in_order(&site, |_, _| {}); 2];
+        site.snapshot.rows[1].id = "ct-2".to_owned();
+        assert_eq!(changes(&mut site).matches("opened").count(), 2);
+        site.elapsed_ms += 40 * DAY_MS;
+        assert_unresolved(&changes(&mut site));
+        change(site.row("ct-2"));
+        assert_resolved(&changes(&mut site), reason);
+    };
+    check("It and ct-2 now state different names", |row| {
+        row.observed.as_mut().unwrap().ae_title = "CT2".to_owned()
+    });
+    check("ct-2 is no longer in service", |row| {
+        row.state = State::Retired
+    });
+}
+
+#[test]
+fn the_use_of_a_revoked_key_ends_only_while_the_nodes_answer() {
+    let mut site = Site::default();
+    site.refused.push(Refused {
+        row: device("operator:eve", |_| {}),
+        why: "its revoked key was used".to_owned(),
+    });
+    assert!(changes(&mut site).contains("opened"));
+    (site.refused, site.are_nodes_silent) = (Vec::new(), true);
+    assert_unresolved(&changes(&mut site));
+    site.are_nodes_silent = false;
+    assert_resolved(&changes(&mut site), "No node has reported a call");
 }
 
 #[test]

@@ -14,6 +14,7 @@ use serde_json::json;
 use crate::discovery::stored::StoredHosts;
 use crate::findings::evaluate::evaluate;
 use crate::findings::identities::Identities;
+use crate::findings::refused::Refused;
 use crate::findings::register::Register;
 use crate::findings::rule::Input;
 use crate::findings::{list, totals};
@@ -27,6 +28,8 @@ pub(super) struct Site {
     pub(super) unreadable: HashSet<String>,
     pub(super) decisions: Vec<Named<Decision>>,
     pub(super) register: Register,
+    pub(super) refused: Vec<Refused>,
+    pub(super) are_nodes_silent: bool,
     /// Since the start of the test.
     pub(super) elapsed_ms: u64,
     /// The sentences of the last evaluation.
@@ -126,8 +129,8 @@ impl Site {
             catalog: &catalog,
             identities: &Identities::new(&self.register, &catalog, self.unreadable.clone()),
             decisions: &Decisions::new(self.decisions.clone()),
-            refused: &[],
-            is_refused_current: true,
+            refused: &self.refused,
+            is_refused_current: !self.are_nodes_silent,
             hosts: &self.hosts,
             now_ms: self.now_ms(),
         };

@@ -63,3 +63,27 @@ impl Format {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use collector_api::v1::{Finding, FindingChange};
+
+    use super::*;
+
+    #[test]
+    fn an_unrated_finding_is_not_sent_as_medium() {
+        for (severity, ocsf, cef) in [("unrated", 0, "Unknown"), ("medium", 3, "5")] {
+            let record = Record::change(FindingChange {
+                finding: Some(Finding {
+                    severity: severity.to_owned(),
+                    ..Finding::default()
+                }),
+                ..FindingChange::default()
+            });
+            let json: serde_json::Value = Format::Ocsf.render(&record).parse().unwrap();
+            assert_eq!(json["severity_id"], ocsf);
+            assert_eq!(Format::Cef.render(&record).split('|').nth(6), Some(cef));
+            assert_eq!(Format::Atna.render(&record).contains("unrated"), ocsf == 0);
+        }
+    }
+}

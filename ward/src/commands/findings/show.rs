@@ -1,6 +1,6 @@
 //! `ward finding show`.
 
-use collector_api::finding::{QUESTION, state};
+use collector_api::finding::{QUESTION, UNRATED, state};
 use collector_api::v1::{FindingAdvisory, Occurrence};
 use findings::Findings;
 use sys::talk::visible_value;
@@ -103,7 +103,7 @@ fn vulnerabilities(advisory: &FindingAdvisory) -> String {
                 .map(|epss| format!("{:.2} %", epss * 100.0))
                 .unwrap_or_default(),
             it.cvss
-                .map_or("unrated".to_owned(), |cvss| format!("{cvss:.1}")),
+                .map_or(UNRATED.to_owned(), |cvss| format!("{cvss:.1}")),
             shortened(&it.title, 70),
         ]);
     }
