@@ -22,6 +22,8 @@ pub(super) struct Hl7 {
     reads_all_segments: bool,
     /// This frame must be answered once it has ended.
     requests_answer: bool,
+    /// Its positive answers, which count once it has ended: the device reads none before.
+    acceptances: usize,
     /// What precedes this frame may be the text of a message, and so may its header.
     may_be_text: bool,
 }
@@ -49,13 +51,15 @@ impl Grammar for Hl7 {
             }
             (Position::FrameStart, EB) => self.then(Position::BetweenFrames, 1),
             (_, EB) => {
-                if std::mem::take(self).requests_answer {
+                let frame = std::mem::take(self);
+                (0..frame.acceptances).for_each(|_| exchange.accept(Delivery));
+                if frame.requests_answer {
                     exchange.request(Awaited::Answer);
                 }
                 self.then(Position::BehindFrame, 1)
             }
             (Position::FrameStart, ACK) => {
-                exchange.accept(Delivery);
+                self.acceptances += 1;
                 self.then(Position::RestOfFrame, 1)
             }
             (Position::FrameStart, NAK) => {
@@ -160,7 +164,7 @@ impl Hl7 {
         self.requests_answer = false;
         let [_, field] = split(msa, Scheme::Bytes, msa.get(3).copied(), 0);
         match code(field) {
-            Some("AA" | "CA") => exchange.accept(Delivery),
+            Some("AA" | "CA") => self.acceptances += 1,
             Some(code) => exchange.reject(Delivery, Rejection::Hl7(code)),
             None => exchange.answer_without_result(Delivery),
         }
