@@ -17,6 +17,7 @@ impl Search {
             let all = [
                 Some(term.to_owned()),
                 is_name.then(|| folded(term)),
+                unpunctuated(term),
                 mac_part(term),
                 normal_mac(&typed),
             ];
@@ -45,13 +46,21 @@ pub(crate) fn searchable(texts: &[&str], declared_mac: &str) -> String {
         .lines()
         .filter(changes)
         .map(folded)
+        .chain(text.lines().filter_map(unpunctuated))
         .chain(normal_mac(declared_mac));
     let others: Vec<_> = others.collect();
     text + "\n" + &others.join("\n")
 }
 
+/// `bbraun` for `b. braun`. The punctuation of ids, versions and addresses has a meaning.
+fn unpunctuated(name: &str) -> Option<String> {
+    let is_name = !spreadsheet::cell::has_digit(name) && name.contains(['.', '-', '&']);
+    let letters = is_name.then(|| folded(name).replace(['.', '-', '&', ' '], ""));
+    letters.filter(|letters| letters.len() > 4)
+}
+
 /// `drager` for `dräger` and `draeger`.
-fn folded(text: &str) -> String {
+pub(crate) fn folded(text: &str) -> String {
     let mut plain = String::new();
     for letter in text.nfkd().filter(|letter| !is_combining_mark(*letter)) {
         match letter {
@@ -69,7 +78,7 @@ fn folded(text: &str) -> String {
 }
 
 /// Three or more bytes of a MAC address, with colons: of `00-a0-37`, `00a0.3707` or `00a037`.
-fn mac_part(term: &str) -> Option<String> {
+pub(crate) fn mac_part(term: &str) -> Option<String> {
     let groups: Vec<_> = term.split([':', '-', '.']).collect();
     let digits = match groups.len() {
         // macOS leaves out leading zeros.
@@ -110,5 +119,12 @@ mod tests {
                 assert!(!Search::new(typed).finds(&text), "{typed}");
             }
         }
+    }
+
+    #[test]
+    fn a_name_is_found_without_its_punctuation() {
+        let text = searchable(&["B. Braun", "Hillrom", "2.10"], "");
+        assert!(Search::new("bbraun b.braun hill-rom").finds(&text));
+        assert!(!Search::new("210").finds(&text));
     }
 }

@@ -2,6 +2,7 @@
 //! finding, so imports replace a version only by one that is evidently later.
 
 use std::cmp::Ordering;
+use std::net::Ipv4Addr;
 
 use spreadsheet::cell::{has_digit, is_digits};
 
@@ -23,13 +24,56 @@ pub fn check(before: &str, after: &str) -> Result<(), String> {
         return Ok(());
     }
     let relation = match compare(&parts(after), &parts(before)).filter(|_| is_version(after)) {
-        Some(Ordering::Greater | Ordering::Equal) => return Ok(()),
+        Some(Ordering::Greater | Ordering::Equal) => return check_form(before, after),
         Some(Ordering::Less) => "is older than",
         None => "cannot be compared with",
     };
     Err(format!(
         "the version \"{after}\" {relation} the device's \"{before}\""
     ))
+}
+
+/// Refuses what only sorts like a version: a date, an address, a filler, or one with a remark.
+/// `before`, which may be empty, shows what the versions of this device look like.
+///
+/// # Errors
+///
+/// What is unusual about it.
+pub fn check_form(before: &str, after: &str) -> Result<(), String> {
+    let (old, new) = (parts(before), parts(after));
+    let is_remark = |part: &Part| match part {
+        Part::Letters(run) => {
+            let mut known = PREFIXES
+                .split(' ')
+                .chain(SUFFIXES.split(' '))
+                .chain(PRE_RELEASES);
+            (run.len() > 1 || run == "x") && !old.contains(part) && !known.any(|name| name == run)
+        }
+        Part::Number(_) => false,
+    };
+    let is_foreign =
+        |sign: char| !sign.is_alphanumeric() && !".-_+ ()".contains(sign) && !before.contains(sign);
+    let is_address = after
+        .parse()
+        .is_ok_and(|address: Ipv4Addr| address.is_private());
+    let is_leap = match (&old[..], &new[..]) {
+        ([Part::Number(from), ..], [Part::Number(to), ..]) if to > from => {
+            to - from > MAJOR_STEP_MAX.max(*from)
+        }
+        // After 2.4, 2.50 is more likely 2.5 in a column with two decimals.
+        ([_, Part::Number(from @ 1..)], [_, Part::Number(to)]) => to % 10 == 0 && to / 10 > *from,
+        _ => false,
+    };
+    let problem = if new.iter().skip(1).any(is_remark) || after.contains(is_foreign) {
+        "has text that is no part of a version"
+    } else if is_address && old.len() < 4 && old.first() != new.first() {
+        "resembles an IP address"
+    } else if is_leap {
+        "is implausibly far ahead of the device's"
+    } else {
+        return Ok(());
+    };
+    Err(format!("the version \"{after}\" {problem}"))
 }
 
 #[derive(PartialEq, Eq)]
@@ -89,6 +133,9 @@ fn parts(version: &str) -> Vec<Part> {
 }
 
 const PREFIXES: &str = "v ver version rev revision rel release sw fw software firmware";
+const SUFFIXES: &str = "sp sr su mr hf cu fp pl service pack patch hotfix fix update build lts";
+/// The first number may grow by this much, or double.
+const MAJOR_STEP_MAX: u128 = 5;
 const PRE_RELEASES: [&str; 5] = ["alpha", "beta", "rc", "pre", "dev"];
 
 #[cfg(test)]
@@ -111,6 +158,24 @@ mod tests {
         }
         for text in ["n/a", "ok", "x", "see ticket 4711", "2.12?", "46024", "0"] {
             assert!(check("2.4", text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn what_only_sorts_later_is_no_later_version() {
+        for text in
+            "12/26|10.20.0.64|99.99|9.110|9.12 failed|9.12 (geplant)|9.12 予定|10.x".split('|')
+        {
+            assert!(check("9.10", text).is_err(), "{text}");
+        }
+        for (before, after) in [
+            ("2.10", "4.0.1b"),
+            ("2.10", "2.12 (build 7)"),
+            ("1.1 Neo/2", "1.2 Neo/1"),
+            ("2019.1", "2026.2"),
+            ("9.1.0.3", "10.0.0.1"),
+        ] {
+            assert_eq!(check(before, after), Ok(()));
         }
     }
 }

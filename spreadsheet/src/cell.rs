@@ -46,10 +46,11 @@ pub fn whole_number(text: &str) -> &str {
 #[must_use]
 pub fn is_placeholder(text: &str) -> bool {
     const NAMES: &str = "n/a|n.a.|n. a.|k.a.|k. a.|n.v.|null|nan|unknown|unbekannt|tbd|tba|\
-                         not available|not applicable|not known|nicht bekannt|keine angabe";
+                         not available|not applicable|not known|nicht bekannt|keine angabe|\
+                         not assigned|\\N|blank|inconnu|desconocido";
     let text = text.trim_matches(['(', ')', '<', '>', '[', ']']);
     NAMES.split('|').any(|name| name.eq_ignore_ascii_case(text))
-        || text.chars().all(|letter| "-–—?./".contains(letter))
+        || text.chars().all(|letter| "-–—?./\"〃".contains(letter))
 }
 
 /// `a-9` for `MT-4711`: each run of letters is `a`, and each run of digits is `9`.

@@ -40,10 +40,17 @@ pub fn of_text(cell: &str) -> Option<String> {
     is_changed.then(|| of_id(cell)).flatten()
 }
 
-/// The same for a version, which has neither a decimal comma nor an exponent.
+/// The same for a version, which has no decimal comma, exponent or rounding error.
 #[must_use]
 pub fn of_version(cell: &str) -> Option<String> {
-    let is_number = is_fraction(cell) && cell.contains([',', '+']);
+    // With 17 digits, the floating-point number 2.3 is 2.2999999999999998.
+    let is_float = cell.split_once('.').is_some_and(|(whole, decimals)| {
+        is_digits(whole)
+            && is_digits(decimals)
+            && decimals.len() > 6
+            && ["99999", "00000"].iter().any(|run| decimals.contains(run))
+    });
+    let is_number = is_float || (is_fraction(cell) && cell.contains([',', '+']));
     of_text(cell).or_else(|| is_number.then(|| converted("number")))
 }
 

@@ -1,6 +1,8 @@
 //! Separates the rows of a table from what surrounds them: titles, headings, totals, footers,
 //! comments and further tables.
 
+use std::collections::{HashMap, HashSet};
+
 use crate::account::{Entry, Outcome};
 use crate::cell::{has_digit, is_digits, quoted};
 use crate::conversions::is_formula_error;
@@ -28,6 +30,7 @@ impl Layout<'_> {
         let patterns = Patterns::of(rows.iter().filter(|row| row.line > self.header.line));
         let (mut data, mut skipped) = (Vec::new(), Vec::new());
         let mut other_header = None;
+        let subtotals = subtotals(&rows);
         for mut row in rows {
             let is_above = row.line < self.header.line;
             let mut kind = self.decoration(&row);
@@ -40,6 +43,13 @@ impl Layout<'_> {
             } else if kind.is_none() && self.is_header(&row) {
                 kind = Some("a further header");
                 other_header = Some(row.line).filter(|_| !data.is_empty());
+            }
+            match subtotals.get(&row.line) {
+                Some(Subtotal::Certain) => kind = kind.or(Some("a subtotal")),
+                Some(Subtotal::Probable) => row.refuse(
+                    "it has only a name and a count, like a subtotal: remove it, or complete it",
+                ),
+                None => {}
             }
             if let Some(kind) = kind {
                 let text = quoted(&row.filled().collect::<Vec<_>>().join(" "));
@@ -94,10 +104,6 @@ impl Layout<'_> {
 
     /// Whether it has labels, such as `Department:` or `Total`, each with at most one text.
     fn is_report_line(&self, row: &Row) -> bool {
-        let is_figure = |cell: &str| {
-            cell.chars()
-                .all(|letter| "0123456789.,/- %€$".contains(letter))
-        };
         let texts = row.filled().filter(|cell| !is_figure(cell));
         let texts: Vec<_> = texts.map(str::to_lowercase).collect();
         let first = row.filled().next().unwrap_or_default().to_lowercase();
@@ -113,6 +119,59 @@ impl Layout<'_> {
         });
         is_sparse && is_total && texts.len() == 1 && !first.contains([',', ';', '\t', '|'])
     }
+}
+
+enum Subtotal {
+    Certain,
+    Probable,
+}
+
+/// Finds rows such as `ICU Count,,,2` in any language, by line: they have few cells, figures, and
+/// one text, which is a value of another row with one more term.
+fn subtotals(rows: &[Row]) -> HashMap<usize, Subtotal> {
+    let values: HashSet<_> = rows
+        .iter()
+        .flat_map(Row::filled)
+        .filter(|cell| !is_figure(cell))
+        .collect();
+    let is_count = |cell: &&str| cell.parse().is_ok_and(|count: usize| count <= rows.len());
+    let (mut found, mut last_columns, mut width) = (HashMap::new(), Vec::new(), 0);
+    for row in rows {
+        let (figures, texts): (Vec<_>, Vec<_>) = row.filled().partition(|cell| is_figure(cell));
+        width = row.filled().count().max(width);
+        let ([text], [_, ..]) = (&texts[..], &figures[..]) else {
+            continue;
+        };
+        if row.filled().count() == width {
+            continue;
+        }
+        let last = text.rsplit_once(' ').map(|(group, term)| (term, group));
+        let splits = text.split_once(' ').into_iter().chain(last);
+        let added: Vec<_> = splits
+            .filter(|(term, group)| {
+                !has_digit(term) && (values.contains(group) || *group == "Grand")
+            })
+            .map(|(term, _)| term.to_lowercase())
+            .collect();
+        let columns: Vec<_> = row.cells.iter().map(String::is_empty).collect();
+        // The grand total names no group, and has the columns of the subtotals.
+        let is_alike = !added.is_empty() || columns == last_columns;
+        let subtotal = if added.iter().any(|term| is_label(term)) {
+            Subtotal::Certain
+        } else if is_alike && figures.iter().any(is_count) {
+            Subtotal::Probable
+        } else {
+            continue;
+        };
+        found.insert(row.line, subtotal);
+        last_columns = columns;
+    }
+    found
+}
+
+fn is_figure(cell: &str) -> bool {
+    cell.chars()
+        .all(|letter| "0123456789.,/- %€$".contains(letter))
 }
 
 /// Refuses the rows of a text file in which a separator too many or too few has moved the cells.

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::account::{Account, Assumed, Column, Entry, line_list};
+use crate::account::{Account, Assumed, Column, Entry, Outcome, line_list};
 use crate::cell::quoted;
 use crate::charset::{self, Charset};
 use crate::layout::{self, Layout, Origin};
@@ -93,6 +93,17 @@ impl Sheet {
             )),
             _ => Ok(()),
         }
+    }
+
+    /// Skips the readable rows for which `reason`, given the header and the row, returns one.
+    pub fn skip(&mut self, reason: impl Fn(&Row, &Row) -> Option<String>) {
+        self.rows.retain(|row| {
+            let Some(reason) = reason(&self.header, row).filter(|_| row.problem.is_none()) else {
+                return true;
+            };
+            self.skipped.push(Outcome::Skipped.at(row.line, reason));
+            false
+        });
     }
 
     /// Adds up what an import has decided about [`Sheet::rows`]; of two decisions about a row the

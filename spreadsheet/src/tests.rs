@@ -247,3 +247,13 @@ fn formulas_are_written_as_text_and_read_back() {
     assert_eq!(text, "id,make\n\"'=1;'=1\",\"'+/x, 'y\"\n");
     assert_eq!(read(text).rows[0].cells, rows[1]);
 }
+
+#[test]
+fn a_subtotal_in_any_language_is_no_data() {
+    check("101,Acme,V5,ICU\n1,,,ICU Count\n1,,,Grand Count", "tss");
+    check("101,Acme,V5,ICU\n1,,,Nombre ICU\n1,,,Nbval", "trr");
+    check(
+        "101,Acme,V5,ICU\n102,,,ICU North\n1,,,ICU 2\n2,,Cell Count",
+        "tttt",
+    );
+}

@@ -171,10 +171,9 @@ impl Grid {
 fn text(value: &DataRef<'_>, format: &str) -> String {
     match value {
         DataRef::Empty => String::new(),
-        DataRef::SharedString(text) => cell::clean(text),
-        DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
-            cell::clean(text)
-        }
+        DataRef::SharedString(text) => with_literals(cell::clean(text), format),
+        DataRef::String(text) => with_literals(cell::clean(text), format),
+        DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => cell::clean(text),
         DataRef::Int(value) => number(*value as f64, format),
         DataRef::Float(value) => number(*value, format),
         DataRef::Bool(value) => value.to_string(),
@@ -184,6 +183,18 @@ fn text(value: &DataRef<'_>, format: &str) -> String {
             format!("{year:04}-{month:02}-{day:02}")
         }
         DataRef::DateTime(_) => "#TIME!".to_owned(),
+    }
+}
+
+/// Applies a format such as `"DE"@`.
+fn with_literals(text: String, format: &str) -> String {
+    let prefix = format
+        .strip_prefix('"')
+        .and_then(|rest| rest.strip_suffix("\"@"));
+    // The format of a column also covers its header, which has no digit.
+    match prefix.filter(|prefix| !prefix.contains('"') && cell::has_digit(&text)) {
+        Some(prefix) => format!("{}{text}", prefix.trim_start()),
+        None => text,
     }
 }
 
@@ -275,6 +286,17 @@ mod tests {
             (1.25e17, "0", "1.25E+17"),
         ] {
             assert_eq!(number(value, format), expected);
+        }
+    }
+
+    #[test]
+    fn a_text_has_the_prefix_that_is_shown() {
+        for (value, format, expected) in [
+            ("77a", "\"DE\"@", "DE77a"),
+            ("Serial", "\"DE\"@", "Serial"),
+            ("77a", "@", "77a"),
+        ] {
+            assert_eq!(text(&DataRef::SharedString(value), format), expected);
         }
     }
 }

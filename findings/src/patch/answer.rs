@@ -13,6 +13,8 @@ pub struct Answer {
     pub device: String,
     /// The device's number in the maintenance system.
     pub asset_number: String,
+    /// Its serial number, which only confirms the device.
+    pub serial: String,
     /// The advisory's id, or the finding's number.
     pub advisory: String,
     /// The exported cell that shows what has changed since.
@@ -72,7 +74,7 @@ impl Columns {
                 header[*column]
             ));
         }
-        let [device, asset, advisory, reference, version, state, ..] = positions;
+        let [device, asset, _, advisory, reference, version, state, ..] = positions;
         let needed = [
             (device.or(asset), "`device` or `asset_number`"),
             (advisory, "`advisory` or `finding`"),
@@ -96,6 +98,23 @@ impl Columns {
         FIELDS.split(' ').nth(index)
     }
 
+    /// Each column of an answer that is read, with each further column of the same meaning.
+    pub(super) fn doubles(&self, header: &[String]) -> Vec<(usize, usize)> {
+        let double = |(column, cell): (usize, &String)| {
+            let cell = normal(cell);
+            let mut answered = NAMES.iter().zip(self.0).skip(IDENTIFYING_COLUMNS);
+            let (_, read) =
+                answered.find(|(names, _)| names.split(' ').any(|name| name == cell))?;
+            Some((read.filter(|read| *read != column)?, column))
+        };
+        header.iter().enumerate().filter_map(double).collect()
+    }
+
+    /// The column of the state.
+    pub(super) fn state(&self) -> Option<usize> {
+        self.0[IDENTIFYING_COLUMNS]
+    }
+
     /// The column of the new version.
     pub(super) fn new_version(&self) -> Option<usize> {
         let [.., column] = self.0;
@@ -108,7 +127,15 @@ impl Columns {
         let cells = self
             .0
             .map(|at| Some(cells.get(at?).cloned().unwrap_or_default()));
-        let [device, asset, advisory, reference, version, answered @ ..] = cells;
+        let [
+            device,
+            asset,
+            serial,
+            advisory,
+            reference,
+            version,
+            answered @ ..,
+        ] = cells;
         let given = |cell: Option<String>| cell.filter(|it| !it.is_empty());
         let [state, due, work_order, note, new_version] = answered.map(given);
         let id = |cell: String| whole_number(&half_width(&cell)).to_owned();
@@ -121,6 +148,7 @@ impl Columns {
             line,
             device: device.map(id).unwrap_or_default().to_lowercase(),
             asset_number: asset.map(id).unwrap_or_default(),
+            serial: serial.map(id).unwrap_or_default(),
             advisory: advisory.unwrap_or_default(),
             reference: given(reference),
             version,
@@ -158,14 +186,17 @@ fn normal(name: &str) -> String {
     letters.flat_map(char::to_lowercase).collect()
 }
 
+/// So many fields say what a row is about; the others are the answer.
+const IDENTIFYING_COLUMNS: usize = 6;
 const FIELDS: &str =
-    "device asset_number advisory reference version state due work_order note new_version";
+    "device asset_number serial advisory reference version state due work_order note new_version";
 
 /// In the order of the fields of [`Answer`]; the better name first.
-const NAMES: [&str; 10] = [
+const NAMES: [&str; 11] = [
     "device deviceid gerät",
     "assetnumber asset assetno assetid assettag controlnumber controlno equipmentnumber \
      equipmentno inventarnummer inventarnr",
+    "serial serialnumber serialno sn seriennummer",
     "advisory advisoryid finding",
     "reference wardreference",
     "version softwareversion currentversion",

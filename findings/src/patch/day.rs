@@ -96,6 +96,10 @@ fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, String> {
     days.retain(|it| (2000..2200).contains(&it.year()));
     days.dedup();
     match days[..] {
+        // `27.03.04` is no plan for 2004: its year is first.
+        [day] if day.year() < SHORT_YEAR_MIN && !text.contains(&day.year().to_string()) => {
+            Err(format!("the year of {text:?} is unclear: write YYYY-MM-DD"))
+        }
         [day] => Ok(day.to_string()),
         [one, other] => Err(format!(
             "{text:?} may be {one} or {other}: write it so, or import with --date-order"
@@ -105,7 +109,7 @@ fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, String> {
 }
 
 fn readings(text: &str, order: Option<DateOrder>) -> [Option<Date>; 2] {
-    let text = without_time(text).to_lowercase();
+    let text = separated(&without_time(text).to_lowercase());
     let parts = text.split(['-', '/', '.', ',', ' ']);
     let parts: Vec<_> = parts.filter(|it| !it.is_empty()).collect();
     let is_name = |part: &str| part.starts_with(char::is_alphabetic);
@@ -127,6 +131,18 @@ fn readings(text: &str, order: Option<DateOrder>) -> [Option<Date>; 2] {
         (&[one, other, year], None) => [of_parts(year, other, one), of_parts(year, one, other)],
         _ => [None; 2],
     }
+}
+
+/// Puts blanks between the parts of `2027年3月4日` and `04mar2027`.
+fn separated(text: &str) -> String {
+    if text.find('年') == Some(4) {
+        return text.replace(['年', '月', '日'], " ");
+    }
+    let month = text.trim_matches(|letter: char| letter.is_ascii_digit());
+    if month.len() == 3 && month.bytes().all(|byte| byte.is_ascii_alphabetic()) {
+        return text.replace(month, &format!(" {month} "));
+    }
+    text.to_owned()
 }
 
 fn without_time(text: &str) -> &str {
@@ -160,6 +176,9 @@ fn of_parts(year: &str, month: &str, day: &str) -> Option<Date> {
     .ok()
 }
 
+/// The earliest year that two digits are taken for.
+const SHORT_YEAR_MIN: i16 = 2020;
+
 /// Their beginnings in English, German, French and Spanish.
 const MONTHS: [&str; 12] = [
     "jan ene",
@@ -184,7 +203,7 @@ mod tests {
     fn days_are_read_as_spreadsheets_write_them() {
         let texts = "2027-03-14|2027/3/14|14.03.2027|14.3.27|3/14/27|14/03/2027 0:00|14-Mar-27|\
                      14. März 2027|Mar 14, 2027|2027-03-14T00:00:00Z|3/14/2027 12:00:00 AM|\
-                     20270314|46460";
+                     20270314|46460|2027年3月14日|14MAR2027";
         for text in texts.split('|') {
             assert_eq!(parse_day(text, None).as_deref(), Ok("2027-03-14"), "{text}");
         }
@@ -201,6 +220,8 @@ mod tests {
         for text in [
             "",
             "27-03-14",
+            "27.03.04",
+            "27年3月24日",
             "soon",
             "2027-02-30",
             "14-Mar",

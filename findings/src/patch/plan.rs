@@ -4,9 +4,11 @@ use std::collections::HashMap;
 
 use collector_api::finding::parse_number;
 use common::error::Error;
+use inventory::import::key_text;
 use inventory::{Field, edit, version_change};
 use kms_client::Client;
 use serde::Serialize;
+use spreadsheet::{cell, conversions};
 
 use super::answer::{Answer, Reported};
 use super::day::{DateOrder, Dates};
@@ -67,7 +69,7 @@ pub struct Problem {
 struct Planner<'a> {
     list: &'a WorkList,
     items: HashMap<&'a str, Vec<&'a WorkItem>>,
-    by_asset: HashMap<String, Vec<&'a str>>,
+    by_key: HashMap<(Field, String), Vec<&'a str>>,
     dates: Dates,
     /// The version that the answers have installed on a device.
     installed: HashMap<&'a str, &'a str>,
@@ -122,16 +124,20 @@ impl<'a> Planner<'a> {
         for item in &list.items {
             items.entry(&*item.device).or_default().push(item);
         }
-        let mut by_asset = HashMap::<_, Vec<_>>::new();
+        let mut by_key = HashMap::<_, Vec<_>>::new();
         for (id, fields) in &list.devices {
-            let asset = normal_asset(fields.get(Field::AssetNumber));
-            by_asset.entry(asset).or_default().push(&**id);
+            for field in [Field::AssetNumber, Field::Serial] {
+                by_key
+                    .entry(key(field, fields.get(field)))
+                    .or_default()
+                    .push(&**id);
+            }
         }
-        by_asset.remove("");
+        by_key.retain(|(_, text), _| !text.is_empty());
         Self {
             list,
             items,
-            by_asset,
+            by_key,
             dates,
             installed: HashMap::new(),
             changed: HashMap::new(),
@@ -188,7 +194,9 @@ impl<'a> Planner<'a> {
             } else {
                 before
             };
-            version_change::check(known, version).map_err(|problem| {
+            let checked = version_change::check(known, version)
+                .and_then(|()| version_change::check_form(known, version));
+            checked.map_err(|problem| {
                 format!("{problem}: correct it, or record it with `ward patch set`")
             })?;
         }
@@ -288,13 +296,43 @@ impl<'a> Planner<'a> {
         })
     }
 
+    /// The device of an answer whose identifiers agree.
     fn device(&self, answer: &Answer) -> Result<&'a str, String> {
+        let device = self.find_device(answer)?;
+        for (field, text) in [
+            (Field::AssetNumber, &answer.asset_number),
+            (Field::Serial, &answer.serial),
+        ] {
+            let (name, own) = (field.as_str(), self.list.devices[device].get(field));
+            if cell::is_placeholder(text) || key(field, text) == key(field, own) {
+                continue;
+            }
+            if let Some([other, ..]) = self.by_key.get(&key(field, text)).map(Vec::as_slice) {
+                return Err(format!(
+                    "{name} {text:?} is that of {other}, not of {device}: correct one"
+                ));
+            }
+            // A reference confirms the device, whatever a spreadsheet has made of its numbers.
+            if !own.is_empty() && answer.reference.is_none() && conversions::of_id(text).is_none() {
+                return Err(format!(
+                    "{device} has the {name} {own:?}, not {text:?}: correct one"
+                ));
+            }
+        }
+        Ok(device)
+    }
+
+    fn find_device(&self, answer: &Answer) -> Result<&'a str, String> {
         let (id, asset) = (&answer.device, &answer.asset_number);
         if !id.is_empty() {
             let known = self.list.devices.get_key_value(id).map(|(id, _)| &**id);
             return known.ok_or_else(|| format!("there is no device {id:?}"));
         }
-        match self.by_asset.get(&normal_asset(asset)).map(Vec::as_slice) {
+        match self
+            .by_key
+            .get(&key(Field::AssetNumber, asset))
+            .map(Vec::as_slice)
+        {
             Some(&[only]) => Ok(only),
             Some(_) => Err(format!("several devices have the asset number {asset:?}")),
             None if asset.is_empty() => Err("it names no device".to_owned()),
@@ -355,8 +393,11 @@ fn merged(answer: &Answer, typed: Status, current: &Status) -> Status {
 }
 
 /// Spreadsheets drop leading zeros.
-fn normal_asset(number: &str) -> String {
-    number.trim().trim_start_matches('0').to_lowercase()
+fn key(field: Field, number: &str) -> (Field, String) {
+    (
+        field,
+        key_text(field, number).trim_start_matches('0').to_owned(),
+    )
 }
 
 fn not_affected(device: &str, answer: &Answer) -> String {

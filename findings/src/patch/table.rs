@@ -1,8 +1,8 @@
 //! Reads a file of answers, and accounts for its rows.
 
-use spreadsheet::{Account, Options, Origin, Outcome, Row, Sheet, conversions};
+use spreadsheet::{Account, Options, Origin, Outcome, Row, Sheet, cell, conversions, line_list};
 
-use super::answer::{Answer, Columns};
+use super::answer::{Answer, Columns, Reported};
 use super::day::{DateOrder, Dates};
 use super::plan::{Plan, Problem};
 use super::work_list::WorkList;
@@ -22,10 +22,14 @@ pub fn read_answers(
     let sheet = sheet.ok_or("it has no table: import what `ward patch export` has written")?;
     let columns = Columns::new(&sheet.header.cells)?;
     sheet.check_not_empty()?;
+    let doubles = columns.doubles(&sheet.header.cells);
     let (mut answers, mut damaged) = (Vec::new(), Vec::new());
     for row in &sheet.rows {
         let (line, answer) = (row.line, columns.answer(row.line, &row.cells));
-        match damage(row, &answer) {
+        let mut conflicts = doubles
+            .iter()
+            .filter_map(|pair| conflict(&sheet.header, &columns, row, *pair));
+        match damage(row, &answer).or_else(|| conflicts.next()) {
             Some(message) => damaged.push(Problem { line, message }),
             None => answers.push(answer),
         }
@@ -50,7 +54,51 @@ pub fn read_answers(
             .new_version()
             .and_then(|column| sheet.note_on_versions(column)),
     );
+    let notes = doubles
+        .iter()
+        .filter_map(|pair| note_on_double(&sheet, *pair));
+    account.assumed.notes.extend(notes);
     Ok((plan, account))
+}
+
+/// Whether the ignored one of two columns of one meaning has a value of its own.
+fn differs(row: &Row, (read, ignored): (usize, usize)) -> bool {
+    !cell::is_placeholder(row.cell(ignored)) && row.cell(ignored) != row.cell(read)
+}
+
+/// Refuses two states or two new versions. A `Status` such as `Open` is the work order's.
+fn conflict(
+    header: &Row,
+    columns: &Columns,
+    row: &Row,
+    (read, ignored): (usize, usize),
+) -> Option<String> {
+    let state = |column| Reported::parse(row.cell(column)).ok();
+    let is_other_state =
+        columns.state() == Some(read) && state(ignored).is_some() && state(ignored) != state(read);
+    let is_other_version = columns.new_version() == Some(read) && differs(row, (read, ignored));
+    (is_other_state || is_other_version).then(|| {
+        let [one, other] = [read, ignored].map(|column| {
+            format!(
+                "{} is {}",
+                header.cell(column),
+                cell::quoted(row.cell(column))
+            )
+        });
+        format!("{one}, but {other}: remove one of these columns")
+    })
+}
+
+fn note_on_double(sheet: &Sheet, pair: (usize, usize)) -> Option<String> {
+    let rows = sheet.rows.iter().filter(|row| differs(row, pair));
+    let lines: Vec<_> = rows.map(|row| row.line).collect();
+    let (read, ignored) = (sheet.header.cell(pair.0), sheet.header.cell(pair.1));
+    (!lines.is_empty()).then(|| {
+        format!(
+            "{read} is read instead of {ignored}, which differs in {}",
+            line_list(&lines)
+        )
+    })
 }
 
 /// Why a row cannot be trusted to be what somebody typed.
@@ -86,6 +134,7 @@ mod tests {
             let (device, mut fields) = (format!("pump-{number}"), Fields::default());
             fields.set(Field::SoftwareVersion, "2.4");
             fields.set(Field::AssetNumber, format!("010{number}"));
+            fields.set(Field::Serial, format!("S{number}"));
             list.devices.insert(device.clone(), fields);
             list.items.push(WorkItem {
                 device,
@@ -128,7 +177,16 @@ mod tests {
     #[test]
     fn only_a_later_version_is_installed() {
         for version in [
-            "n/a", "latest", "-", "2.1", "2,12", "02. Dez", "46358", "WO 4711",
+            "n/a",
+            "latest",
+            "-",
+            "2.1",
+            "2,12",
+            "02. Dez",
+            "46358",
+            "WO 4711",
+            "2.12 failed",
+            "2.7999999999999998",
         ] {
             let text = format!("{HEADER}\n101|A-1|2.4|done|||{version}");
             let (stored, account) = import(text.as_bytes(), None);
@@ -147,5 +205,29 @@ mod tests {
             import(text.as_bytes(), Some(DateOrder::MonthFirst)).0[0],
             "pump-1 2027-03-05"
         );
+    }
+
+    #[test]
+    fn a_row_that_contradicts_itself_is_refused() {
+        for (columns, cells, refused, remark) in [
+            ("Asset No|Serial", "101|s1", 0, ""),
+            ("Serial", "1.2E+11", 0, ""),
+            ("Asset No", "102", 1, "that of pump-2"),
+            ("Serial", "S9", 1, "has the serial"),
+            ("Status", "done", 1, "but Status is"),
+            ("Status", "Scheduled", 0, ""),
+            ("Status", "Open", 0, "instead of Status"),
+            ("new_version|Installed Version", "|2.12", 1, "but Installed"),
+        ] {
+            let text =
+                format!("device|advisory|version|state|{columns}\npump-1|A-1|2.4|planned|{cells}");
+            let (stored, account) = import(text.as_bytes(), None);
+            assert_eq!(
+                (stored.len(), account.refused),
+                (1 - refused, refused),
+                "{text}"
+            );
+            assert!(account.lines(|_| false).concat().contains(remark), "{text}");
+        }
     }
 }

@@ -5,11 +5,13 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use spreadsheet::cell::{has_digit, quoted, shape};
 use spreadsheet::{Account, Sheet, line_list};
 
+use super::criticality::{is_affirmed, is_most_critical};
 use super::mapping::{Mapping, Target};
+use super::names::normal;
 use super::plan::{Outcome, Plan, PlannedRow};
 use super::record::{Form, Record};
 use super::status;
-use crate::field::Field;
+use crate::field::{Field, MOST_CRITICAL};
 use crate::phrases::first_of;
 
 /// The rows of a table, read by a mapping.
@@ -27,18 +29,25 @@ impl<'a> DeviceList<'a> {
     #[must_use]
     pub fn read(sheet: &'a Sheet, mapping: &'a Mapping) -> Self {
         let columns = mapping.columns();
-        let is_status = |index: &usize| {
-            let (name, target) = &columns[*index];
-            *target == Target::Ignored && status::is_status_column(name)
+        let ignored_with = |has_name: fn(&str) -> bool| -> Vec<usize> {
+            let ignored = (0..columns.len()).filter(|index| columns[*index].1 == Target::Ignored);
+            ignored
+                .filter(|index| has_name(&columns[*index].0))
+                .collect()
         };
-        let status_columns: Vec<_> = (0..columns.len()).filter(is_status).collect();
+        let status_columns = ignored_with(status::is_status_column);
+        let critical_columns = ignored_with(is_most_critical);
         let records = sheet.rows.iter().map(|row| {
             let read = |index: &usize| status::read(&columns[*index].0, row.cell(*index));
-            let statuses = status_columns.iter().filter_map(read);
-            Record {
-                not_in_service: statuses.max_by_key(|status| status.is_final),
-                ..Record::read(mapping, row)
+            let mut record = Record::read(mapping, row);
+            record.not_in_service = status_columns.iter().filter_map(read).collect();
+            if critical_columns
+                .iter()
+                .any(|index| is_affirmed(row.cell(*index)))
+            {
+                record.fields.set(Field::Criticality, MOST_CRITICAL);
             }
+            record
         });
         let mut records: Vec<_> = records.collect();
         drop_made_up_serials(&mut records);
@@ -64,10 +73,7 @@ impl<'a> DeviceList<'a> {
             Outcome::Unreadable | Outcome::Failed => Refused.at(row.line, &row.problem),
         };
         let field_of = |index: usize| match self.mapping.columns().get(index)?.1 {
-            Target::Ignored => self
-                .status_columns
-                .contains(&index)
-                .then(|| "status".to_owned()),
+            Target::Ignored => implied_field(self.sheet.header.cell(index)).map(str::to_owned),
             target @ (Target::Device | Target::Field(_)) => Some(target.to_string()),
         };
         let mut account = self.sheet.account(plan.rows.iter().map(decision), field_of);
@@ -97,9 +103,32 @@ impl<'a> DeviceList<'a> {
                 notes.push(format!(
                     "{name} is ignored; --map '{name}={usual}' reads it"
                 ));
+            } else if *target == Target::Ignored && implied_field(name).is_none() {
+                notes.extend(self.note_on_ignored(index, name));
             }
         }
         notes
+    }
+
+    /// Names an ignored column whose name or values suggest that it matters.
+    fn note_on_ignored(&self, index: usize, name: &str) -> Option<String> {
+        let cells: BTreeSet<_> = self.sheet.rows.iter().map(|row| row.cell(index)).collect();
+        if let Some(cell) = cells.into_iter().find(|cell| status::is_disposed(cell)) {
+            return Some(format!(
+                "{name} is ignored, and has {}; a column named Status is read",
+                quoted(cell)
+            ));
+        }
+        let stems = [("manufacturer", Field::Vendor), ("model", Field::Model)];
+        let (stem, field) = stems
+            .into_iter()
+            .find(|(stem, _)| normal(name).contains(stem))?;
+        let target = Target::Field(field);
+        let mut columns = self.mapping.columns().iter();
+        let is_read =
+            columns.any(|(other, read_as)| *read_as == target && normal(other).contains(stem));
+        (!is_read)
+            .then(|| format!("{name} is ignored; if it is the {stem}, use --map '{name}={target}'"))
     }
 
     fn notes_on_values(&self) -> Vec<String> {
@@ -113,7 +142,7 @@ impl<'a> DeviceList<'a> {
             ));
         }
         let rows = self.sheet.rows.iter().zip(&self.records);
-        let serving = rows.filter(|(_, record)| record.not_in_service.is_none());
+        let serving = rows.filter(|(_, record)| record.not_in_service.is_empty());
         let values =
             serving.flat_map(|(row, _)| self.status_columns.iter().map(|index| row.cell(*index)));
         let values: BTreeSet<_> = values
@@ -123,11 +152,20 @@ impl<'a> DeviceList<'a> {
         if !values.is_empty() {
             notes.push(format!(
                 "a status of {} is read as in service",
-                first_of(&Vec::from_iter(values), 10)
+                first_of(&Vec::from_iter(values), 100)
             ));
         }
         notes
     }
+}
+
+/// As what a column without a target is read because of its name.
+#[must_use]
+pub fn implied_field(column: &str) -> Option<&'static str> {
+    if status::is_status_column(column) {
+        return Some("status");
+    }
+    is_most_critical(column).then_some(Field::Criticality.as_str())
 }
 
 /// `123456` or `1111` may be a serial number, but not that of several assets.

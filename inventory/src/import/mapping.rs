@@ -1,6 +1,6 @@
 //! Which column of a file is which field. A mapping is kept for the header that it was made for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
@@ -10,6 +10,7 @@ use common::reason::Reason;
 use kms_client::Client;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
+use spreadsheet::{Row, Sheet};
 
 use super::names::{self, DEVICE, NAMES, PHONE, SUBLOCATION, normal, rank};
 use crate::declared::Stored;
@@ -32,6 +33,8 @@ pub enum Target {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mapping {
     columns: Vec<(String, Target)>,
+    /// The columns about which a person has decided.
+    stated: BTreeSet<usize>,
 }
 
 /// The mappings that the cluster keeps.
@@ -58,6 +61,7 @@ impl Mapping {
         }
         let mut mapping = Self {
             columns: Vec::new(),
+            stated: BTreeSet::new(),
         };
         for (index, name) in header.iter().enumerate() {
             let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -147,6 +151,7 @@ impl Mapping {
             others.for_each(|other| other.1 = Target::Ignored);
         }
         self.columns[at].1 = target;
+        self.stated.insert(at);
         Ok(())
     }
 
@@ -164,6 +169,42 @@ impl Mapping {
             "no column says which device a row is; name one with --map 'COLUMN=asset_number', or \
              as device, serial or mac",
         ))
+    }
+
+    /// Refuses to guess between two columns of one name that have different values, as below a
+    /// header of two rows, or in two tables side by side.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT`.
+    pub fn check_doubles(&self, sheet: &Sheet) -> Result<(), Error> {
+        let guessed = || {
+            self.columns
+                .iter()
+                .enumerate()
+                .filter(|(index, _)| !self.stated.contains(index))
+        };
+        let matters = |target| {
+            !matches!(
+                target,
+                Target::Ignored | Target::Field(Field::Location | Field::Contact)
+            )
+        };
+        for (first, (name, target)) in guessed().filter(|(_, column)| matters(column.1)) {
+            for (second, (other, _)) in guessed() {
+                let differs = |row: &Row| !["", row.cell(first)].contains(&row.cell(second));
+                if Self::is_same_column(name, sheet.header.cell(second))
+                    && sheet.rows.iter().any(differs)
+                {
+                    return Err(invalid(format!(
+                        "two columns are called {name}, and their values differ: choose with \
+                         --map '{name}={target}' or --map '{other}={target}'; if two tables are \
+                         side by side, move one below the other"
+                    )));
+                }
+            }
+        }
+        Ok(())
     }
 
     fn position(&self, column: &str) -> Option<usize> {
@@ -230,6 +271,9 @@ impl StoredMappings {
                 // A similar header lacks some columns.
                 let _ = mapping.set(column, target);
             }
+        }
+        if own.is_none() {
+            mapping.stated.clear();
         }
         own.is_some()
     }

@@ -2,6 +2,7 @@
 
 use crate::export::DERIVED_COLUMNS;
 use crate::field::Field;
+use crate::search::folded;
 
 /// Whether a cell looks like the name of a column of a device list.
 #[must_use]
@@ -34,13 +35,23 @@ pub(super) fn normal(name: &str) -> String {
     normal
 }
 
-/// The position of a normal name among `names`. There `#` stands for any word for a number, and `@`
-/// for any word for a version.
+/// The runs of letters and digits, in lower case and without accents.
+pub(super) fn terms(text: &str) -> Vec<String> {
+    let text = folded(&text.to_lowercase());
+    let runs = text.split(|letter: char| !letter.is_alphanumeric());
+    runs.filter(|run| !run.is_empty())
+        .map(str::to_owned)
+        .collect()
+}
+
+/// The position of a normal name among `names`. There `#` stands for any word for a number, `@` for
+/// any word for a version, and `*` for a plural or any word for a name.
 pub(super) fn rank(names: &str, name: &str) -> Option<usize> {
     names.split(' ').position(|known| {
         let endings = match known.as_bytes().last() {
             Some(b'#') => "number no nr num nummer id code",
             Some(b'@') => "version versionno ver vers rev revision revlevel release level stand",
+            Some(b'*') => "s name desc descr description text label bezeichnung",
             _ => return known == name,
         };
         let rest = name.strip_prefix(&known[..known.len() - 1]);
@@ -51,7 +62,8 @@ pub(super) fn rank(names: &str, name: &str) -> Option<usize> {
 /// The normal name without what qualifies it: `serialno` for `Equipment Serial No (label)`.
 pub(super) fn unqualified(column: &str) -> String {
     let name = normal(column.split(['(', '[']).next().unwrap_or(column));
-    let mut qualifiers = "current installed equipment device asset mfr mfg cf aktuelle".split(' ');
+    let mut qualifiers =
+        "current installed equipment device asset mfr mfg cf aktuelle networking".split(' ');
     let rest = qualifiers.find_map(|qualifier| name.strip_prefix(qualifier));
     // `Equipment Type` is no model.
     rest.filter(|rest| *rest != "type")
@@ -64,18 +76,21 @@ pub(super) const NAMES: [(Field, &str); 12] = [
     (
         Field::Vendor,
         // Beside a manufacturer, the vendor is the dealer.
-        "manufacturer hersteller make mfr mfg mfgr manuf oem manufacturername mfrname mfgname \
-         manufacturedby herstellername brand fabrikat maker fabricant fabricante produttore \
-         fabrikant producent vendor vendorname",
+        "manufacturer hersteller make mfr mfg mfgr manuf oem manufacturer* mfr* mfg* oem* \
+         manufacturedby hersteller* brand fabrikat maker fabricant fabricant* fabricante \
+         produttore fabrikant producent vendor vendor*",
     ),
     (
         Field::Model,
-        "model modell modelname model# devicetype geraetetyp typmodell modelltyp typ type \
-         typbezeichnung modellbezeichnung product productname produkt modèle modelo modello",
+        // Beside a model, the type is the kind of device.
+        "model modell modelname model# model* modell* modèle modèle* modelo modello typmodell \
+         modelltyp modeltype typemodel devicetype geraetetyp typ type typbezeichnung product \
+         productname produkt",
     ),
     (
         Field::Serial,
-        "serial serial# serien# sn snr ser# fabrik# fabrikations# herstellerserien#",
+        "serial serial# serien# sn snr ser# fabrik# fabrikations# herstellerserien# \
+         numérodesérie ndesérie númerodeserie numerodiserie serienummer",
     ),
     (
         Field::SoftwareVersion,
@@ -89,8 +104,8 @@ pub(super) const NAMES: [(Field, &str); 12] = [
     ),
     (
         Field::Location,
-        "location lokation standort currentlocation locationname aufstellort aufstellungsort \
-         einsatzort station ward ort place area bereich",
+        "location lokation standort currentlocation location* aufstellort aufstellungsort \
+         einsatzort station ward ort place area bereich lieu ubicación",
     ),
     (
         Field::Owner,
@@ -114,12 +129,13 @@ pub(super) const NAMES: [(Field, &str); 12] = [
     (
         Field::AssetNumber,
         "asset# assettag assettag# inventar# inv# inventory# control# equipment# equip# geraete# \
-         anlagen# tag# ce# biomed# ecn ident# mt# tag asset barcode",
+         anlagen# tag# ce# biomed# ecn ident# mt# tag asset barcode numérodinventaire \
+         ndinventaire númerodeinventario",
     ),
     (
         Field::Kind,
         "kind devicekind geraeteart devicecategory equipmentcategory equipmenttype assettype \
-         geraetekategorie geraetegruppe category kategorie modality",
+         geraetekategorie geraetegruppe category kategorie modality types",
     ),
 ];
 
@@ -134,3 +150,6 @@ pub(super) const PHONE: &str = "contactphone phone phone# telephone telefon tele
 
 /// Columns that are usual, and no field.
 const OTHER: &str = "id name status site role description bezeichnung comments notes bemerkung";
+
+/// What affirms the name of a column.
+pub(super) const YES: &str = "yes y true ja j wahr oui sí si x 1";

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, HashMap};
 
 use serde::Serialize;
-use spreadsheet::{cell, conversions};
+use spreadsheet::cell;
 
 use super::mapping::Target;
 use super::record::{Form, KEYS, Record, comparable, key_text};
+use super::replacement::Overwrite;
 use crate::field::{Field, Fields};
 use crate::phrases::counted;
 use crate::row::Row;
 use crate::snapshot::Snapshot;
-use crate::version_change;
 
 /// What an import would do.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -41,15 +41,6 @@ pub struct PlannedRow {
     pub problem: String,
     /// Why it is skipped, or a value of it is not taken.
     pub note: String,
-}
-
-/// Which versions of a file replace that of a device.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Versions {
-    /// A row with any other is refused: the list may be from before a patch.
-    OnlyLater,
-    /// All, but for those that a spreadsheet has changed.
-    Any,
 }
 
 /// What becomes of a row.
@@ -85,14 +76,14 @@ pub struct Change {
 impl Plan {
     /// Compares the rows of a file with the devices of a snapshot.
     #[must_use]
-    pub fn new(snapshot: &Snapshot, records: &[Record], versions: Versions) -> Self {
+    pub fn new(snapshot: &Snapshot, records: &[Record], overwrite: Overwrite) -> Self {
         let devices = Devices::new(snapshot);
         let rows = records.iter().map(|record| {
             let mut row = PlannedRow {
                 line: record.line,
                 ..PlannedRow::default()
             };
-            if let Err(problem) = devices.plan(record, versions, &mut row) {
+            if let Err(problem) = devices.plan(record, overwrite, &mut row) {
                 row.refuse(problem);
             }
             row
@@ -146,37 +137,44 @@ impl PlannedRow {
         self.not_as_observed.clear();
     }
 
-    /// Retains a version whose zeros a spreadsheet has dropped.
-    fn retain_version(&mut self) {
-        let is_shortened = |change: &Change| {
-            change.field == Field::SoftwareVersion
-                && conversions::is_shortened(&change.before, &change.after)
-        };
-        if let Some(index) = self.changes.iter().position(is_shortened) {
-            let Change { before, after, .. } = self.changes.remove(index);
-            self.note = format!(
-                "the version stays {before}, which a spreadsheet turns into {after}; \
-                 `ward device update` changes it"
-            );
-        }
+    /// Drops the changes that would lose what is known, and notes them.
+    fn retain_known(&mut self, device: &Row, overwrite: Overwrite) {
+        let mut notes = Vec::new();
+        self.changes.retain(|change| {
+            let Some(reason) = overwrite.reason_to_retain(device, change.field, &change.after)
+            else {
+                return true;
+            };
+            notes.push(reason);
+            false
+        });
+        self.note = notes.join("; ");
     }
 
-    fn check_version(&self) -> Result<(), String> {
-        let is_version = |change: &&Change| change.field == Field::SoftwareVersion;
-        let Some(Change { before, after, .. }) = self.changes.iter().find(is_version) else {
-            return Ok(());
+    /// Another serial alone is a correction. With a second difference it is another device.
+    fn check_same_device(&self) -> Result<(), String> {
+        let replaces = |field: &Field| {
+            self.changes
+                .iter()
+                .any(|change| change.field == *field && !change.before.is_empty())
         };
-        // A column with two decimals shows 2.4 as 2.40, which is a later version.
-        let is_padded = conversions::is_shortened(after, before)
-            && version_change::check(after, before).is_err();
-        let checked = if is_padded {
-            Err(format!(
-                "a spreadsheet may have made the version {after} of the device's {before}"
-            ))
-        } else {
-            version_change::check(before, after)
-        };
-        checked.map_err(|problem| format!("{problem}: correct the list, or use --any-version"))
+        let second = [
+            Field::Model,
+            Field::Vendor,
+            Field::Mac,
+            Field::SoftwareVersion,
+        ]
+        .into_iter()
+        .find(replaces);
+        match second.filter(|_| self.matched_by != "device" && replaces(&Field::Serial)) {
+            Some(field) => Err(format!(
+                "{} has its {}, but another serial and {}: correct one, or use --overwrite",
+                self.device,
+                self.matched_by,
+                field.as_str()
+            )),
+            None => Ok(()),
+        }
     }
 
     fn changes(&self, field: Field) -> bool {
@@ -186,6 +184,7 @@ impl PlannedRow {
 
 /// The enrolled devices by their keys.
 struct Devices<'a> {
+    now_ms: u64,
     by_id: BTreeMap<&'a str, &'a Row>,
     by_key: HashMap<(Field, String), Vec<&'a Row>>,
     by_observed_mac: HashMap<String, Vec<&'a Row>>,
@@ -195,6 +194,7 @@ impl<'a> Devices<'a> {
     fn new(snapshot: &'a Snapshot) -> Self {
         let rows = snapshot.rows.iter().filter(|row| row.is_enrolled());
         let mut devices = Self {
+            now_ms: snapshot.now_ms,
             by_id: rows.clone().map(|row| (&*row.id, row)).collect(),
             by_key: HashMap::new(),
             by_observed_mac: HashMap::new(),
@@ -215,7 +215,7 @@ impl<'a> Devices<'a> {
     fn plan(
         &self,
         record: &Record,
-        versions: Versions,
+        overwrite: Overwrite,
         row: &mut PlannedRow,
     ) -> Result<(), String> {
         let found = self.find(record);
@@ -224,14 +224,18 @@ impl<'a> Devices<'a> {
         }
         record.problem.clone().map_or(Ok(()), Err)?;
         let device = found.map(|found| found.map(|(device, _)| device));
-        if let Some(reason) = reason_to_skip(record, device.clone().unwrap_or_default()) {
+        if let Some(reason) =
+            reason_to_skip(record, device.clone().unwrap_or_default(), self.now_ms)
+        {
             (row.outcome, row.note) = (Outcome::Skipped, reason);
             return Ok(());
         }
         let device = device?;
         let none = Fields::default();
         row.changes = changes(device.map_or(&none, |it| &it.declared), &record.fields);
-        row.retain_version();
+        if let Some(device) = device {
+            row.retain_known(device, overwrite);
+        }
         let counts = |(target, _): &&(Target, String)| match target {
             Target::Field(field) => row.changes(*field),
             Target::Device | Target::Ignored => device.is_none(),
@@ -239,14 +243,17 @@ impl<'a> Devices<'a> {
         if let Some((_, suspect)) = record.suspects.iter().find(counts) {
             return Err(suspect.clone());
         }
-        if versions == Versions::OnlyLater {
-            row.check_version()?;
-        }
         self.check_keys(record, row)?;
         let Some(device) = device else {
             (row.device, row.outcome) = (self.new_id(record)?, Outcome::New);
             return Ok(());
         };
+        if !overwrite.identity {
+            row.check_same_device()?;
+        }
+        for change in &row.changes {
+            overwrite.check(device, change.field, &change.after)?;
+        }
         row.not_as_observed = not_as_observed(device, &record.fields);
         if row.changes.is_empty() {
             return Ok(());
@@ -347,14 +354,18 @@ impl<'a> Devices<'a> {
 }
 
 /// Why a row, which matches this device or none, is left out without being wrong.
-fn reason_to_skip(record: &Record, device: Option<&Row>) -> Option<String> {
+fn reason_to_skip(record: &Record, device: Option<&Row>, now_ms: u64) -> Option<String> {
     if record.device.starts_with('?') {
         return Some("it is an unknown host of Ward's export".to_owned());
     }
     if record.form == Form::Heading && device.is_none() {
         return Some(format!("{} is a heading", cell::quoted(record.name())));
     }
-    let status = record.not_in_service.as_ref()?;
+    let statuses = record
+        .not_in_service
+        .iter()
+        .filter(|status| status.has_begun(now_ms));
+    let status = statuses.max_by_key(|status| status.is_final)?;
     match device {
         None => Some(format!("{}, so it is not enrolled", status.cause)),
         Some(device) if !device.is_in_service() => {

@@ -2,10 +2,12 @@
 
 use spreadsheet::{Row, cell, conversions};
 
+use super::criticality::is_most_critical;
 use super::mapping::{Mapping, Target};
-use super::names::normal;
+use super::names::{normal, rank};
 use super::status::NotInService;
-use crate::field::{Field, Fields, check_length, normal_mac, standard_criticality};
+use crate::field::{Field, Fields, MOST_CRITICAL, check_length, normal_mac, standard_criticality};
+use crate::search::mac_part;
 
 /// The values of a row. An empty one means that the row says nothing of that field.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -26,7 +28,7 @@ pub struct Record {
     pub(super) cell_count: usize,
     /// Whether a cell such as `n/a` was read as empty.
     pub(super) has_placeholder: bool,
-    pub(super) not_in_service: Option<NotInService>,
+    pub(super) not_in_service: Vec<NotInService>,
 }
 
 /// How a row compares with the others of its list. That matters only if it matches no device.
@@ -128,7 +130,8 @@ pub(super) fn comparable(field: Field, value: &str) -> String {
 
 /// A key as it is compared: in any case, and a number also as a spreadsheet writes it, without
 /// leading zeros and in groups of three digits.
-pub(super) fn key_text(field: Field, value: &str) -> String {
+#[must_use]
+pub fn key_text(field: Field, value: &str) -> String {
     let text = comparable(field, cell::whole_number(value)).to_lowercase();
     let groups: Vec<_> = text.split(['.', ',', ' ']).collect();
     let is_digits = |group: &&str| !group.is_empty() && group.bytes().all(|it| it.is_ascii_digit());
@@ -153,6 +156,12 @@ fn value_of(target: Target, text: &str) -> String {
         Field::Criticality,
     ];
     match target {
+        Target::Field(Field::Criticality) if is_most_critical(&text) => MOST_CRITICAL.to_owned(),
+        Target::Field(Field::Mac)
+            if text.split(':').filter(|byte| !byte.is_empty()).count() == 6 =>
+        {
+            mac_part(&text).unwrap_or(text)
+        }
         Target::Field(field) if matched.contains(&field) => cell::half_width(&text),
         _ if is_id(target) => cell::whole_number(&cell::half_width(&text)).to_owned(),
         Target::Device | Target::Field(_) | Target::Ignored => text,
@@ -175,10 +184,12 @@ fn is_id(target: Target) -> bool {
 }
 
 /// Whether a cell is what people type for a value that they do not have.
-fn is_placeholder(target: Target, text: &str) -> bool {
+pub(super) fn is_placeholder(target: Target, text: &str) -> bool {
     const OF_NUMBERS: &str = "none na nil unk nsn nosn noserial noserialnumber notag missing \
         pending various illegible unreadable notfound notlisted notspecified defaultstring \
         tobefilledbyoem ohne keine fehlt entfaellt nichtvorhanden nichtlesbar unleserlich";
+    const OF_NAMES: &str = "none other generic various misc miscellaneous sonstige diverse \
+        seeabove ditto dito";
     let name = normal(text);
     if target == Target::Device {
         return name.is_empty();
@@ -186,7 +197,9 @@ fn is_placeholder(target: Target, text: &str) -> bool {
     let is_run = |letter: char| name.chars().all(|other| other == letter);
     let is_filler = is_run('0') || is_run('x') || (name.len() > 5 && (is_run('9') || is_run('f')));
     let is_number = is_id(target) || target == Target::Field(Field::SoftwareVersion);
+    let is_name = matches!(target, Target::Field(Field::Vendor | Field::Model));
     cell::is_placeholder(text)
+        || (is_name && (is_run('0') || rank(OF_NAMES, &name).is_some()))
         || (is_id(target) && is_filler && name.len() <= ID_BYTES_MAX)
         || (is_number && OF_NUMBERS.split(' ').any(|known| known == name))
 }

@@ -47,6 +47,14 @@ fn usual_names_of_columns_are_recognised() {
             "asset_number ignore vendor serial software_version",
         ),
         (
+            "Device;VENDOR;MANUFACTURER_DESC;Type;Model Description",
+            "device ignore vendor ignore model",
+        ),
+        (
+            "Numéro de série;Type;Modèle;Locations;Networking - MAC;Operating system - Version",
+            "serial ignore model location mac ignore",
+        ),
+        (
             "ID;Serial;Serial;;x",
             "asset_number serial ignore ignore ignore",
         ),

@@ -1,7 +1,9 @@
 //! A list of devices as people and spreadsheets save, edit and damage it.
 
-use inventory::Field::{Criticality, Location, SoftwareVersion};
-use inventory::import::{DeviceList, Mapping, Outcome, Plan, Versions, is_known_column};
+use inventory::Field::{
+    AssetNumber, Criticality, Location, Model, Serial, SoftwareVersion, Vendor,
+};
+use inventory::import::{DeviceList, Mapping, Outcome, Overwrite, Plan, is_known_column};
 use spreadsheet::testing::{csv, saved_forms, table};
 use spreadsheet::{Account, Options, Origin, Sheet};
 
@@ -16,8 +18,11 @@ pub(crate) fn import(site: &Site, bytes: &[u8]) -> Result<(Plan, Account), Strin
     )?;
     let sheet = sheet.ok_or("no header")?;
     let mapping = Mapping::propose(&sheet.header.cells).unwrap();
+    mapping
+        .check_doubles(&sheet)
+        .map_err(|error| error.to_string())?;
     let list = DeviceList::read(&sheet, &mapping);
-    let plan = Plan::new(&site.snapshot(), &list.records, Versions::OnlyLater);
+    let plan = Plan::new(&site.snapshot(), &list.records, Overwrite::default());
     let account = list.account(&plan, true);
     Ok((plan, account))
 }
@@ -107,6 +112,102 @@ fn a_criticality_that_was_stored_as_typed_is_the_standard_one() {
     assert_eq!(stored, "life-support");
     *stored = "Life Support".to_owned();
     assert_eq!(site.snapshot().rows[0].criticality, "life-support");
+}
+
+#[track_caller]
+fn check(site: &Site, text: &str, expected: &str, remark: &str) {
+    let (plan, account) = import(site, text.as_bytes()).unwrap();
+    assert_eq!(stored(&plan).concat(), expected, "{text}");
+    let lines = account.lines(|_| false).concat();
+    assert!(lines.contains(remark), "{lines}");
+}
+
+#[test]
+fn what_is_known_is_not_replaced_by_what_is_not_understood() {
+    let mut site = Site::new();
+    site.enroll(
+        "p",
+        &[
+            (AssetNumber, "0815"),
+            (Serial, "Z6"),
+            (Vendor, "Dräger"),
+            (Model, "V500"),
+            (SoftwareVersion, "2.2"),
+            (Criticality, "life-support"),
+        ],
+    );
+    for (columns, cells, expected, remark) in [
+        ("Model", "(blank)", "", "placeholder"),
+        ("Model", "muu laite", "", "is unlike"),
+        ("Model", "V5000", "", "is unlike"),
+        ("Model", "Evita V-500", "p: Evita V-500", ""),
+        ("Make", "Dealer AG", "", "is unlike"),
+        ("Make", "DRAEGER AG", "p: DRAEGER AG", ""),
+        ("Serial", "Z7", "p: Z7", ""),
+        ("Serial;Version", "Z7;2.3", "", "another serial"),
+        ("Version", "2.2999999999999998", "", "a number"),
+        ("Risk;Room", "Class 3;OR", "p: OR", "stays life-support"),
+        ("Risk", "Diagnostic", "p: diagnostic", ""),
+    ] {
+        check(
+            &site,
+            &format!("Asset;{columns}\n815;{cells}"),
+            expected,
+            remark,
+        );
+    }
+}
+
+#[test]
+fn what_a_class_declares_is_known_too() {
+    let mut site = Site::new();
+    site.enroll("p", &[]);
+    site.see("p", "N");
+    let class = inventory::Class {
+        name: "Pumpix".into(),
+        criticality: "life-support".into(),
+        ..Default::default()
+    };
+    site.declared
+        .classes
+        .insert("n".into(), crate::site::stored(class));
+    check(&site, "device;model\np;Infusion pump", "", "is unlike");
+    check(&site, "device;model;risk\np;PX-2;B", "p: PX-2", "stays");
+}
+
+#[test]
+fn a_cell_that_matters_is_read_or_named() {
+    for (columns, cells, expected, remark) in [
+        ("Risk", "High (Life Support)", "1: life-support|1", ""),
+        ("Risk", "Non-Life Support", "1: Non-Life Support|1", ""),
+        ("Risk;Life Support", "B;Yes", "1: life-support|1", ""),
+        ("Risk;Life Support", "B;No", "1: B|1", ""),
+        ("MAC", "0:9:fb:cc:d:2", "1: 00:09:fb:cc:0d:02|1", ""),
+        ("Status Description", "Disposed", "", "not enrolled"),
+        ("Disposal Date", "2001-01-02", "", "not enrolled"),
+        ("Disposal Date", "12/31/9999", "1: 1", ""),
+        ("Phase", "Disposed", "1: 1", "Phase is ignored"),
+        ("Type;OEM Model", "Pump;V5", "1: Pump|1", "--map"),
+    ] {
+        check(
+            &Site::new(),
+            &format!("Asset;{columns}\n1;{cells}"),
+            expected,
+            remark,
+        );
+    }
+}
+
+#[test]
+fn no_guess_is_made_between_two_columns_of_one_name() {
+    for text in [
+        ";Hardware;Software\nAsset;Version;Version\n1;7.0;2.10",
+        "Asset;Model;;Asset;Model\n1;V5;;2;V5",
+    ] {
+        let problem = import(&Site::new(), text.as_bytes()).unwrap_err();
+        assert!(problem.contains("two columns"), "{problem}");
+    }
+    check(&Site::new(), "Asset;Model;Model\n1;V5;V5", "1: V5|1", "");
 }
 
 /// Inserts, removes or repeats something, anywhere.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use common::error::Error;
-use inventory::import::{Plan, Versions};
+use inventory::import::{Overwrite, Plan};
 use inventory::report::{self, History, Kind, Report, SignedReport};
 use inventory::{Snapshot, collector_client};
 use kms_client::Client;
@@ -134,7 +134,7 @@ async fn make(
             .unwrap_or(path.as_os_str())
             .to_string_lossy();
         let list = file.list()?;
-        let plan = Plan::new(&snapshot, &list.records, Versions::Any);
+        let plan = Plan::new(&snapshot, &list.records, Overwrite::ALL);
         // Before a person signs, and apart from a page of HTML.
         let account = account.insert(list.account(&plan, true));
         print_note(account_text(account, |_| false).trim_end());

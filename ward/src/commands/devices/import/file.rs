@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::Args;
 use inventory::import::{
-    DeviceList, Mapping, StoredMappings, Target, is_known_column, is_status_column,
+    DeviceList, Mapping, StoredMappings, Target, implied_field, is_known_column,
 };
 use inventory::{Declared, Field};
 use kms_client::Client;
@@ -93,12 +93,8 @@ impl DeviceFile {
                 .filter_map(|row| row.cells.get(index));
             let example = cells.find(|cell| !cell.is_empty()).map_or("", |cell| cell);
             let example = example.chars().take(EXAMPLE_LETTERS_MAX).collect();
-            let is_status = *target == Target::Ignored && is_status_column(name);
-            let field = if is_status {
-                "status".to_owned()
-            } else {
-                target.to_string()
-            };
+            let implied = implied_field(name).filter(|_| *target == Target::Ignored);
+            let field = implied.map_or_else(|| target.to_string(), str::to_owned);
             table.row([name.clone(), field, example]);
         }
         print_note(table.text());
@@ -127,7 +123,10 @@ impl DeviceFile {
 
     /// Its rows, read by the mapping.
     pub(crate) fn list(&self) -> Result<DeviceList<'_>, Failure> {
-        let checked = self.mapping.check();
+        let checked = self
+            .mapping
+            .check()
+            .and_then(|()| self.mapping.check_doubles(&self.sheet));
         checked.map_err(|error| Failure::from(error).of(&self.name))?;
         Ok(DeviceList::read(&self.sheet, &self.mapping))
     }

@@ -6,7 +6,7 @@ mod view;
 use std::path::PathBuf;
 
 use clap::Args;
-use inventory::import::{self, Outcome, Plan, Versions};
+use inventory::import::{self, Outcome, Overwrite, Plan};
 use inventory::{Snapshot, phrases};
 use kms_client::Client;
 
@@ -38,6 +38,9 @@ pub(crate) struct ImportArguments {
     /// Also take a software version that is older than the device's, or cannot be compared with it.
     #[arg(long)]
     any_version: bool,
+    /// Also take a vendor, model, serial or criticality that contradicts the device's.
+    #[arg(long)]
+    overwrite: bool,
     #[command(flatten)]
     read: ReadArguments,
 }
@@ -63,12 +66,11 @@ pub(super) async fn run(
     let snapshot = Snapshot::join(&declared, &observed);
     print_notices(&snapshot.notices, Format::Json);
     file.check_readable(&declared)?;
-    let versions = if arguments.any_version {
-        Versions::Any
-    } else {
-        Versions::OnlyLater
+    let overwrite = Overwrite {
+        version: arguments.any_version,
+        identity: arguments.overwrite,
     };
-    let mut plan = Plan::new(&snapshot, &list.records, versions);
+    let mut plan = Plan::new(&snapshot, &list.records, overwrite);
     let mut written = Ok(());
     if !arguments.dry_run {
         if let Err(error) = file.store(client).await {

@@ -3,6 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use common::route::Route;
+use inventory::import::is_status_column;
 use kms_server::nearest::nearest;
 use spreadsheet::{Row, cell, conversions};
 
@@ -58,7 +59,7 @@ impl Columns {
             return Err(format!("line {line} has no column {missing}: {HEADER}"));
         }
         let named = header.cells.iter().filter(|cell| !cell.is_empty());
-        let unknown = named.filter(|cell| !Self::is_known(cell));
+        let unknown = named.filter(|cell| Self::field(cell).is_none());
         Ok(Self {
             fields,
             upstream: position(UPSTREAM)?,
@@ -73,6 +74,9 @@ impl Columns {
 
     /// As what a column with this name is read.
     pub(super) fn field(cell: &str) -> Option<String> {
+        if is_status_column(cell) {
+            return Some("status".to_owned());
+        }
         Self::is_known(cell).then(|| column_name(cell))
     }
 

@@ -187,3 +187,12 @@ fn routes_mean_the_same_in_every_saved_form() {
         assert_eq!(plan.account(&sheet).taken, 3, "{form}");
     }
 }
+
+#[test]
+fn a_disposed_device_gets_no_route() {
+    let text = "device,listen,from,service,Status\n\
+                mon-2,10.0.0.4:2,any,lab,Disposed\n\
+                mon-3,10.0.0.4:3,any,lab,Inactive";
+    check_report(text, &["Skipped line 2: Status is", "1 taken, 1 skipped"]);
+    assert_eq!(plan(text).changes().routes.len(), 1);
+}

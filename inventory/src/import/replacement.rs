@@ -1,0 +1,117 @@
+//! Which values of a list replace what is known of a device. Advisories are matched by vendor,
+//! model and version, so a wrong one resolves a finding.
+
+use collector_api::fact::HL7_SOFTWARE_PRODUCT;
+use spreadsheet::cell::{has_digit, quoted};
+use spreadsheet::conversions;
+
+use super::mapping::Target;
+use super::names::terms;
+use super::record::is_placeholder;
+use crate::field::{Field, criticality_rank};
+use crate::row::Row;
+use crate::version_change;
+
+/// The checks that a person has turned off.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Overwrite {
+    /// Takes a version that is not evidently later.
+    pub version: bool,
+    /// Takes any vendor, model, serial and criticality.
+    pub identity: bool,
+}
+
+impl Overwrite {
+    /// For a comparison, which stores nothing.
+    pub const ALL: Self = Self {
+        version: true,
+        identity: true,
+    };
+
+    /// Why the device retains its value, while the rest of the row is taken.
+    pub(super) fn reason_to_retain(
+        self,
+        device: &Row,
+        field: Field,
+        after: &str,
+    ) -> Option<String> {
+        let before = device.declared.get(field);
+        if field == Field::SoftwareVersion && conversions::is_shortened(before, after) {
+            return Some(format!(
+                "the version stays {before}, which a spreadsheet turns into {after}; \
+                 `ward device update` changes it"
+            ));
+        }
+        let rank = criticality_rank(after);
+        let is_lowered_by_unknown =
+            rank == criticality_rank("other") && rank > device.criticality_rank();
+        (field == Field::Criticality && is_lowered_by_unknown && !self.identity).then(|| {
+            format!(
+                "the criticality stays {}, since Ward cannot rank {}; --overwrite takes it",
+                device.criticality,
+                quoted(after)
+            )
+        })
+    }
+
+    /// Refuses a value that does not follow from the device's.
+    pub(super) fn check(self, device: &Row, field: Field, after: &str) -> Result<(), String> {
+        if field == Field::SoftwareVersion && !self.version {
+            return check_version(device.declared.get(field), after)
+                .map_err(|problem| format!("{problem}: correct the list, or use --any-version"));
+        }
+        match contradicted(device, field, after).filter(|_| !self.identity) {
+            Some(known) => Err(format!(
+                "the {} {} is unlike {}, by which advisories are matched with {}: correct the \
+                 list, or use --overwrite",
+                field.as_str(),
+                quoted(after),
+                quoted(known),
+                device.id
+            )),
+            None => Ok(()),
+        }
+    }
+}
+
+fn check_version(before: &str, after: &str) -> Result<(), String> {
+    // A column with two decimals shows 2.4 as 2.40, which is a later version.
+    if conversions::is_shortened(after, before) && version_change::check(after, before).is_err() {
+        return Err(format!(
+            "a spreadsheet may have made the version {after} of the device's {before}"
+        ));
+    }
+    version_change::check(before, after)
+}
+
+/// The known vendor or model, unless `after` is another spelling of it, or more precise.
+fn contradicted<'a>(device: &'a Row, field: Field, after: &str) -> Option<&'a str> {
+    let (declared, class) = (device.declared.get(field), device.class.as_ref());
+    let (known, is_alike) = if field == Field::Vendor {
+        let class = class.filter(|_| declared.is_empty());
+        let known = class.map_or(declared, |class| &class.vendor);
+        (
+            known,
+            includes(after, known) || terms(after).first() == terms(known).first(),
+        )
+    } else if field != Field::Model {
+        return None;
+    } else if declared.is_empty() {
+        // These names are often a family's, so any designation with a number is more precise.
+        let known = class.map_or(device.fact(HL7_SOFTWARE_PRODUCT), |class| &class.name);
+        (
+            known,
+            has_digit(after) || terms(after).iter().any(|term| includes(known, term)),
+        )
+    } else {
+        let vendor = device.declared.get(Field::Vendor);
+        (declared, includes(&format!("{vendor} {after}"), declared))
+    };
+    (!is_alike && !is_placeholder(Target::Field(field), known)).then_some(known)
+}
+
+/// Whether consecutive terms of a text spell the name: `MX 450` has `MX450`, and `MX4500` has not.
+fn includes(text: &str, name: &str) -> bool {
+    let (all, name) = (terms(text), terms(name).concat());
+    (1..=all.len()).any(|length| all.windows(length).any(|run| run.concat() == name))
+}
