@@ -141,8 +141,8 @@ fn add_ports(options: &mut ScanOptions, tag: &BytesStart<'_>) {
         Transport::parse(&text(tag, "protocol")),
         text(tag, "services"),
     );
-    // These scans find no open port.
-    if ["ack", "fin", "null", "xmas", "maimon"].contains(&&*text(tag, "type")) {
+    // Other scans, such as ACK, FIN and window scans, can report an open port as closed.
+    if !["syn", "connect", "udp", ""].contains(&&*text(tag, "type")) {
         return;
     }
     let ranges = services.split(',').filter_map(|range| {

@@ -149,7 +149,13 @@ impl<'a> Sink<'a> {
     }
 
     fn iso_time_ms(&mut self, text: &str) -> Option<u64> {
-        let time = text.parse::<Timestamp>().ok().or_else(|| {
+        let joined = || {
+            text.replace(" +", "+")
+                .replace(" -", "-")
+                .replace(" UTC", "Z")
+        };
+        let time = text.parse::<Timestamp>().or_else(|_| joined().parse());
+        let time = time.ok().or_else(|| {
             let time = Offset::UTC.to_timestamp(text.parse().ok()?).ok()?;
             self.assume("times without an offset are in UTC");
             Some(time)

@@ -322,11 +322,13 @@ fn times_and_fields_are_read_in_each_spelling() {
         "1.99999999e9",
         "2033-05-18 03:33:10",
         "2033-05-18T05:33:10+02:00",
+        "2033-05-18 04:33:10 +0100",
     ];
     for ts in numbers.into_iter().chain(texts.map(Value::from)) {
         let line = connection(ts).to_string();
         assert_eq!(lines(&line), expected, "{line}");
         assert_eq!(lines(&line.replace("id.", "id_")), expected);
+        assert_eq!(lines(&line.replace("id.", "id-")), expected);
     }
     let nested = json!({"ts": 1_999_999_990, "proto": "TCP",
         "id": {"orig_h": "10.7.0.1", "resp_h": "10.8.0.1", "resp_p": "104"}});
@@ -368,4 +370,21 @@ fn the_account_of_a_long_log_counts_every_row_in_few_entries() {
         account.rows.iter().map(|row| row.last_line).max(),
         Some(6_000)
     );
+}
+
+#[test]
+fn only_a_scan_that_finds_open_ports_has_tested_them() {
+    for (kind, expected) in [("syn", 1), ("connect", 1), ("window", 0), ("ack", 0)] {
+        let scan = format!(
+            r#"<nmaprun><scaninfo type="{kind}" protocol="tcp" services="23"/><host>
+            <address addr="10.7.0.9"/><extraports state="closed"/></host></nmaprun>"#
+        );
+        let mut tested = None;
+        let mut store = |_, hosts: Vec<Sighting>| {
+            tested = hosts[0].scan.as_ref().map(|scan| scan.options.ports.len());
+            Ok(())
+        };
+        read(scan.as_bytes(), 0, Sink::new(NOW_MS, &mut store, &|_| true)).unwrap();
+        assert_eq!(tested, Some(expected), "{kind}");
+    }
 }

@@ -11,14 +11,15 @@ use crate::model::{Alert, Sighting, Source};
 /// The value of a field of one entry of a log.
 pub(super) type Fields<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// A field such as `id.orig_h`, which may also be nested or be named `id_orig_h`.
+/// A field such as `id.orig_h`, which may also be nested or be named `id_orig_h` or `id-orig_h`.
 pub(super) fn json_field(object: &Value, name: &str) -> Option<String> {
     let mut value = object.get(name);
     if value.is_none() && name.contains('.') {
         let nested = name
             .split('.')
             .try_fold(object, |outer, key| outer.get(key));
-        value = nested.or_else(|| object.get(name.replace('.', "_")));
+        let renamed = |separator: &&str| object.get(name.replace('.', separator));
+        value = nested.or_else(|| SCOPE_SEPARATORS.iter().find_map(renamed));
     }
     value.filter(|value| !value.is_null()).map(json_text)
 }
@@ -110,3 +111,6 @@ fn cve(text: &str) -> Option<String> {
     let is_number = (4..=7).contains(&number.len());
     is_number.then(|| format!("CVE-{year}-{number}"))
 }
+
+/// What sites set as Zeek's `Log::default_scope_sep` instead of a dot.
+pub(super) const SCOPE_SEPARATORS: [&str; 2] = ["_", "-"];

@@ -1,6 +1,7 @@
 //! Zeek's logs as tables: a `#fields` line, then a line for each entry.
 
 use super::sink::{Format, Sink};
+use super::values::SCOPE_SEPARATORS;
 use super::zeek;
 
 /// The header that is in force.
@@ -92,9 +93,11 @@ impl Table {
     }
 
     fn set_columns(&mut self, names: &str, separator: char, sink: &mut Sink<'_>) {
-        let dotted = |name: &str| match name.strip_prefix("id_") {
-            Some(member) => format!("id.{member}"),
-            None => name.to_owned(),
+        let dotted = |name: &str| {
+            let member = SCOPE_SEPARATORS
+                .iter()
+                .find_map(|separator| name.strip_prefix("id")?.strip_prefix(separator));
+            member.map_or_else(|| name.to_owned(), |member| format!("id.{member}"))
         };
         self.columns = names.split(separator).map(dotted).collect();
         (self.separator, self.path) = (separator, self.next_path.take());

@@ -177,11 +177,19 @@ fn add_unpacking(answer: &mut ImportSightingsResponse, parts: &Parts) {
     }
 }
 
-/// Fails if rows were refused and none was taken. An empty set or a quiet log is no failure.
+/// Fails if rows were refused and none was taken. An empty set or a quiet log is no failure, even
+/// if its last line is still being written.
 fn check_readable(accounts: &[ImportAccount]) -> Result<(), Failure> {
     let mut rows = accounts.iter().flat_map(|account| &account.rows);
+    let all = sum(accounts);
+    let is_quiet = all.skipped > 0
+        && all.refused == 1
+        && rows
+            .clone()
+            .next_back()
+            .is_some_and(|row| row.outcome == REFUSED);
     match rows.find(|row| row.outcome == REFUSED) {
-        Some(row) if sum(accounts).taken == 0 => {
+        Some(row) if all.taken == 0 && !is_quiet => {
             let sentence = format!("no row was taken; line {}: {}", row.line, row.reason);
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }
@@ -201,3 +209,25 @@ fn sum(accounts: &[ImportAccount]) -> ImportAccount {
 }
 
 const PART_BYTES: u64 = IMPORT_BYTES_MAX as u64 - 2 * LINE_BYTES_MAX;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_last_line_of_a_quiet_log_may_be_unreadable() {
+        let account = |outcome: &str| ImportAccount {
+            skipped: u64::from(outcome != REFUSED),
+            refused: u64::from(outcome == REFUSED),
+            rows: vec![ImportRows {
+                outcome: outcome.to_owned(),
+                ..ImportRows::default()
+            }],
+            ..ImportAccount::default()
+        };
+        assert!(check_readable(&["skipped", REFUSED].map(account)).is_ok());
+        assert!(check_readable(&[REFUSED, "skipped"].map(account)).is_err());
+        assert!(check_readable(&["skipped", REFUSED, REFUSED].map(account)).is_err());
+        assert!(check_readable(&[account(REFUSED)]).is_err());
+    }
+}
