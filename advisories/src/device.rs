@@ -4,7 +4,7 @@ use crate::condition::{Circumstances, without_system};
 use crate::limits::NAME_CHARS_MAX;
 use crate::name::{Model, Vendor, split};
 use crate::text::clean;
-use crate::version::{Typed, Version};
+use crate::version::{Typed, Version, starts_with_addition};
 
 /// What the three fields of a product state.
 #[derive(Debug)]
@@ -22,20 +22,28 @@ impl Device {
         let [vendor_field, model, version] =
             [vendor_field, model, version].map(|field| clean(field, NAME_CHARS_MAX));
         let mut vendor = Vendor::parse(&vendor_field);
+        let brand = Vendor::leading(&split(&model));
         if vendor.is_empty() {
-            vendor = Vendor::leading(&split(&model));
+            vendor = brand;
+        } else {
+            vendor.add_brand(&brand);
         }
         let name = without_system(&model, true);
         let mut typed = Typed::parse(&without_system(&version, false));
+        // As in "Portal 8.0".
+        let last = name.split_whitespace().skip(1).last().unwrap_or_default();
+        let of_model = Version::parse(last).filter(|_| !last.ends_with(['T', 't']));
         if typed.versions.is_empty() {
-            // As in "Portal 8.0".
-            let last = name
-                .split_whitespace()
-                .skip(1)
-                .last()
-                .and_then(Version::parse);
-            let is_version = |it: &Version| it.is_unmistakable() && !name.ends_with(['T', 't']);
-            typed.versions.extend(last.filter(is_version));
+            typed
+                .versions
+                .extend(of_model.clone().filter(Version::is_unmistakable));
+            typed.of_model = of_model;
+        } else if starts_with_addition(&version) {
+            // "Portal 2020" in the version "SP1"
+            let whole = Typed::parse(&format!("{last} {version}"));
+            if whole.versions.iter().any(Version::is_release_of_year) {
+                typed = whole;
+            }
         }
         Self {
             model: Model::new(&name, &version, &vendor_field, &vendor),

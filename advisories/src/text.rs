@@ -63,7 +63,7 @@ pub(crate) fn fold(text: &str) -> String {
 }
 
 /// The runs of letters and digits.
-pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> + Clone {
     let pieces = text.split(|letter: char| !letter.is_alphanumeric());
     pieces.filter(|piece| !piece.is_empty())
 }
@@ -72,6 +72,18 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
 pub(crate) fn is_among(token: &str, list: &str) -> bool {
     let mut items = list.split_ascii_whitespace();
     items.any(|item| item.eq_ignore_ascii_case(token))
+}
+
+/// The number of a month, by its English name or at least three letters of that.
+pub(crate) fn month_named(name: &str) -> Option<u8> {
+    const MONTHS: &str =
+        "january february march april may june july august september october november december";
+    let is_named = |month: &str| {
+        let start = month.get(..name.len().max(3));
+        start.is_some_and(|start| start.eq_ignore_ascii_case(name))
+    };
+    let mut months = MONTHS.split(' ').zip(1..);
+    months.find_map(|(month, number)| is_named(month).then_some(number))
 }
 
 /// Whether there is a digit in it.

@@ -11,7 +11,8 @@ use super::proof::Proof;
 use crate::device::Device;
 use crate::entry::{Entry, Source};
 use crate::model::Content;
-use crate::name::{Fit, Level, Term, compare, split};
+use crate::name::{Fit, Form, Level, Term, compare, split};
+use crate::text::{has_digit, is_among};
 use crate::version::Versions;
 
 /// An entry that may be about the device.
@@ -58,6 +59,20 @@ impl<'a> Compared<'a> {
                 Level::Possible
             }
             Relation::Other if fit.has_model_number && fit.weight >= OTHER_VENDOR_WEIGHT_MIN => {
+                Level::Possible
+            }
+            Relation::Other
+                if fit.is_specific && !fit.has_extra && fit.weight > OTHER_VENDOR_WEIGHT_MIN =>
+            {
+                Level::Possible
+            }
+            // A short name is enough where the version can tell whether it is that product.
+            Relation::Other | Relation::Mentioned
+                if fit.level <= Level::Covered
+                    && fit.is_complete
+                    && fit.is_specific
+                    && matches!(*self.entry.versions, Versions::Some(_)) =>
+            {
                 Level::Possible
             }
             // The whole code under another name: a maker and its brand.
@@ -117,12 +132,24 @@ impl<'a> Candidate<'a> {
                     .nth(LISTED_MIN)
                     .is_some()
         };
-        let is_only =
-            device.model.is_vendor() && !device.vendor.is_in_table() && has_one_product(entries);
+        let mut names = entries.iter().flat_map(|entry| &entry.subject.names);
+        let is_vendor = device.model.is_vendor()
+            || (device.model.starts_with_vendor() && names.all(|name| name.form != Form::Full));
+        let is_only = is_vendor && !device.vendor.is_in_table() && has_one_product(entries);
+        let is_brand =
+            device.model.starts_with_vendor() && device.model.keys(|term| term.is_proper(1)) == 0;
+        let is_own_brand = |entry: &Entry| {
+            let terms = split(&entry.subject.name);
+            let mut proper = terms.iter().filter(|term| term.is_proper(3)).peekable();
+            proper.peek().is_some()
+                && proper.all(|term| device.vendor.has_all(std::slice::from_ref(term)))
+        };
         let has_model = device.model.keys(|_| true) != 0;
-        let meant = entries
-            .iter()
-            .filter(|entry| is_only || (has_model && entry.subject.is_class && !is_heading(entry)));
+        let meant = entries.iter().filter(|entry| {
+            is_only
+                || (is_brand && is_own_brand(entry))
+                || (has_model && entry.subject.is_class && !is_heading(entry))
+        });
         meant
             .map(|entry| Self {
                 entry,
@@ -140,10 +167,16 @@ impl<'a> Candidate<'a> {
             .mentions
             .near(model)
             .filter(|mention| mention.source == Source::Title);
+        let has_ranges = content
+            .entries
+            .iter()
+            .all(|entry| matches!(*entry.versions, Versions::Some(_)));
         let is_named = titles
             .filter_map(|title| compare(&title.name, model, &[]))
             .any(|fit| {
-                fit.level == Level::Exact && (fit.is_specific || fit.terms.count_ones() >= 3)
+                (fit.level == Level::Exact
+                    || (fit.level == Level::Shortened && fit.is_likely && has_ranges))
+                    && (fit.is_specific || fit.terms.count_ones() >= 3)
             });
         if !is_named || !has_one_product(&content.entries) {
             return Vec::new();
@@ -170,6 +203,28 @@ impl<'a> Candidate<'a> {
         }
     }
 
+    /// Whether a version within the entry's range settles what the names leave open. A likely name
+    /// needs any range; a shortened one needs a version that hardly two products have.
+    fn is_confirmed_by_version(&self, device: &Device) -> bool {
+        let (Some(fit), Versions::Some(_)) = (self.fit, &*self.entry.versions) else {
+            return false;
+        };
+        let is_whole_model = fit.terms.trailing_ones() as usize >= device.model.own_terms().len();
+        // Only the vendor is in doubt.
+        let is_named = fit.level <= Level::Covered
+            && self.level > fit.level
+            && fit.is_specific
+            && fit.is_complete
+            && (fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.shares_code)
+            && (is_whole_model || !device.vendor.is_in_table());
+        self.entry.subject.exceptions.is_empty()
+            && (is_named
+                || (fit.is_likely && fit.level > Level::Shortened)
+                || (!fit.has_extra
+                    && fit.level != Level::Suffix
+                    && self.entry.lists_rare_version(&device.version)))
+    }
+
     /// Whether both are variants of one product: "PXC (BACnet)" and "PXC (P2)".
     fn is_variant_of(&self, other: &Self) -> bool {
         let (own, other) = (&self.entry.subject, &other.entry.subject);
@@ -187,12 +242,22 @@ impl<'a> Candidate<'a> {
             // "Orbis Central Manager" has its own versions, but "Orbis SP" may be an "Orbis".
             let is_listed = |at| best.entry.vulnerabilities.binary_search(at).is_ok();
             let is_own_product = best.level == Level::Exact
-                && (best.terms() & !self.terms()).count_ones() >= 2
+                && ((best.terms() & !self.terms()).count_ones() >= 2 || self.shares_code())
                 && self.entry.vulnerabilities.iter().all(is_listed);
             return is_partial || is_own_product || self.is_variant_of(best);
         }
         let (own, shorter) = (&self.entry.subject.name, &best.entry.subject.name);
         is_partial && best.level == Level::Exact && own != shorter && own.starts_with(shorter)
+    }
+
+    /// Whether its name is that of the other without the model: "Orbis Control" of "Orbis 60 Control".
+    fn is_line_of(&self, other: &Self) -> bool {
+        let mut own = self.entry.subject.name.split(' ');
+        own.all(|token| is_among(token, &other.entry.subject.name))
+    }
+
+    fn shares_code(&self) -> bool {
+        self.fit.is_some_and(|fit| fit.shares_code)
     }
 
     fn terms(&self) -> u64 {
@@ -223,10 +288,26 @@ pub(super) fn outcomes<'a>(
         .map(|candidate| (*candidate, candidate.outcome(device)))
         .collect();
     if best.level > Level::Shortened || is_ambiguous(best, &all, device) {
-        return all
-            .into_iter()
-            .map(|(candidate, outcome)| (candidate.entry, uncertain(candidate.entry, outcome)))
-            .collect();
+        let is_disputed = best.level <= Level::Shortened
+            && all
+                .iter()
+                .any(|(other, outcome)| other.level == best.level && outcome.is_cleared());
+        let is_unanimous = are_all_editions_affected(&all);
+        let weigh = |(candidate, outcome): (Candidate<'a>, Outcome<'a>)| {
+            let is_affected = outcome.strength.is_inside()
+                && !is_disputed
+                && (is_unanimous || candidate.is_confirmed_by_version(device));
+            let entry = candidate.entry;
+            (
+                entry,
+                if is_affected {
+                    outcome
+                } else {
+                    uncertain(entry, outcome)
+                },
+            )
+        };
+        return all.into_iter().map(weigh).collect();
     }
     let (named, others): (Vec<_>, Vec<_>) = all
         .into_iter()
@@ -240,6 +321,8 @@ pub(super) fn outcomes<'a>(
             Level::Covered if is_inside && !is_outside => return Some((other.entry, outcome)),
             Level::Covered => may_be_inside,
             Level::Shortened => is_inside && (has_range || best.level != Level::Exact),
+            Level::Possible if other.is_line_of(best) => is_inside && has_range,
+            Level::Possible if best.shares_code() && !other.shares_code() => false,
             Level::Possible if best.level == Level::Exact => {
                 is_inside && has_range && !other.is_outdone_by(best)
             }
@@ -255,6 +338,26 @@ pub(super) fn outcomes<'a>(
         .map(|(candidate, outcome)| (candidate.entry, outcome))
         .chain(others)
         .collect()
+}
+
+/// Whether the model lacks only its edition, and its version is affected in each of several.
+fn are_all_editions_affected(all: &[(Candidate<'_>, Outcome<'_>)]) -> bool {
+    let is_affected_edition = |(candidate, outcome): &(Candidate<'_>, Outcome<'_>)| {
+        let name = &candidate.entry.subject.name;
+        outcome.strength.is_inside()
+            && matches!(*candidate.entry.versions, Versions::Some(_))
+            && candidate.fit.is_some_and(|fit| {
+                !fit.is_by_family
+                    && !fit.has_extra
+                    && (fit.has_model_number
+                        || ((fit.is_complete || fit.terms.count_ones() > 2) && !has_digit(name)))
+            })
+    };
+    let names: HashSet<_> = all
+        .iter()
+        .map(|(candidate, _)| &candidate.entry.subject.name)
+        .collect();
+    names.len() > 1 && all.iter().all(is_affected_edition)
 }
 
 /// Whether the model fits several products equally, and it matters which one it is.

@@ -3,7 +3,7 @@
 use crate::device::Device;
 use crate::entry::Entry;
 use crate::name::{Fit, Level, Name, Term, compare};
-use crate::text::has_digit;
+use crate::text::{has_digit, is_among};
 
 /// What the vendor of a device has to do with an advisory or an entry.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -54,6 +54,11 @@ impl<'a> Compared<'a> {
             && !fit.is_complete
             && subject.models.as_deref().is_some_and(has_digit)
             && device.model.keys(Term::is_number) == 0
+            && device
+                .model
+                .keys(|term| !is_among(&term.text, &subject.name))
+                .count_ones()
+                < 2
         {
             fit.level = Level::Possible;
         }
@@ -64,6 +69,7 @@ impl<'a> Compared<'a> {
                     .iter()
                     .any(|name| device.vendor.is_named_in(&name.terms))
                 || subject.vendor.is_named_in(device.model.own_terms())
+                || device.model.starts_with(&subject.vendor)
         };
         let relation = if relation == Relation::Same || is_brand() {
             Relation::Same
@@ -72,7 +78,13 @@ impl<'a> Compared<'a> {
         } else {
             relation
         };
-        Some(Self {
+        // Two large vendors use one word for unrelated products.
+        let is_coincidence = relation == Relation::Other
+            && device.vendor.is_in_table()
+            && subject.vendor.is_in_table()
+            && fit.keys.count_ones() == 1
+            && device.model.keys(Term::is_number) & !fit.keys != 0;
+        (!is_coincidence).then(|| Self {
             entry,
             fit,
             relation,

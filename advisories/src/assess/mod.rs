@@ -74,6 +74,17 @@ pub(crate) fn assess(
         .iter()
         .any(|candidate| candidate.level <= Level::Shortened);
     let found = by_entries(advisory, &candidates, device);
+    let ask = |reason| Assessment {
+        vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
+        ..Answer::Ask(reason).assessment(advisory, None)
+    };
+    if found
+        .as_ref()
+        .is_some_and(|found| found.verdict == Verdict::NotAffected)
+        && let Some(text) = resemblance::among_other_versions(content, &compared)
+    {
+        return Some(ask(format!("another entry names it too: {text}")));
+    }
     if found
         .as_ref()
         .is_some_and(|found| is_identified || found.verdict != Verdict::NotAffected)
@@ -82,10 +93,7 @@ pub(crate) fn assess(
     }
     match resemblance::search(content, device, relation, &compared) {
         Ok(searched) => found.or_else(|| absent(Proof::Unrelated(searched))),
-        Err(reason) => Some(Assessment {
-            vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
-            ..Answer::Ask(reason).assessment(advisory, None)
-        }),
+        Err(reason) => Some(ask(reason)),
     }
 }
 

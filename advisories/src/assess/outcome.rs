@@ -1,7 +1,5 @@
 //! What one entry means for a device whose model it names.
 
-use std::cmp::Ordering;
-
 use super::proof::{Answer, Proof, stated};
 use crate::device::Device;
 use crate::entry::{Entry, Status};
@@ -101,6 +99,9 @@ pub(super) fn of_entry<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> 
         Some(condition) => {
             format!("{name} is affected only {condition}; the inventory does not say")
         }
+        None if device.version.has_unread_patch() => {
+            format!("{name} is named, but {}", yours(device))
+        }
         None => return outcome,
     };
     Outcome {
@@ -149,7 +150,7 @@ fn clearing<'a>(entry: &'a Entry, device: &Device, holds: bool) -> Outcome<'a> {
 
 fn of_versions<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
     let name = &entry.subject.name;
-    let typed = &device.version.versions;
+    let typed = device.version.versions_of(name);
     let open = || {
         let reason = format!("the advisory names {}, {}", entry.versions, yours(device));
         Outcome::new(Strength::Open, reason)
@@ -166,6 +167,14 @@ fn of_versions<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
                 entry.fixes.fixed.iter().find(reached),
                 &entry.subject.models,
             ) {
+                // A list of models states nothing on versions.
+                (Some(fix), Some(_))
+                    if fix.depth() >= 3
+                        && typed.iter().all(|own| own.is(fix))
+                        && entry.subject.is_meant_by(&device.version) =>
+                {
+                    fixed(fix, fix)
+                }
                 (Some(fix), _) => {
                     Outcome::new(Strength::Possible, contradiction("all versions", fix))
                 }
@@ -179,6 +188,10 @@ fn of_versions<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
             };
         }
     };
+    let is_listed = |version: &&Version| range.listed.iter().any(|listed| version.is(listed));
+    if let Some(version) = device.version.of_model.as_ref().filter(is_listed) {
+        return Outcome::new(Strength::Covered, format!("{name} {version} is named"));
+    }
     let outcomes = typed.iter().filter_map(|it| of_version(entry, range, it));
     let outcomes: Vec<Outcome<'_>> = outcomes.collect();
     let is_unanimous = outcomes
@@ -226,16 +239,29 @@ fn of_version<'a>(entry: &'a Entry, range: &'a Range, version: &'a Version) -> O
     }
     let name = &entry.subject.name;
     let mut reached = entry.fixes.fixed.iter().filter(|fix| version.reaches(fix));
+    // Beside a fix at the end of this range, an earlier one is that of another product.
+    let has_later_fix = entry.fixes.fixed.iter().any(|fix| {
+        fix.reaches(anchor) && !version.reaches(fix) && version.shared_depth(fix) + 1 >= fix.depth()
+    });
     let is_at_end = |fix: &&Version| {
-        !fix.is(anchor)
-            && !range.versions().any(|bound| bound.is(fix))
+        !has_later_fix
+            && (range.ends().any(|end| end.is(fix))
+                || (!fix.is(anchor) && !range.versions().any(|bound| bound.is(fix))))
             && (fix.extends(anchor) || version.is(fix))
+    };
+    // "2.0 and later" was written before there was a fix.
+    let of_endless = || {
+        let is_later = |fix: &&Version| range.versions().all(|start| !start.reaches(fix));
+        let is_endless = range.has_interval() && range.ends().next().is_none();
+        version
+            .fix_among(entry.fixes.fixed.iter().filter(is_later))
+            .filter(|_| is_endless)
     };
     let affected =
         |strength, how: String| Outcome::new(strength, format!("{name} {version} {how}"));
     Some(match position {
         Position::Listed => affected(Strength::Covered, "is named".to_owned()),
-        Position::Inside => match reached.find(is_at_end) {
+        Position::Inside => match reached.find(is_at_end).or_else(of_endless) {
             Some(fix) => Outcome::new(Strength::Possible, contradiction(range, fix)),
             None => affected(Strength::Covered, format!("is named ({range})")),
         },
@@ -251,6 +277,9 @@ fn of_version<'a>(entry: &'a Entry, range: &'a Range, version: &'a Version) -> O
         }
         Position::Below => outside(range, version),
         Position::Unlisted if reached.any(|fix| version.is(fix)) => fixed(version, version),
+        Position::Unlisted if range.is_train => {
+            Outcome::new(Strength::Unstated, unsettled(range, version))
+        }
         Position::Unlisted => Outcome::new(Strength::Open, unsettled(range, version)),
         Position::Unclear | Position::AfterList | Position::Above => {
             after_range(entry, range, version, (position, anchor))
@@ -265,17 +294,35 @@ fn of_earlier_train<'a>(
     version: &'a Version,
     end: &Version,
 ) -> Option<Outcome<'a>> {
-    let fix = version.fix_among(entry.fixes.fixed.iter())?;
     let train_depth = version.shared_depth(end) + 1;
-    if version.shared_depth(fix) < train_depth || fix.depth() <= train_depth {
-        return None;
-    }
+    let is_in_train = |other: &&Version| version.shared_depth(other) >= train_depth;
     let ends = range.ends().chain(&entry.fixes.train_ends);
-    let mut own = ends
-        .filter(|end| version.shared_depth(end) >= train_depth)
-        .peekable();
-    own.peek()?;
-    own.all(|end| fix.reaches(end)).then(|| fixed(version, fix))
+    let own: Vec<_> = ends.filter(is_in_train).collect();
+    let last = own
+        .iter()
+        .find(|last| own.iter().all(|end| last.reaches(end)))?;
+    let fix = version
+        .fix_among(entry.fixes.fixed.iter())
+        .filter(is_in_train);
+    if let Some(fix) = fix.filter(|fix| fix.depth() > train_depth && fix.reaches(last)) {
+        return Some(fixed(version, fix));
+    }
+    let is_after = range
+        .intervals
+        .iter()
+        .all(|interval| interval.low.is_none())
+        && version.reaches(last)
+        && version.shared_depth(last) >= 2
+        && last.depth() > 2;
+    is_after.then(|| {
+        Outcome::new(
+            Strength::Open,
+            format!(
+                "{}, and its own releases end at {last}",
+                unsettled(range, version)
+            ),
+        )
+    })
 }
 
 /// A version at or after the end of the range is clear once it has the fix. Without a fix, only
@@ -292,11 +339,17 @@ fn after_range<'a>(
         Some(_) | None => false,
     };
     let fixes = entry.fixes.fixed.iter().filter(is_after_range);
-    let pending = fixes
-        .clone()
-        .find(|fix| version.compare(fix).is_some_and(Ordering::is_lt));
-    let reached = version.fix_among(fixes);
+    let pending = fixes.clone().find(|fix| version.may_lack(fix));
     let is_above = position == Position::Above;
+    // "Before 1.7" and "update to 1.7" agree, whatever is offered for other products.
+    let agreed = fixes.clone().find(|fix| {
+        is_above
+            && fix.is(anchor)
+            && fixes
+                .clone()
+                .all(|other| version.shared_depth(other) <= version.shared_depth(fix))
+    });
+    let reached = version.fix_among(fixes).or(agreed);
     match (reached, pending) {
         (Some(fix), _) if is_above || !version.is_series() => fixed(version, fix),
         // A fix within 3.8 shows that "3.8 and prior" means all of 3.8 before it.
@@ -309,9 +362,20 @@ fn after_range<'a>(
                 format!("{name} {version} is part of {anchor}, and the fix is {fix}"),
             )
         }
+        _ if range.is_train && position == Position::AfterList => {
+            Outcome::new(Strength::Unstated, unsettled(range, version))
+        }
         (None, Some(fix)) => {
             let reason = format!("{}, and the fix is {fix}", unsettled(range, version));
-            Outcome::new(Strength::Open, reason)
+            let is_unstated = is_above && range.is_other_train(version);
+            Outcome::new(
+                if is_unstated {
+                    Strength::Unstated
+                } else {
+                    Strength::Open
+                },
+                reason,
+            )
         }
         _ if is_above => outside(range, version),
         _ => Outcome::new(Strength::Open, unsettled(range, version)),

@@ -6,7 +6,8 @@ use super::compared::{Compared, Relation, has_one_product};
 use crate::device::Device;
 use crate::entry::{Mention, Source};
 use crate::model::Content;
-use crate::name::{Difference, Fit, Form, Level, Name, Role, Term, compare};
+use crate::name::{Difference, Fit, Form, Level, Name, Role, Term, compare, split};
+use crate::text::is_among;
 
 /// Nothing in an advisory resembles a device, but for entries that are settled. Only [`search`]
 /// makes one.
@@ -34,6 +35,20 @@ pub(super) fn search(
     if let Some(name) = name_within(content, device, relation, entries) {
         return Err(format!(
             "the advisory names {name}, which may be this model"
+        ));
+    }
+    if relation == Relation::Same
+        && entries.is_empty()
+        && let Some(name) = name_by_version(content, device)
+    {
+        return Err(format!("the advisory names this very version, for {name}"));
+    }
+    if relation == Relation::Same
+        && entries.is_empty()
+        && let Some(name) = name_in_version(content, device)
+    {
+        return Err(format!(
+            "the advisory names {name}, which this device may run"
         ));
     }
     // A name such as "cobas" has no capital to mark it.
@@ -80,6 +95,48 @@ pub(super) fn search(
         )),
         None => Ok(NoResemblance(relation)),
     }
+}
+
+/// The unread text of another product's entry, if it has the device's name: "Orbis: up to 1.5 and
+/// the associated Lumera".
+pub(super) fn among_other_versions<'a>(
+    content: &'a Content,
+    entries: &[Compared<'_>],
+) -> Option<&'a str> {
+    let own = entries.iter().find(|own| own.fit.level == Level::Exact)?;
+    let name = own.entry.subject.name.as_str();
+    let unread = content
+        .entries
+        .iter()
+        .filter(|other| !other.versions.is_read() && !other.subject.name.contains(name));
+    let mut texts = unread.filter_map(|other| Some(other.subject.text.rsplit_once(": ")?.1));
+    texts.find(|text| text.contains(name))
+}
+
+/// An entry without a proper name that lists the device's version: "Controller: 10.20.1110".
+fn name_by_version<'a>(content: &'a Content, device: &Device) -> Option<&'a str> {
+    let mut entries = content.entries.iter().filter(|entry| {
+        entry
+            .subject
+            .names
+            .iter()
+            .all(|name| name.form != Form::Full)
+    });
+    let entry = entries.find(|entry| entry.lists_rare_version(&device.version))?;
+    Some(&entry.subject.name)
+}
+
+/// The software with whose name the device's version begins: "Lumera 4.2".
+fn name_in_version<'a>(content: &'a Content, device: &Device) -> Option<&'a str> {
+    let label = split(&device.version_text)
+        .into_iter()
+        .next()
+        .filter(|label| label.is_proper(5))?;
+    let mut names = content
+        .entries
+        .iter()
+        .map(|entry| entry.subject.name.as_str());
+    names.find(|name| is_among(&label.text, name))
 }
 
 /// Whether the model only describes what the title or an entry names.
@@ -188,6 +245,9 @@ fn is_settled(
     }
     let numbers = device.model.keys(Term::is_number);
     entries.iter().any(|entry| fit.keys & !entry.fit.keys == 0)
+        || (numbers & !fit.keys != 0
+            && entries.iter().any(|entry| is_member(&entry))
+            && !is_in_entry())
         || (source == Source::Title && numbers != 0 && fit.keys & numbers == 0 && are_numbered())
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::text::{is_among, tokens};
+use crate::text::{is_among, month_named, tokens};
 
 /// The first and the last day, as `YYYYMMDD`. The numbers only order days: 0 and 32 occur.
 #[derive(Debug, Clone, Copy)]
@@ -16,20 +16,6 @@ const VERBS: &str = "released shipped manufactured produced built sold delivered
 /// A device was made at any time before such a date.
 const LATER_EVENTS: &str = "installed install installation purchased purchase bought acquired \
                             service serviced updated calibrated warranty";
-const MONTHS: [&str; 12] = [
-    "january",
-    "february",
-    "march",
-    "april",
-    "may",
-    "june",
-    "july",
-    "august",
-    "september",
-    "october",
-    "november",
-    "december",
-];
 
 impl Period {
     /// Reads "released prior to July 1 2017" or "shipped between 2016-August 2018".
@@ -43,7 +29,7 @@ impl Period {
         let verb = all.iter().position(|token| is_among(token, VERBS));
         // Without a verb, a date can stand in place of the version.
         let is_month =
-            |pair: &[&str]| MONTHS.contains(&pair[0]) && pair[1].starts_with(char::is_numeric);
+            |pair: &[&str]| month_named(pair[0]).is_some() && pair[1].starts_with(char::is_numeric);
         let is_version = !folded.contains('.') && all.windows(2).any(is_month);
         let rest = &all[verb.or(is_version.then_some(0))?..];
         let is_included = rest
@@ -123,13 +109,7 @@ fn dates(pieces: &[&str]) -> Vec<Period> {
             .ok()
             .filter(|it| (1..=31).contains(it))
     };
-    let named = |at: usize| {
-        let piece = pieces.get(at).filter(|it| it.len() >= 3)?;
-        (1..)
-            .zip(MONTHS)
-            .find(|(_, it)| it.starts_with(piece))
-            .map(|(number, _)| number)
-    };
+    let named = |at: usize| month_named(pieces.get(at)?).map(u32::from);
     let date = |at: usize, year: u32| {
         let (second, first) = (at.wrapping_sub(2), at.wrapping_sub(1));
         let of_month = |month, day| Period::new(year, (month, month), day);

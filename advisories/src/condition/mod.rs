@@ -37,7 +37,7 @@ pub(crate) struct Circumstances {
 
 /// In an option, these name nothing.
 const UNSPECIFIC: &str = "option options installed enabled battery windows server plus \
-                          revision revisions release releases";
+                          revision revisions release releases prior earlier before";
 
 impl Condition {
     /// The conditions in the name and text of an entry.
@@ -51,10 +51,13 @@ impl Condition {
                 || system::edition(&rest).is_some_and(|other| other != edition)
                 || after.starts_with([',', '/'])
                 || tokens(after).take(3).any(|token| is_among(token, "and or"));
-            found.push(Self::System {
-                edition,
-                is_example,
-            });
+            // A long list has all editions on which the product runs.
+            if after.matches(',').count() < 3 {
+                found.push(Self::System {
+                    edition,
+                    is_example,
+                });
+            }
         }
         found.extend(Period::of_entry(&folded).map(Self::Shipped));
         if let Some(serial) = serial_number(&folded) {
@@ -77,7 +80,7 @@ impl Condition {
         );
         if found.is_empty() {
             let spaced = text.replace('_', " ");
-            let rest = [" when ", "(when ", "only if ", "(if "]
+            let rest = [" when ", "(when ", "only if ", "(if ", "affected if "]
                 .iter()
                 .find_map(|cue| split_once(&spaced, cue));
             found.extend(rest.map(|(_, rest)| Self::Unread(rest.trim_end_matches(')').to_owned())));
@@ -88,7 +91,7 @@ impl Condition {
     /// The condition that a device has what `text` names.
     pub(crate) fn option(text: &str) -> Option<Self> {
         let is_specific = |term: &Term| {
-            term.has_letters(3)
+            (term.has_letters(3) || (term.is_number() && text.starts_with("option ")))
                 && (term.role != Role::Filler || term.text == "wifi")
                 && !is_among(&term.text, UNSPECIFIC)
         };
@@ -164,9 +167,11 @@ fn option_text(text: &str) -> Option<&str> {
     let (_, remarks) = split_parentheses(text);
     let only = remarks
         .iter()
-        .find_map(|remark| remark.strip_suffix(" only"));
+        .find_map(|remark| remark.strip_suffix(" only"))
+        // "(X3 for Rev M only)" is about another model.
+        .filter(|remark| !remark.contains(" for "));
     only.or_else(|| {
-        let (before, after) = split_once(text, " with ")?;
+        let (before, after) = split_once(text, " with ").or_else(|| split_once(text, "(with "))?;
         let verb = tokens(before).last().unwrap_or_default();
         let option = after.split([':', '(', ')', ',']).next()?;
         // The versions of a module are not those of the device.
@@ -181,7 +186,10 @@ fn option_text(text: &str) -> Option<&str> {
         let option = &option[..end.unwrap_or(option.len())];
         let is_system = system::edition(&fold(after)).is_some() || option.starts_with("IIS");
         let is_built_in = option.starts_with("embedded ");
-        (!is_system && !is_built_in && !is_among(verb, "shipped bundled sold")).then_some(option)
+        (!is_system
+            && !is_built_in
+            && !is_among(verb, "shipped bundled sold redistributed distributed"))
+        .then_some(option)
     })
 }
 
@@ -189,7 +197,10 @@ fn option_text(text: &str) -> Option<&str> {
 fn component(text: &str) -> Option<&str> {
     let running = split_once(text, " running ")
         .filter(|(before, _)| before.contains(':') && before.ends_with(char::is_numeric));
-    let (_, after) = running.or_else(|| split_once(text, " using the "))?;
+    let (_, after) = running
+        .or_else(|| split_once(text, " using the service "))
+        .or_else(|| split_once(text, " using the "))
+        .or_else(|| split_once(text, "versions using "))?;
     let name = after.split(':').next()?;
     (name.starts_with(char::is_uppercase) && !name.contains(char::is_numeric)).then_some(name)
 }

@@ -58,14 +58,18 @@ const FURTHER_STEPS: [&str; 4] = [
 ];
 /// A number after one of these is not the version of a fix.
 const NO_VERSION_AFTER: &str = "section chapter score from than before ios android windows tls ssl \
-                                cvss fips ieee rev supporting";
+                                cvss fips ieee rev supporting beyond above after";
 
 /// The sentences of a remediation that name versions. A vendor fix may have no verb, as in
 /// "Service Tool: v1.10". The advisory has `vulnerability_count` vulnerabilities.
 pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -> Vec<Statement> {
     let statement = |sentence: &str| {
         let lower = sentence.to_ascii_lowercase();
-        let versions = versions_in(sentence, REMAINING.iter().any(|cue| lower.contains(cue)));
+        let items = sentence
+            .split_once(": ")
+            .filter(|(introduction, _)| introduces_fixes(introduction));
+        let offers = items.map_or(sentence, |(_, items)| items);
+        let versions = versions_in(offers, REMAINING.iter().any(|cue| lower.contains(cue)));
         let is_stem = |stem: &str| tokens(&lower).any(|token| token.starts_with(stem));
         let named = cve_numbers(&lower).len() + lower.matches("cwe-").count();
         let effect = if let Some(at) = REMAINING.iter().find_map(|cue| lower.find(cue)) {
@@ -88,6 +92,33 @@ pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -
     };
     let numbered = sentences(text).into_iter().filter(|it| has_digit(it));
     numbered.filter_map(statement).collect()
+}
+
+/// Whether a list of versions after this text has fixes: "Update to the following versions".
+pub(crate) fn introduces_fixes(text: &str) -> bool {
+    let lower = sentences(text)
+        .pop()
+        .unwrap_or_default()
+        .to_ascii_lowercase();
+    let has = |cues: &[&str]| cues.iter().any(|cue| lower.contains(cue));
+    let is_offer = has(&[
+        "has released",
+        "released the following",
+        "the following update",
+        "the following fix",
+    ]) || (has(&["updat", "upgrad"]) && has(&["to the following", "to the latest"]))
+        || (has(&["new version"]) && has(&["available"]));
+    is_offer
+        && !has(&[
+            "appli",
+            "for the following",
+            "following affected",
+            "are affected",
+            " not ",
+        ])
+        && !lex(&lower)
+            .iter()
+            .any(|token| matches!(token, Token::Version(version) if version.is_unmistakable()))
 }
 
 impl Statement {
@@ -140,7 +171,8 @@ impl Fixes {
 
 /// The versions that it offers, or all if it is about what remains vulnerable.
 fn versions_in(sentence: &str, is_remaining: bool) -> Vec<Version> {
-    let is_prose = |piece: &&str| !piece.contains("://") && !piece.contains('@');
+    let is_prose =
+        |piece: &&str| !piece.contains("://") && !piece.contains('@') && !piece.contains("0.0.0.0");
     let prose: Vec<&str> = sentence.split(' ').filter(is_prose).collect();
     let lexed = lex(&prose.join(" "));
     let offered = offered(&lexed);
@@ -150,11 +182,19 @@ fn versions_in(sentence: &str, is_remaining: bool) -> Vec<Version> {
             return None;
         };
         let is_named = is_among(other(at.wrapping_sub(1)), "version versions fw");
-        let is_prefixed = version.to_string().starts_with(['V', 'v']);
+        let is_prefixed = version.to_string().starts_with(['V', 'v', 'R']);
         let introduction = other(at.wrapping_sub(if is_named { 2 } else { 1 }));
         let is_affected = is_among(other(at + 1), "and or")
             && is_among(other(at + 2), "prior earlier below lower older");
-        let is_fix = (version.is_unmistakable() || is_named || is_prefixed)
+        let is_least = other(at + 1) == "or"
+            && other(at + 2) == "later"
+            && version.depth() > 0
+            && version.to_string().starts_with(char::is_alphabetic);
+        let is_fix = (version.is_unmistakable()
+            || version.is_release_of_year()
+            || is_named
+            || is_prefixed
+            || is_least)
             && !version.is_series()
             && !is_affected
             && (is_remaining || offered.contains(&at))

@@ -1,9 +1,12 @@
 //! A product as a file lists it, and which of its texts has the versions.
 
+use super::trains::{
+    VERSION_KEYWORDS, is_dotted, split_at_release, split_at_versions, with_versions_of_name,
+};
 use crate::condition::{Condition, without_system};
 use crate::name::{Term, split};
-use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
-use crate::version::{Bound, Inclusion, Token, Version, Versions, head, is_grammar, lex};
+use crate::text::{has_digit, is_among, month_named, split_once, split_parentheses, tokens};
+use crate::version::{Token, Version, Versions, head, is_grammar, lex, starts_with_addition};
 
 /// The texts of a product, cleaned.
 #[derive(Debug, Clone, Default)]
@@ -20,6 +23,8 @@ pub(crate) struct Listing {
     pub(crate) identifiers: Vec<String>,
     /// Another product without which the entry does not apply.
     pub(crate) requires: Option<String>,
+    /// The year in which the advisory was first released, or empty.
+    pub(crate) year: String,
     /// The text is that of a relationship, and so about two products: it is only shown.
     pub(crate) is_related: bool,
 }
@@ -38,7 +43,6 @@ const EXCEPTIONS: [&str; 10] = [
     "but not ",
     "with the exception of ",
 ];
-const VERSION_KEYWORDS: &str = "version versions release releases revision revisions";
 const NO_MODELS: &str = "unknown unspecified latest various multiple some certain older legacy \
                          current none tbd see contact please refer unpatched supported";
 
@@ -74,6 +78,15 @@ impl Listing {
             let versions = of_field.with(|range| range.is_approximate |= is_narrative);
             return with_versions_of_name(name, versions);
         };
+        // "Portal 3.1: Service Pack 1 and prior"
+        if let Some((rest, last)) = split_at_release(name.trim_end())
+            && starts_with_addition(prose)
+            && let whole = format!("{last} {prose}")
+            && matches!(lex(&whole).first(), Some(Token::Version(version))
+                if (version.is_unmistakable() || version.is_release_of_year()) && version.to_string() != last)
+        {
+            return (rest.to_owned(), Versions::parse(&whole));
+        }
         let (rest_of_name, prose) = split_rest_of_name(prose, title);
         let has_date = || {
             Condition::find(prose)
@@ -86,6 +99,14 @@ impl Listing {
             }
             Versions::Unreadable if self.field.ends_with('*') => (name, Versions::Unreadable),
             Versions::Unreadable => (name, of_field.with(|range| range.is_approximate = true)),
+            // "All versions of Orbis M10" has a model, and no version.
+            Versions::Some(range)
+                if self.field.ends_with('*')
+                    && range.is_approximate
+                    && !range.versions().any(Version::is_unmistakable) =>
+            {
+                with_versions_of_name(name, of_field)
+            }
             // The grammar stopped before the versions that the field has.
             Versions::Some(range)
                 if range.is_approximate && !range.has_interval() && self.field.starts_with('<') =>
@@ -128,7 +149,15 @@ impl Listing {
         let (member, _) = rest.split_once(':')?;
         let first = tokens(member).next()?;
         let is_code = has_digit(first) && split(first).first()?.has_letters(2);
-        (is_code && !member.contains('.')).then_some(member)
+        let is_name = self.is_heading()
+            && !is_among(first, "note")
+            && split(member).iter().any(Term::is_distinctive);
+        ((is_code || is_name) && !member.contains('.')).then_some(member)
+    }
+
+    /// Whether the name lists several products, of which the text names one.
+    pub(super) fn is_heading(&self) -> bool {
+        self.name.contains([',', '/']) || self.name.contains(" and ")
     }
 
     /// Whether it has dates or serial numbers in place of versions.
@@ -169,6 +198,48 @@ impl Listing {
         (rest, excepted)
     }
 
+    /// "Made prior to August 28" means the year of the advisory.
+    pub(super) fn with_year(mut self) -> Self {
+        for text in [&mut self.text, &mut self.field] {
+            let mut last = text.rsplit([' ', '<']);
+            if last.next().is_some_and(|day| day.parse::<u8>().is_ok())
+                && last.next().and_then(month_named).is_some()
+            {
+                *text = format!("{text} {}", self.year);
+            }
+        }
+        self
+    }
+
+    /// The product that the text names with its own versions: "4.0 included in Orbis 2.1".
+    pub(crate) fn host(&self) -> Option<Self> {
+        let (_, host) = split_once(&self.text, " included in ")?;
+        (split_at_versions(host).0 != host).then(|| Self {
+            name: host.to_owned(),
+            field: String::new(),
+            identifiers: Vec::new(),
+            is_related: true,
+            ..self.clone()
+        })
+    }
+
+    /// The code of "v8.x model 35700BAX".
+    pub(super) fn model_number(&self) -> Option<&str> {
+        let (_, versions) = self.text.rsplit_once(':')?;
+        let (_, code) = split_once(versions, " model ")?;
+        (code.len() >= 5 && has_digit(code) && !code.contains(' ')).then_some(code)
+    }
+
+    /// The name after "formerly known as".
+    pub(super) fn former_name(&self) -> Option<&str> {
+        let (_, rest) = split_once(&self.text, "formerly ")
+            .or_else(|| split_once(&self.text, "including former "))?;
+        let name = rest
+            .trim_start_matches("known as ")
+            .trim_start_matches("called ");
+        name.split([')', ':', '<']).next()
+    }
+
     /// The models in the version field, if it has no versions.
     pub(super) fn models(&self) -> Option<Vec<&str>> {
         let field = self.field.as_str();
@@ -200,10 +271,20 @@ impl Listing {
     /// The end of the text, if it states the versions in prose. The field is derived from that
     /// prose, and often wrongly: `2.20` becomes `2.2`, and "through" becomes `<`.
     fn prose(&self) -> Option<&str> {
-        let after_name = split_once(&self.text, &self.name.to_ascii_lowercase());
+        // A heading before the name may have the name too.
+        let name = self.name.to_ascii_lowercase();
+        let repeated = self.text.to_ascii_lowercase().rfind(&name).filter(|at| {
+            let (before, after) = (&self.text[..*at], &self.text[at + name.len()..]);
+            (before.ends_with(": ") || before.ends_with(" - "))
+                && after.starts_with([':', ' '])
+                && !has_versions(before)
+        });
+        let after_name = split_once(&self.text[repeated.unwrap_or(0)..], &name);
         let rest = match after_name {
             Some((_, rest)) if rest.trim_start().starts_with(':') => rest.split_once(':')?.1,
-            Some(("", rest)) if self.field.contains('<') && is_part_number(rest) => return None,
+            Some(("", rest)) if self.field.contains(['<', '*']) && is_part_number(rest) => {
+                return None;
+            }
             Some(("", rest)) if !rest.contains(':') => rest,
             Some(_) | None => self.text.split_once(':')?.1,
         };
@@ -232,10 +313,20 @@ impl Listing {
             rest = after;
         }
         let is_symbolic = rest.starts_with(['<', '>', '=', '*']) || rest.starts_with("all/");
-        let has_lost_sign = rest.starts_with(['<', '>']) && Version::parse(&self.field).is_some();
+        let has_lost_sign = rest.starts_with(['<', '>'])
+            && self
+                .field
+                .split(' ')
+                .next()
+                .and_then(Version::parse)
+                .is_some();
         ((has_lost_sign || !is_symbolic) && !rest.is_empty() && !rest.contains("vers:"))
             .then_some(rest)
     }
+}
+
+fn has_versions(text: &str) -> bool {
+    text.split([' ', ':']).any(is_dotted)
 }
 
 /// One code in parentheses: `(7QB9501-0AA01)`.
@@ -298,87 +389,4 @@ fn split_rest_of_name<'a>(prose: &'a str, title: &[Term]) -> (&'a str, &'a str) 
                 .next()
                 .is_some_and(|it| is_among(it, VERSION_KEYWORDS)));
     if is_name { (first, rest) } else { ("", prose) }
-}
-
-/// For a product without a version field: "Pump 3.1", "Pump < 3.1", "Pump all versions".
-fn split_at_versions(text: &str) -> (String, Versions) {
-    let is_start = |piece: &str| {
-        piece.starts_with(['<', '>'])
-            || is_among(piece, VERSION_KEYWORDS)
-            || is_among(piece, "all prior before")
-            || piece.starts_with("vers:")
-            || is_dotted(piece)
-    };
-    let mut starts = text.match_indices(' ').map(|(at, _)| at + 1);
-    match starts.find(|at| text[*at..].split(' ').next().is_some_and(is_start)) {
-        Some(at) => (
-            text[..at].trim_end_matches([' ', ':']).to_owned(),
-            Versions::parse(&text[at..]),
-        ),
-        None => (text.to_owned(), Versions::All),
-    }
-}
-
-/// "Portal 8.0.x" in all versions is "Portal" in the versions 8.0.x.
-fn with_versions_of_name(name: String, versions: Versions) -> (String, Versions) {
-    if let Some(found) = with_train_of_name(&name, &versions) {
-        return found;
-    }
-    let (outside, _) = split_parentheses(&name);
-    let is_versions = |piece: &&str| piece.split('/').all(is_dotted);
-    let found: Vec<&str> = outside.split(' ').filter(is_versions).collect();
-    if found.is_empty() || !matches!(versions, Versions::All) {
-        return (name, versions);
-    }
-    let rest: Vec<&str> = name.split(' ').filter(|it| !is_versions(it)).collect();
-    (rest.join(" "), Versions::parse(&found.join(" ")))
-}
-
-/// "Portal V8" before V8.2 is "Portal" from V8 to before V8.2.
-fn with_train_of_name(name: &str, versions: &Versions) -> Option<(String, Versions)> {
-    let (rest, last) = name.trim_end().rsplit_once(' ')?;
-    let labelled = rest
-        .rsplit_once(' ')
-        .filter(|(_, label)| is_among(label, VERSION_KEYWORDS));
-    let rest = labelled.map_or(rest, |(name, _)| name);
-    // V60 is a model.
-    let major = last
-        .strip_prefix(['V', 'v'])
-        .or(labelled.map(|_| last))
-        .and_then(|number| number.parse::<u8>().ok());
-    // The range tells which updates of `4.4u2` are meant.
-    let numbers = last
-        .split_once('u')
-        .filter(|_| matches!(versions, Versions::Some(_)));
-    let train = Version::parse(numbers.map_or(last, |(numbers, _)| numbers))
-        .filter(|_| is_dotted(last) || major.is_some_and(|major| major <= 20))?;
-    let mut range = match versions {
-        Versions::All => return Some((rest.to_owned(), Versions::parse(last))),
-        Versions::Some(range)
-            if range.versions().all(|named| {
-                named.extends(&train) || (named.has_numbers_of(&train) && !named.is(&train))
-            }) =>
-        {
-            range.clone()
-        }
-        Versions::Some(_) | Versions::Unreadable => return None,
-    };
-    for interval in range
-        .intervals
-        .iter_mut()
-        .filter(|interval| interval.low.is_none())
-    {
-        interval.low = Some(Bound {
-            version: train.clone(),
-            inclusion: Inclusion::Included,
-        });
-        range.is_train = true;
-    }
-    Some((rest.to_owned(), Versions::Some(range)))
-}
-
-/// `3.1` and `v8.x`, but not `1.5T`.
-fn is_dotted(piece: &str) -> bool {
-    let is_version = |it: &Version| it.is_unmistakable() && !piece.ends_with('T');
-    matches!(lex(piece).as_slice(), [Token::Version(version)] if is_version(version))
 }

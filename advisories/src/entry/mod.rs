@@ -6,17 +6,18 @@ mod mentions;
 mod offered;
 mod siblings;
 mod subject;
+mod trains;
 
 use std::sync::Arc;
 
 use serde::Serialize;
 
-pub(crate) use self::fixes::{Fixes, Statement, statements};
+pub(crate) use self::fixes::{Fixes, Statement, introduces_fixes, statements};
 pub(crate) use self::listing::Listing;
 pub(crate) use self::mentions::{Mention, Mentions, Source};
 pub(crate) use self::siblings::link_siblings;
 pub(crate) use self::subject::Subject;
-use crate::version::Versions;
+use crate::version::{Typed, Versions};
 
 /// What an advisory states about one product, for some of its vulnerabilities.
 #[derive(Debug, Clone)]
@@ -83,13 +84,18 @@ impl Entry {
         }
     }
 
+    /// Whether it lists the device's version, and that has so many parts that hardly two products have it.
+    pub(crate) fn lists_rare_version(&self, typed: &Typed) -> bool {
+        let Versions::Some(range) = &*self.versions else {
+            return false;
+        };
+        let mut rare = typed.versions.iter().filter(|own| own.depth() >= 3);
+        rare.any(|own| range.listed.iter().any(|listed| own.is(listed)))
+    }
+
     pub(crate) fn summary(&self) -> EntrySummary {
         let subject = &self.subject;
-        let is_read = match &*self.versions {
-            Versions::All => true,
-            Versions::Some(range) => !range.is_approximate,
-            Versions::Unreadable => false,
-        };
+        let is_read = self.versions.is_read();
         let is_open = !subject.conditions.is_empty()
             || subject.names.is_empty()
             || self.status == Status::UnderInvestigation;

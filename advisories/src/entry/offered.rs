@@ -22,7 +22,7 @@ const OFFERS: &str = "released releases install apply download obtain provided p
 const SOLVED: &str = "fixed addressed resolved corrected remediated mitigated patched implemented \
                       available included released";
 const INSTALLED: &str = "run runs running use uses using operate operating from for on with in of \
-                         replaces supersedes affects affecting impact impacts if who";
+                         replaces supersedes affects affecting impact impacts if who than";
 /// These follow a version that needs the fix.
 const NEEDS: &str = "must need needs require requires affected vulnerable unsupported longer \
                      eligible upgraded should life";

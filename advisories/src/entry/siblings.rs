@@ -47,7 +47,7 @@ fn link(entry: &mut Entry, sibling: &Entry) {
             .train_ends
             .extend(theirs.ends().take(1).cloned());
     }
-    if theirs.is_train {
+    if theirs.is_train || !theirs.has_interval() {
         sibling
             .fixes
             .fixed

@@ -37,6 +37,7 @@ impl Subject {
     pub(crate) fn read(listing: &Listing, title: &[Term]) -> Self {
         let text = listing.text.clone();
         let (listing, excepted) = listing.without_exception();
+        let listing = listing.with_year();
         let vendor = Vendor::parse(&listing.vendor);
         let models = listing.models();
         let (name, versions) = match &models {
@@ -48,9 +49,19 @@ impl Subject {
             None => names_of(&name, &listing.family, &vendor),
         };
         if let Some(member) = listing.member().filter(|_| models.is_none()) {
+            if listing.is_heading() {
+                names.iter_mut().for_each(|line| line.form = Form::Family);
+            }
             names.extend(expand(member, &name, &vendor));
         }
-        let identifiers = listing.identifiers.iter();
+        if let Some(former) = listing.former_name() {
+            names.extend(expand(former, &name, &vendor));
+        }
+        let identifiers = listing
+            .identifiers
+            .iter()
+            .map(String::as_str)
+            .chain(listing.model_number());
         names.extend(identifiers.map(|it| Name::new(it, &name, &vendor, Form::Alias)));
         names.retain(|name| name.terms.iter().any(Term::is_key));
         names.truncate(NAMES_MAX);
@@ -134,6 +145,7 @@ fn is_class(name: &str, names: &[Name]) -> bool {
 
 /// "Station with Module" is the station, under a condition, and the module.
 fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
+    let name = &*name.replace("(R)", " ").replace("(TM)", " ");
     // The last word of a name that was cut is incomplete.
     let cut = name.rsplit_once(' ').filter(|_| name.ends_with('…'));
     let name = cut.map_or(name, |(complete, _)| complete);
@@ -141,6 +153,15 @@ fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
         .trim_end()
         .trim_end_matches(" running firmware")
         .trim_end_matches(" running software");
+    // "Orbis a web-based archive"
+    if let Some((own, description)) = name.split_once(" a ").or_else(|| name.split_once(" an "))
+        && own
+            .split(' ')
+            .next_back()
+            .is_some_and(|last| last.contains(char::is_uppercase))
+    {
+        return expand(own, &format!("{description} {context}"), vendor);
+    }
     if let Some((host, system)) = split_once(name, " running ")
         .filter(|(host, system)| has_digit(host) && !host.contains('(') && !has_digit(system))
     {

@@ -88,9 +88,9 @@ pub(super) fn align(name: &[Term], model: &[Term], tolerance: Tolerance) -> Alig
             } else if covers(named, typed) || is_misspelt(&named.text, &typed.text) {
                 Some((1, 1))
             } else {
-                let in_pieces = run(named, &model[in_model..]).map(|count| (1, count));
-                let as_one =
-                    in_pieces.or_else(|| run(typed, &name[in_name..]).map(|count| (count, 1)));
+                let in_pieces = run(named, &model[in_model..], tolerance).map(|count| (1, count));
+                let as_one = in_pieces
+                    .or_else(|| run(typed, &name[in_name..], tolerance).map(|count| (count, 1)));
                 as_one.or_else(|| {
                     (tolerance.is_loose && may_be_same_term(named, typed)).then_some((1, 1))
                 })
@@ -156,6 +156,11 @@ fn covers_number(name: &[Term], model: &[Term], tolerance: Tolerance) -> bool {
         (false, true) => {
             is_member
                 || covers(typed, named)
+                || (is_same_code
+                    && !typed.is_attached
+                    && !other.ends_with("000")
+                    && own.len() == 4
+                    && rounds_to(own, other))
                 || own.trim_start_matches('0') == other.trim_start_matches('0')
         }
         (true, true) => {
@@ -261,7 +266,7 @@ fn respaced(name: &[Term], model: &[Term]) -> Option<(usize, usize)> {
 }
 
 /// How many of `pieces` spell `whole`: `Supply Roller`, or by their initials, `PC Unit` as `PCU`.
-fn run(whole: &Term, pieces: &[Term]) -> Option<usize> {
+fn run(whole: &Term, pieces: &[Term], tolerance: Tolerance) -> Option<usize> {
     let spell = |piece_of: fn(&str) -> &str| {
         let mut rest = whole.text.as_str();
         for (count, piece) in (1..=RUN_MAX).zip(pieces) {
@@ -272,7 +277,9 @@ fn run(whole: &Term, pieces: &[Term]) -> Option<usize> {
         }
         None
     };
-    let is_abbreviation = (3..=5).contains(&whole.text.len());
+    let are_long = pieces.iter().take(2).all(|piece| piece.has_letters(4));
+    let letters_min = if tolerance.is_loose && are_long { 2 } else { 3 };
+    let is_abbreviation = (letters_min..=5).contains(&whole.text.len());
     spell(|text| text).or_else(|| is_abbreviation.then(|| spell(initial))?)
 }
 

@@ -5,13 +5,13 @@
 
 use std::cmp::Reverse;
 
-use super::align::{Tolerance, align};
+use super::align::{Alignment, Tolerance, align};
 use super::difference::Difference;
 use super::expand::{Form, Name};
 use super::model::Model;
 use super::overlap::Overlap;
 use super::terms::Term;
-use super::vocabulary::{Role, is_modality};
+use super::vocabulary::{Role, is_modality, is_platform};
 
 /// How well a name fits a model, the best first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,6 +46,12 @@ pub(crate) struct Fit {
     pub(crate) is_complete: bool,
     /// A number of the model is only among those that the name stands for.
     pub(crate) is_by_family: bool,
+    /// The model has all that identifies the product, and the rest does not contradict it.
+    pub(crate) is_likely: bool,
+    /// The model has a distinctive key that neither the name nor the title has.
+    pub(crate) has_extra: bool,
+    /// They share a long number, or a short one with its letters.
+    pub(crate) shares_code: bool,
     /// A bit for each distinctive key of the model that is a key of the name.
     pub(crate) keys: u64,
     /// A bit for each term of the model that the name or its remarks have.
@@ -87,17 +93,38 @@ pub(crate) fn compare(name: &Name, model: &Model, title: &[Term]) -> Option<Fit>
     };
     let strict = aligned(false);
     let found = (strict.name != 0).then(|| fit(strict)).flatten();
-    if found.is_some_and(|found| found.is_possible()) || name.form == Form::Package {
+    if found.is_some_and(|found| found.level <= Level::Shortened) || name.form == Form::Package {
         return found;
     }
     let loose = aligned(true);
-    let similar = (loose.name != strict.name).then(|| fit(loose)).flatten();
-    similar
-        .map(|similar| Fit {
+    let Some(similar) = (loose.name != strict.name).then(|| fit(loose)).flatten() else {
+        return found;
+    };
+    let is_likely = if similar.shares_code {
+        similar.has_extra && is_order_code(name, model, loose)
+    } else {
+        // One of several words is abbreviated.
+        similar.level <= Level::Shortened && !similar.has_extra && strict.name != 0
+    };
+    Some(match found.filter(Fit::is_possible) {
+        Some(found) => Fit {
+            is_likely: found.is_likely || is_likely,
+            ..found
+        },
+        None => Fit {
             level: similar.level.max(Level::Possible),
+            is_likely,
             ..similar
-        })
-        .or(found)
+        },
+    })
+}
+
+/// Whether the model has the name's number within a longer code: `TM221CE`, or `K774-1` of `K700`.
+fn is_order_code(name: &Name, model: &Model, alignment: Alignment) -> bool {
+    let overlap = Overlap::new(&name.terms, &model.terms, alignment);
+    overlap.model.continuations().any(|term| term.is_attached)
+        && !overlap.name.continuations().any(|term| term.is_attached)
+        && !overlap.missing().any(Term::is_number)
 }
 
 struct Comparison<'a> {
@@ -148,6 +175,9 @@ impl Comparison<'_> {
                         .all(|typed| typed.text != named.text)
             }),
             is_complete: overlap.name.own(Role::Key).next().is_none(),
+            is_likely: self.is_likely(),
+            has_extra: self.foreign().next().is_some(),
+            shares_code: overlap.has_model_number(),
             keys: overlap.model_keys(),
             terms: overlap.model.mask,
         })
@@ -213,6 +243,56 @@ impl Comparison<'_> {
         }
     }
 
+    /// Whether the name is that of the app for one operating system, and the model states none.
+    fn lacks_platform(&self) -> bool {
+        let kinds = self
+            .overlap
+            .name
+            .terms
+            .iter()
+            .filter(|term| is_platform(&term.text));
+        kinds.count() == 1
+            && self
+                .overlap
+                .name
+                .own(Role::Kind)
+                .any(|term| is_platform(&term.text))
+    }
+
+    fn is_likely(&self) -> bool {
+        let overlap = &self.overlap;
+        let has_suffix = overlap.model.has_own_suffix()
+            || overlap
+                .name
+                .continuations()
+                .any(|term| term.is_attached || term.is_variant);
+        if has_suffix || self.lacks_platform() {
+            return false;
+        }
+        if overlap.missing().next().is_none() {
+            return if self.name.form == Form::Generic {
+                !overlap.name.has_own_kind()
+                    || (self.model.starts_with_vendor() && !overlap.model.has_own_kind())
+            } else {
+                self.foreign().all(|term| term.is_variant)
+                    && (overlap.name.shared().count() > 1
+                        || !overlap.name.has_own_kind()
+                        || !overlap.model.has_own_kind())
+            };
+        }
+        // A "TP900 Comfort" is one of the "Orbis Comfort Panels".
+        if overlap.shares_member() && overlap.name.own(Role::Kind).next().is_some() {
+            return overlap.extra().any(Term::is_long_number) && !overlap.model.has_own_kind();
+        }
+        let are_other_lines = [overlap.name, overlap.model]
+            .iter()
+            .all(|side| side.own_key_from(0).is_some_and(|line| line.has_letters(4)));
+        !are_other_lines
+            && !overlap.name.has_own_prefix()
+            && overlap.keys().any(Term::is_long_number)
+            && overlap.keys().any(|term| term.has_letters(1))
+    }
+
     fn level(&self) -> Level {
         let overlap = &self.overlap;
         let is_same =
@@ -241,6 +321,8 @@ impl Comparison<'_> {
             || (overlap.model.has_own_suffix() && !has_pattern)
         {
             Level::Suffix
+        } else if self.lacks_platform() {
+            level.max(Level::Possible)
         } else {
             level
         }

@@ -3,7 +3,7 @@
 //! Terms that only one of them has are no evidence: people add and omit words. Both must state
 //! something, in the same place, that cannot be true of one product.
 
-use super::overlap::Overlap;
+use super::overlap::{Overlap, Side};
 use super::terms::Term;
 use super::vocabulary::{Role, are_exclusive, is_program};
 use crate::text::is_among;
@@ -34,16 +34,20 @@ impl Difference {
         if differs_in_kind(overlap) {
             Some(Self::Kind)
         } else if may_be_in_span(overlap)
+            || overlap.is_of_grade()
             || overlap.forks().any(|(named, typed)| {
-                is_order_code(overlap, named, typed) || may_be_placeholder(overlap, named, typed)
+                (named.is_year() && typed.is_year())
+                    || is_order_code(overlap, named, typed)
+                    || may_be_placeholder(overlap, named, typed)
             })
         {
             None
         } else if differs_in_number(overlap) {
             Some(Self::Number)
-        } else if overlap
-            .forks()
-            .any(|(named, typed)| are_other_members(overlap, named, typed))
+        } else if differs_between_keys(overlap)
+            || overlap
+                .forks()
+                .any(|(named, typed)| are_other_members(overlap, named, typed))
         {
             Some(Self::Member)
         } else {
@@ -64,7 +68,10 @@ fn may_be_placeholder(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool
     named.text.bytes().all(|letter| b"xyn".contains(&letter))
         && typed.is_number()
         && digits.is_none_or(|digits| {
-            typed.text.ends_with(digits.text.as_str()) || digits.pattern.is_some()
+            overlap
+                .extra()
+                .any(|own| own.text.ends_with(digits.text.as_str()))
+                || digits.pattern.is_some()
         })
 }
 
@@ -106,7 +113,13 @@ fn starts_order_code(terms: &[Term], first: &Term) -> bool {
         .sum();
     let has_many_letters =
         first.has_letters(4) && rest.clone().next().is_some_and(|next| next.is_joined);
-    (has_many_letters || length >= ORDER_CODE_CHARS_MIN) && rest.any(Term::is_number)
+    // `1756-L83`
+    let mut joints = rest.clone().map(|term| (term.is_number(), term.is_joined));
+    let has_numeric_prefix = first.is_long_number()
+        && joints.next() == Some((false, false))
+        && joints.next() == Some((true, true));
+    (has_numeric_prefix || has_many_letters || length >= ORDER_CODE_CHARS_MIN)
+        && rest.any(Term::is_number)
 }
 
 fn differs_in_kind(overlap: &Overlap<'_>) -> bool {
@@ -135,6 +148,19 @@ fn differs_in_kind(overlap: &Overlap<'_>) -> bool {
             .is_some_and(|last| is_among(&last.text, "server service"));
     is_client_of_server
         || kinds.any(|named| is_excluded(named) || (is_device_of_line && is_program(&named.text)))
+}
+
+/// Between two keys, a common word is part of a name: "Orbis Power Expert", "Orbis Building Expert".
+fn differs_between_keys(overlap: &Overlap<'_>) -> bool {
+    let has_own_middle = |side: Side<'_>| {
+        let keys = side.select(true).filter(|(_, term)| term.is_distinctive());
+        let ends: Vec<usize> = keys.map(|(at, _)| at).collect();
+        matches!(ends[..], [first, last] if side.terms[first + 1].is_common
+            && (first + 1..last).all(|at| !side.has(at)))
+    };
+    !overlap.keys().any(Term::is_number)
+        && has_own_middle(overlap.name)
+        && has_own_middle(overlap.model)
 }
 
 fn differs_in_number(overlap: &Overlap<'_>) -> bool {
@@ -199,6 +225,34 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
     {
         return false;
     }
+    // "Lumera L4" has the initial of its line before the number.
+    if named.is_number()
+        && typed.text.len() == 1
+        && overlap.keys().any(|line| line.first == typed.first)
+        && overlap.extra().any(|own| own.text == named.text)
+    {
+        return false;
+    }
+    // A word may describe what the name knows by a code: "Orbis TPN" and "Orbis EM2400".
+    let has_number = overlap
+        .model
+        .terms
+        .iter()
+        .any(|term| term.is_key() && term.is_number());
+    if !has_number && typed.is_proper(3) && starts_code(overlap.name.terms, named) {
+        return false;
+    }
+    // After a name of several words, a small number or "Plus" is an edition.
+    let is_edition = typed.is_variant || (typed.is_number() && !typed.is_long_number());
+    if is_edition
+        && !typed.is_attached
+        && named.has_letters(2)
+        && !named.is_variant
+        && !overlap.keys().any(Term::is_number)
+        && overlap.keys().count() >= 2
+    {
+        return false;
+    }
     let is_list = overlap.missing().filter(|term| !term.is_attached).count() >= LIST_TERMS_MIN
         && overlap.keys().count() > 1;
     let are_attached = named.is_attached && typed.is_attached;
@@ -214,7 +268,11 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
         }
         (false, true) => {
             are_attached
-                || (typed.is_long_number() && named.text.len() <= 3 && is_code())
+                || (typed.is_long_number()
+                    && named.text.len() <= 3
+                    && overlap
+                        .missing()
+                        .any(|own| own.is_number() && are_alike(own, typed)))
                 || (!typed.is_attached
                     && typed.text.len() <= 4
                     && (is_code() || !typed.is_long_number()))
@@ -223,6 +281,12 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
             are_attached || is_code() || !(named.is_long_number() || named.is_attached)
         }
     }
+}
+
+/// Whether `first` is a number, or the letters before one.
+fn starts_code(terms: &[Term], first: &Term) -> bool {
+    let mut rest = terms.iter().skip_while(|term| !std::ptr::eq(*term, first));
+    first.is_number() || rest.nth(1).is_some_and(|next| next.is_joined)
 }
 
 /// Whether a term of the name comes after all its numbers, which the model has too.

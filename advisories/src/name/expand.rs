@@ -5,7 +5,7 @@ use super::terms::{Term, append_optional, split, split_name, stems};
 use super::vendor::Vendor;
 use super::vocabulary::Role;
 use crate::limits::{NAMES_MAX, TERMS_MAX};
-use crate::text::{has_digit, is_among, split_parentheses};
+use crate::text::{has_digit, is_among, split_once, split_parentheses};
 
 /// One name of a product.
 #[derive(Debug, Clone)]
@@ -74,7 +74,9 @@ impl Name {
         let end = self
             .terms
             .iter()
-            .rposition(Term::is_key)
+            .rposition(|term| {
+                term.is_key() || (self.form == Form::Generic && term.role == Role::Kind)
+            })
             .map_or(0, |last| last + 1);
         let mut found = stems(&self.terms, Term::is_key);
         found.extend(stems(&self.terms[..end], |term| !term.is_key()));
@@ -107,12 +109,14 @@ impl Name {
         if !self.terms.iter().any(has_letters) {
             return self;
         }
-        let mut is_announced = false;
+        let (mut is_announced, mut was_catalog) = (false, false);
         for term in &mut self.terms {
+            is_announced |= was_catalog && term.is_attached;
             let is_long = term.is_long_number() && (is_announced || term.text.len() >= 5);
             if term.role == Role::Key && is_long && !term.is_joined {
                 term.role = Role::Catalog;
             }
+            was_catalog = term.role == Role::Catalog;
             is_announced = is_among(&term.text, "model number");
         }
         self
@@ -202,6 +206,19 @@ fn aliases(remark: &str) -> Vec<&str> {
         };
         return included.split([' ', '/', ',']).filter(is_code).collect();
     }
+    if let Some(("", numbers)) = split_once(remark, "part number") {
+        let is_code = |code: &&str| code.len() >= 5 && !code.contains(char::is_lowercase);
+        return numbers.split([' ', '/', ',']).filter(is_code).collect();
+    }
+    let is_code = |code: &str| {
+        code.starts_with(char::is_uppercase)
+            && has_digit(code)
+            && !code.contains('.')
+            && code.split(' ').count() <= 2
+    };
+    if remark.contains(", ") && remark.split(", ").all(is_code) {
+        return remark.split(", ").collect();
+    }
     let capitals = remark.chars().filter(char::is_ascii_uppercase).count();
     let is_short = remark.replace(" - ", "-").split([' ', '/', ',']).count() <= 2;
     if !split(remark).iter().any(Term::is_distinctive) {
@@ -246,6 +263,18 @@ fn alternatives(text: &str) -> Vec<String> {
             format!("{stem} {other}")
         });
     }
+    // The letters of `R04/08/16CPU` end each number.
+    let ending = others
+        .last()
+        .and_then(|last| last.split(' ').next())
+        .unwrap_or_default();
+    let suffix = ending.trim_start_matches(char::is_numeric);
+    if suffix.len() >= 3 && suffix != ending && suffix.chars().all(char::is_uppercase) {
+        let bare = names
+            .iter_mut()
+            .filter(|name| name.ends_with(char::is_numeric));
+        bare.for_each(|name| name.push_str(suffix));
+    }
     if !others.is_empty() {
         names.push(text.to_owned());
     }
@@ -257,6 +286,7 @@ fn segments(text: &str) -> Vec<String> {
     let mut segments: Vec<String> = Vec::new();
     let slashed = with_commas(text)
         .replace(" and ", " / ")
+        .replace(" & ", " / ")
         .replace(" or ", " / ");
     for piece in slashed
         .split(['/', ','])
@@ -282,6 +312,7 @@ fn belong_together(left: &str, right: &str) -> bool {
         || (before.role != Role::Key && after.role != Role::Key && right.len() == 1)
         || (!ends_in_number
             && is_short(after)
+            && !right.iter().any(|term| is_among(&term.text, FAMILIES))
             && !right.get(1).is_some_and(|next| next.is_attached))
         || (before.role == Role::Filler && after.role == Role::Filler)
 }

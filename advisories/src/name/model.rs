@@ -4,7 +4,7 @@ use super::align::mask;
 use super::pattern::Pattern;
 use super::terms::{Term, append_optional, family_stem, split_name, stems};
 use super::vendor::Vendor;
-use super::vocabulary::{Role, implied_by};
+use super::vocabulary::{Role, implied_by, is_common};
 use crate::text::{has_digit, is_among};
 
 /// A shorter name is within a model by chance.
@@ -32,7 +32,12 @@ impl Model {
         vendor.mark_in(&mut terms);
         mark_series(&mut terms);
         let implied_start = terms.len();
-        let implied: Vec<_> = terms.iter().filter_map(|it| implied_by(&it.text)).collect();
+        let implied: Vec<_> = terms
+            .iter()
+            .filter_map(|it| implied_by(&it.text))
+            .flat_map(str::split_whitespace)
+            .filter(|implied| terms.iter().all(|term| term.text != *implied))
+            .collect();
         append_optional(&mut terms, &implied.join(" "));
         let implied_end = terms.len();
         // Model numbers and options are often in the version field; a short number is a version.
@@ -71,6 +76,20 @@ impl Model {
         !typed.is_empty() && typed.iter().all(|term| term.role == Role::Optional)
     }
 
+    /// Whether the model field begins with the vendor's name.
+    pub(crate) fn starts_with_vendor(&self) -> bool {
+        self.implied_start > 0 && self.terms[0].role == Role::Optional
+    }
+
+    /// Whether the model field begins with the name of this company, wherever its gaps are.
+    pub(crate) fn starts_with(&self, company: &Vendor) -> bool {
+        let mut keys = company
+            .keys
+            .iter()
+            .filter(|key| key.len() > SPELT_CHARS_MIN);
+        keys.any(|key| self.joined.starts_with(key) && !is_common(key))
+    }
+
     /// A bit for each of its distinctive keys that passes the test.
     pub(crate) fn keys(&self, test: impl Fn(&Term) -> bool) -> u64 {
         mask(&self.terms, |term| term.is_distinctive() && test(term))
@@ -98,13 +117,16 @@ impl Model {
         })
     }
 
-    /// Whether it only describes the device, as "Patient monitor" does, with words of `name`.
+    /// Whether it only describes the device, as "Bedside monitor" does, with a word of `name`.
     pub(crate) fn describes(&self, name: &[Term]) -> bool {
         let pieces = self.terms.iter().filter(|term| term.role != Role::Optional);
         let is_in_name = |own: &Term| name.iter().any(|term| term.text.starts_with(&own.text));
-        pieces
-            .clone()
-            .all(|own| !own.is_distinctive() && is_in_name(own))
+        pieces.clone().all(|own| !own.is_distinctive())
+            && pieces.clone().any(|own| {
+                own.has_letters(4)
+                    && !is_among(&own.text, "system software device unit")
+                    && is_in_name(own)
+            })
             && pieces.count() >= 2
     }
 }

@@ -64,7 +64,7 @@ impl<'a> Overlap<'a> {
             let before = at.checked_sub(1).filter(|before| self.name.has(*before));
             let letters = before.map(|before| &self.name.terms[before]);
             let has_prefix = letters.is_some_and(|letters| {
-                letters.is_proper(1) && (term.is_joined || !letters.has_letters(4))
+                letters.is_proper(1) && (term.is_attached || !letters.has_letters(4))
             });
             term.is_key() && (term.is_long_number() || (term.is_number() && has_prefix))
         })
@@ -91,9 +91,19 @@ impl<'a> Overlap<'a> {
                 || is_grade(&term.text)
                 || (is_numbered && term.is_proper(2) && !term.is_attached)
         };
-        self.lacks_only_start()
-            && !self.missing().any(Term::is_number)
-            && self.keys().any(is_member)
+        self.is_of_grade()
+            || (self.lacks_only_start()
+                && !self.missing().any(Term::is_number)
+                && self.keys().any(is_member))
+    }
+
+    /// Whether the name is a grade of some kind of device, and the model a code with that grade: "Basic
+    /// Panels" and "QP600 Basic".
+    pub(super) fn is_of_grade(&self) -> bool {
+        self.keys().any(|term| is_grade(&term.text))
+            && self.name.own(Role::Kind).next().is_some()
+            && self.extra().any(Term::is_long_number)
+            && !self.missing().any(Term::is_long_number)
     }
 
     /// The pairs of keys with which name and model go on differently after a key that they share.
@@ -165,8 +175,12 @@ impl<'a> Side<'a> {
 
     /// Whether letters that the other side lacks follow a shared number.
     pub(super) fn has_own_suffix(self) -> bool {
+        // A letter behind a catalog number is its revision.
         self.continuations()
             .any(|term| term.is_joined && !term.is_number())
+            && !self
+                .shared()
+                .any(|term| term.is_number() && term.text.len() >= 5)
     }
 
     /// Whether the term is a distinctive key, and no version that was typed into the name.

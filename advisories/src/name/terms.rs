@@ -34,6 +34,11 @@ impl Term {
         self.is_number() && self.text.len() >= 3 && !self.text.contains('.')
     }
 
+    /// Whether it may be the year of a release, which is a version and no model.
+    pub(super) fn is_year(&self) -> bool {
+        !self.is_attached && matches!(self.text.parse(), Ok(2005..2040_u16))
+    }
+
     /// Whether it is at least so many letters.
     pub(crate) fn has_letters(&self, count: usize) -> bool {
         !self.is_number() && self.text.len() >= count
@@ -120,6 +125,9 @@ pub(super) fn split_name(text: &str) -> Vec<Term> {
             && is_among(&terms[at].text, "port channel ch lead inch mp kva door");
         let is_location = terms[at].is_number()
             && is_among(&terms[at - 1].text, "room ward floor building asset");
+        // The size of a screen: `12"`.
+        terms[at].is_common |=
+            terms[at].is_number() && text.contains(&format!(" {}\"", terms[at].text));
         if (is_count && is_unit) || is_location {
             (terms[at - 1].is_common, terms[at].is_common) = (true, true);
         }
@@ -227,7 +235,8 @@ fn push_runs(terms: &mut Vec<Term>, piece: &str) {
         };
         let (run, after) = rest.split_at(end.unwrap_or(rest.len()).max(first.len_utf8()));
         let text = run.trim_end_matches('.');
-        if !text.is_empty() {
+        let is_ordinal = is_joined && is_among(piece, "1st 2nd 3rd 4th 5th");
+        if !text.is_empty() && !is_ordinal {
             terms.push(Term::new(text, is_joined));
         }
         (rest, is_joined) = (after, text.len() == run.len());

@@ -13,7 +13,7 @@ pub(crate) struct Vendor {
     /// All its tokens.
     tokens: Vec<String>,
     /// For each company in the name: its first token, and all its tokens joined.
-    keys: Vec<String>,
+    pub(super) keys: Vec<String>,
     /// A bit for each line of `vendors.txt` that has it.
     lines: u128,
 }
@@ -50,7 +50,11 @@ impl Vendor {
         vendor.tokens = tokens(&folded).map(str::to_owned).collect();
         for company in folded.replace(" and ", ",").split([',', '/', '(', ';']) {
             let tokens = significant(company);
-            let first = tokens.first().filter(|first| first.len() >= 3);
+            // An initial may stand before the name.
+            let first = tokens
+                .iter()
+                .take(if company.contains(". ") { 2 } else { 1 })
+                .find(|first| first.len() >= 3);
             vendor.keys.extend(first.cloned());
             vendor.keys.push(tokens.concat());
             for count in 1..=RUN_MAX {
@@ -72,6 +76,13 @@ impl Vendor {
         let run = known_run(terms, u128::MAX).unwrap_or(0);
         let texts: Vec<&str> = terms[..run].iter().map(|it| it.text.as_str()).collect();
         Self::parse(&texts.join(" "))
+    }
+
+    /// Adds the former owners of one of its brands.
+    pub(crate) fn add_brand(&mut self, brand: &Self) {
+        if self.lines & brand.lines != 0 {
+            self.lines |= brand.lines;
+        }
     }
 
     /// Whether no company is named.
@@ -109,10 +120,23 @@ impl Vendor {
     pub(crate) fn is_related(&self, other: &Self) -> bool {
         self.lines & other.lines != 0
             || other.keys.iter().any(|key| self.resembles(key))
+            || self.shares_two_tokens(other)
             || self.is_within(other)
             || other.is_within(self)
             || self.abbreviates(other)
             || other.abbreviates(self)
+    }
+
+    /// As "GE Bently Nevada" and "Baker Hughes Bently Nevada" do.
+    fn shares_two_tokens(&self, other: &Self) -> bool {
+        let is_name = |token: &String| {
+            token.len() >= 4 && !NOISE_SET.contains(token.as_str()) && !is_common(token)
+        };
+        let mut shared = self
+            .tokens
+            .windows(2)
+            .filter(|pair| other.tokens.windows(2).any(|own| own == *pair));
+        shared.any(|pair| pair.iter().all(is_name))
     }
 
     /// Whether it is the initials of the other, of which fewer than three say too little.

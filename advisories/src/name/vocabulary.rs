@@ -30,7 +30,7 @@ const FILLERS: &str = "\
     portable handheld removable resting electrocardiograph ecg ekg holter cardiac stress testing \
     analysis hemodialysis dialysis delivery management energy generator ventilator analyzer meter \
     processing review compounder poc new version versions rtos stack all fw sw incl variants \
-    families multiple various certain framework references";
+    families multiple various certain framework references rev revision revisions ser variant using x64 x86";
 const KINDS: &str = "\
     app cloud server viewer web android ios client builds html5 telemetry receiver station \
     workstation control panel remote controller card suite crtp pacemaker";
@@ -45,18 +45,20 @@ const EXCLUSIVE: [(&str, &str); 5] = [
     ("icd", "pacemaker"),
 ];
 /// Kinds of imaging, which people leave out of a longer name.
-const MODALITIES: &str = "ct mr mri nm pet spect";
+const MODALITIES: &str = "ct mri nm pet spect";
 
 /// These tell the products of one line apart, but many lines have them.
 const ORDINARY: &str = "\
     manager portal studio enterprise central center smart pro plus lite mini open data service \
-    services tool tools utility designer explorer connect link safety secure easy one gen rev net \
-    information configuration runtime update windows master point view online mri pacs";
+    services tool tools utility designer explorer connect link safety secure easy one gen net \
+    information configuration update windows master point view online mri pacs \
+    builder loader editor nms dcs pet spect hd clinician";
 /// Many lines have these too, but one of them can be all that names a model.
-const GRADES: &str = "compact modular micro basic advanced professional standard premium expert \
+const GRADES: &str = "compact modular micro basic advanced professional  standard premium expert \
                       express classic edge max ultra universal";
 /// Endings of words such as "cytometer" and "hematology".
-const COMMON_ENDINGS: &str = "meter metry scope scopy graphy ology lyzer lyser illator fuge";
+const COMMON_ENDINGS: &str = "meter metry scope scopy graphy ology lyzer lyser illator fuge \
+                              monitor pumpe modul gerat zentrale";
 
 static COMMON: LazyLock<HashSet<&str>> = LazyLock::new(|| {
     let lines = include_str!("common_words.txt").lines();
@@ -91,14 +93,18 @@ pub(super) fn role(term: &str) -> Role {
 pub(super) fn canonical(term: &str) -> &str {
     match term {
         "wlan" | "wireless" => "wifi",
-        "application" | "apps" => "app",
+        "application" | "applications" | "apps" => "app",
         "controllers" => "controller",
         "panels" => "panel",
         "servers" => "server",
         "stations" => "station",
         "cards" => "card",
         "generation" => "gen",
-        "centre" => "center",
+        "defib" => "defibrillator",
+        "mr" | "mrt" | "irm" => "mri",
+
+        "info" => "information",
+        "centre" | "ctr" => "center",
         "tesla" => "t",
         "ii" => "2",
         "iii" => "3",
@@ -132,6 +138,10 @@ pub(super) fn is_ordinary(term: &str) -> bool {
 /// Whether it is a kind of program, which a numbered device of the same line is not.
 pub(super) fn is_program(term: &str) -> bool {
     is_among(term, "app cloud viewer client suite telemetry")
+}
+
+pub(super) fn is_platform(term: &str) -> bool {
+    is_among(term, "android ios")
 }
 
 pub(super) fn is_variant(term: &str) -> bool {

@@ -1,5 +1,6 @@
 //! Splits text into versions and other tokens, and joins what belongs to one version.
 
+use super::date;
 use super::tail::is_numbered;
 use super::value::Version;
 use crate::text::{has_digit, is_among, plain};
@@ -29,7 +30,15 @@ const NO_LABELS: &str = "v ver rev rel sw fw to or and all of on in for sn no is
 
 /// The tokens of a text.
 pub(crate) fn lex(text: &str) -> Vec<Token> {
-    let pieces = pieces(text);
+    let operand = text.trim_start_matches(['<', '>', '=', ' ']);
+    // A date may have spaces.
+    let pieces = if date::as_version(operand).is_some() {
+        let mut signs = pieces(&text[..text.len() - operand.len()]);
+        signs.push(operand.replace('_', " "));
+        signs
+    } else {
+        pieces(text)
+    };
     let mut tokens = Vec::new();
     let mut rest = pieces.as_slice();
     while let [piece, after @ ..] = rest {
@@ -53,6 +62,7 @@ pub(crate) fn lex(text: &str) -> Vec<Token> {
 fn pieces(text: &str) -> Vec<String> {
     let mut spaced = without_inner_parentheses(&without_file_names(&plain(text)))
         .replace(". x", ".x")
+        .replace("and prior", " and prior")
         .replace("N/A", "unknown");
     for sign in ["<", ">", "!", "|"] {
         spaced = spaced.replace(sign, &format!(" {sign}"));
@@ -179,26 +189,43 @@ fn ends_with_version(text: &str) -> bool {
         .is_some_and(|version| version.depth() > 1)
 }
 
-/// An underscore between digits is a dot; elsewhere it stands for a space.
+/// An underscore between digits is a dot, that of `A11_U05` a hyphen, and any other a space.
 fn with_dots(text: &str) -> String {
     let is_digit = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_digit);
+    let is_counter = |at: usize| {
+        let rest = text[at..]
+            .strip_prefix(char::is_alphabetic)
+            .unwrap_or_default();
+        text.find('_') == text.rfind('_')
+            && is_digit(at + 1)
+            && !rest.trim_start_matches(char::is_numeric).starts_with('.')
+    };
     let letter = |(at, letter): (usize, char)| match letter {
         '_' if is_digit(at.wrapping_sub(1)) && is_digit(at + 1) => '.',
+        '_' if is_digit(at.wrapping_sub(1)) && is_counter(at + 1) => '-',
         other => other,
     };
     text.char_indices().map(letter).collect()
 }
 
+/// Whether the text begins with a service pack or the like, and so continues a version before it.
+pub(crate) fn starts_with_addition(text: &str) -> bool {
+    let first = text.split(' ').next().unwrap_or_default();
+    (is_addition(first) || is_among(first, "service")) && !first.contains('.')
+}
+
 fn is_addition(piece: &str) -> bool {
-    let name = piece.trim_end_matches(|it: char| it.is_ascii_digit() || it == '.');
-    is_numbered(name)
+    let name = piece
+        .split(|letter: char| letter.is_ascii_digit() || letter == '.')
+        .next();
+    name.is_some_and(is_numbered)
 }
 
 /// The `R2` of `2016 R2`, but not the second version of `R1 R2`.
 fn is_short_addition(piece: &str, version: &Version) -> bool {
     let name = piece.trim_end_matches(|letter: char| letter.is_ascii_digit());
     let written = version.to_string();
-    (2..=3).contains(&piece.len())
+    (2..=4).contains(&piece.len())
         && is_among(name, "r p u")
         && !written.starts_with(|first: char| first.is_alphabetic() && !matches!(first, 'v' | 'V'))
 }
@@ -214,11 +241,16 @@ fn addition(pieces: &[String], version: &Version) -> Option<(String, usize)> {
             let name = if is_among(pack, "pack") { "SP" } else { "SR" };
             Some((format!("{name}{number}"), 3))
         }
+        [kind, pack, number, ..]
+            if is_among(kind, "feature fix") && is_among(pack, "pack") && is_number(number) =>
+        {
+            Some((format!("FP{number}"), 3))
+        }
         [name, number, ..] if is_numbered(name) && is_number(number) => {
             Some((format!("{name} {number}"), 2))
         }
         [name, number, ..]
-            if is_among(name, "release")
+            if is_among(name, "release bn bld")
                 && is_number(number)
                 && number.len() >= 3
                 && version.depth() > 1 =>

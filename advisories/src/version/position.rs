@@ -47,13 +47,44 @@ impl Range {
         }
         // The same numbers with a tail of unknown order are no other scheme.
         let is_unordered = |named: &&Version| {
-            (version.has_numbers_of(named) || version.may_renumber(named))
+            (version.has_numbers_of(named)
+                || version.may_renumber(named)
+                || named.may_renumber(version))
                 && version.compare(named).is_none()
         };
         if best.is_none_or(|(position, _)| position < Position::Unclear)
             && let Some(named) = self.versions().find(is_unordered)
         {
             return Some((Position::Unclear, named));
+        }
+        let is_renumbered = |remarked: &&Version| {
+            remarked.reaches(version)
+                && remarked.depth() > 1
+                && self
+                    .versions()
+                    .all(|named| version.shared_depth(named) < version.shared_depth(remarked))
+        };
+        if let Some(remarked) = self.remarked.iter().find(is_renumbered) {
+            let position = match self.intervals.as_slice() {
+                _ if self.remarked.len() > 1 => Position::Unlisted,
+                [
+                    Interval {
+                        low: None,
+                        high: Some(high),
+                    },
+                ] => {
+                    let bound = Bound {
+                        version: remarked.clone(),
+                        inclusion: high.inclusion,
+                    };
+                    self.at_high(&bound, version)?
+                }
+                [] if version.is(remarked) => Position::Listed,
+                _ => Position::Unlisted,
+            };
+            best = best
+                .filter(|(own, _)| *own > position)
+                .or(Some((position, remarked)));
         }
         // A range for programs has one scheme, so a part that cannot be compared may contain it.
         best.filter(|(it, _)| !(has_unknown && self.is_complete && *it < Position::Inside))
@@ -69,6 +100,20 @@ impl Range {
             .flatten()
             .map(|bound| &bound.version)
             .chain(&self.listed)
+    }
+
+    /// Whether it lies within one release train, and the version is of another.
+    pub(crate) fn is_other_train(&self, version: &Version) -> bool {
+        let [
+            Interval {
+                low: Some(low),
+                high: Some(high),
+            },
+        ] = self.intervals.as_slice()
+        else {
+            return false;
+        };
+        version.shared_depth(&high.version) < low.version.shared_depth(&high.version)
     }
 
     /// The upper ends of its intervals.
@@ -144,6 +189,8 @@ impl Range {
             (Ordering::Greater, _) if self.is_complete || !version.extends(bound) => {
                 Position::Above
             }
+            // "16 through 20" are major versions.
+            (Ordering::Greater, Inclusion::Included) if bound.depth() == 1 => Position::Extends,
             // Whether "4.1 and prior" means 4.1.3 is open.
             (Ordering::Greater, _) => Position::Unclear,
         })

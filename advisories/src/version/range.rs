@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::lexer::{Token, lex, without_inner_parentheses};
 use super::value::Version;
-use crate::text::{is_among, split_once, split_parentheses};
+use crate::text::{is_among, month_named, split_once, split_parentheses};
 
 /// The versions of an entry.
 #[derive(Debug, Clone)]
@@ -25,6 +25,8 @@ pub(crate) struct Range {
     pub(crate) listed: Vec<Version>,
     /// The `!=` of a `vers:` range.
     pub(crate) excluded: Vec<Version>,
+    /// Those in parentheses, which may be another numbering of the same releases.
+    pub(crate) remarked: Vec<Version>,
     /// It was written for programs: what it does not contain is outside.
     pub(crate) is_complete: bool,
     /// It is about one release train, and states nothing on earlier ones.
@@ -75,15 +77,13 @@ const LATER: &str = "later newer higher above greater after subsequent";
 const NEUTRAL: &str = "version versions ver v release releases rel revision revisions rev software \
                        sw firmware fw all any every * and or & | = == the using are is affected \
                        current devices units models service pack than including inclusive based \
-                       of only those equal variants products frn";
+                       of only those equal variants products frn application as well number by";
 const CONNECTIVES: &str = "to through thru - up until from since starting between \
                            < <= > >= != =<";
 /// Tokens with which the versions end, and conditions or remarks begin.
 const CLAUSES: &str = "with that which running on model part sn previously shipped released \
-                       manufactured produced built sold delivered integrated installed when if";
-/// The numbers after one of these are a date.
-const MONTHS: &str = "january february march april june july august september october november \
-                      december";
+                       manufactured produced built sold delivered integrated installed when if \
+                       however included";
 const NEGATIONS: &str = "except excluding not but without unless";
 
 impl Versions {
@@ -133,12 +133,26 @@ impl Versions {
             Some(inside) if tokens.is_empty() && !is_clause => Self::of_tokens(&inside),
             _ if is_clause && text.trim_start().starts_with("with") => Self::All,
             _ => Self::of_tokens(&tokens).with(|range| {
+                for token in inside.iter().flat_map(|remark| lex(remark)) {
+                    if let Token::Version(version) = token {
+                        range.remarked.push(version);
+                    }
+                }
                 // "2.1 (and prior)"
                 let is_relation = |token: &str| is_among(token, EARLIER) || is_among(token, LATER);
                 range.is_approximate |= inside
                     .iter()
                     .any(|remark| remark.split(' ').any(is_relation));
             }),
+        }
+    }
+
+    /// Whether all of its text was understood.
+    pub(crate) fn is_read(&self) -> bool {
+        match self {
+            Self::All => true,
+            Self::Some(range) => !range.is_approximate,
+            Self::Unreadable => false,
         }
     }
 
@@ -152,7 +166,10 @@ impl Versions {
 
     fn of_tokens(tokens: &[Token]) -> Self {
         let has = |list| tokens.iter().any(|it| is_among(it.other(), list));
-        if has(NEGATIONS) || has(MONTHS) {
+        // The numbers after a month are a date.
+        let is_date =
+            |pair: &[Token]| month_named(pair[0].other()).is_some() && pair[1].other().is_empty();
+        if has(NEGATIONS) || tokens.windows(2).any(is_date) {
             return Self::Unreadable;
         }
         let is_version = |token: &Token| token.other().is_empty();
@@ -165,7 +182,7 @@ impl Versions {
         // The name of the software may stand before its version: "prior to ROS V5.0".
         let is_label = |at: usize| {
             at > 0
-                && is_among(tokens[at - 1].other(), "< <= to before version")
+                && is_among(tokens[at - 1].other(), "< <= from to before version")
                 && tokens.get(at + 1).is_some_and(is_version)
         };
         let is_known = |(at, token): (usize, &Token)| {
@@ -199,6 +216,7 @@ pub(crate) fn head(text: &str) -> Vec<Token> {
     let mut tokens = lex(text);
     let end = tokens.iter().position(|it| is_among(it.other(), CLAUSES));
     tokens.truncate(end.unwrap_or(tokens.len()));
+    tokens.retain(|token| !token.other().starts_with("cve-"));
     tokens
 }
 
@@ -225,11 +243,15 @@ impl Range {
                 || after.first().is_some_and(|next| {
                     is_among(next.other(), "to through thru - up prior before <")
                 });
-            if is_enumerated && !starts_interval {
+            if is_enumerated && (!starts_interval || matches!(continued, Some(Relation::Through))) {
                 relation = continued.unwrap_or(relation);
             }
             continued = continuation(relation, &before);
             if let Some((trailing, count)) = trailing_relation(after) {
+                // "20 to 30 and earlier" names no single version 20.
+                if matches!((relation, trailing), (Relation::Through, Relation::High(_))) {
+                    self.listed.pop();
+                }
                 relation = trailing;
                 rest = &after[count..];
             }

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use super::date::compare_numbers;
 use crate::text::is_among;
 
 /// A run of digits or letters.
@@ -71,14 +72,25 @@ pub(super) fn build(tail: &[Part]) -> Option<u64> {
     }
 }
 
+/// Whether it is an "Update 2", which is less than a minor release.
+pub(super) fn is_update(tail: &[Part]) -> bool {
+    matches!(tail.first(), Some(Part::Letters(name)) if name == "update")
+}
+
+/// Whether it counts builds, of which each release has one, and not updates that are added later.
+pub(super) fn has_counter(tail: &[Part]) -> bool {
+    matches!(tail, [Part::Letters(name), Part::Number(10..), ..]
+        if name == "build" || !is_among(name, UPDATES))
+}
+
 /// `None` if the order is not known.
 pub(super) fn compare(own: &[Part], named: &[Part]) -> Option<Ordering> {
     let pairs = own.iter().zip(named);
-    let at = pairs.take_while(|(one, other)| one == other).count();
+    let at = pairs.take_while(|(one, other)| is_same(one, other)).count();
     match (own.get(at), named.get(at)) {
         (_, None) => effect(&own[at..]),
         (None, Some(_)) => effect(&named[at..]).map(Ordering::reverse),
-        (Some(Part::Number(own)), Some(Part::Number(named))) => Some(own.cmp(named)),
+        (Some(Part::Number(own)), Some(Part::Number(named))) => compare_numbers(*own, *named),
         (Some(Part::Letters(one)), Some(Part::Letters(other))) => {
             match (prerelease(one), prerelease(other)) {
                 _ if one == "~" || other == "~" => None,
@@ -88,11 +100,23 @@ pub(super) fn compare(own: &[Part], named: &[Part]) -> Option<Ordering> {
                 (None, None) if other == "sp" && is_among(one, "update hotfix patch") => {
                     Some(Ordering::Less)
                 }
+                (None, None) if one == "sp" && is_among(other, "hotfix patch p") => {
+                    Some(Ordering::Greater)
+                }
                 (None, None) => (one.len() == 1 && other.len() == 1).then(|| one.cmp(other)),
             }
         }
         (Some(_), Some(_)) => None,
     }
+}
+
+/// The `P` of `P1` is the `Patch` of `Patch 1`.
+fn is_same(one: &Part, other: &Part) -> bool {
+    let abbreviates = |short: &Part, long: &Part| {
+        matches!((short, long), (Part::Letters(short), Part::Letters(long))
+            if is_among(long, "build patch") && long.starts_with(short.as_str()))
+    };
+    one == other || abbreviates(one, other) || abbreviates(other, one)
 }
 
 /// How a version compares with the same version without this tail.

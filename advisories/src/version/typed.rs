@@ -13,6 +13,10 @@ pub(crate) struct Typed {
     pub(crate) versions: Vec<Version>,
     /// The words by which the field may be about something else, as in `module 2.1` or `before 3`.
     qualifiers: Vec<String>,
+    /// The only version without its label, which may be a word of the product's name.
+    unlabelled: Option<(String, Version)>,
+    /// The end of a model such as "Portal V18", which may also be a part of its name.
+    pub(crate) of_model: Option<Version>,
 }
 
 const INTRODUCTIONS: &str = "v ver vers version rev revision rel release sw software fw firmware \
@@ -29,7 +33,8 @@ impl Typed {
             true => text.replace(',', "."),
             false => text.to_owned(),
         };
-        let text = without_inner_parentheses(&text);
+        let text =
+            without_inner_parentheses(&text.replace("64-bit", "x64").replace("32-bit", "x86"));
         let (outside, _) = split_parentheses(&text);
         let (whole, short) = (head(&text), head(&outside));
         // Parentheses hold a build, which `whole` has joined to its version, or a remark.
@@ -51,14 +56,46 @@ impl Typed {
             .map(Token::other)
             .filter(|token| is_relation(token));
         let labels = leading.filter(|token| !is_among(token, INTRODUCTIONS));
+        // In "Rev B, firmware 2.1" the first is that of the hardware.
+        let is_firmware = |token: &Token| is_among(token.other(), "fw firmware");
+        let hardware = short.iter().position(is_firmware).map_or(0, |at| {
+            let letters = versions(&short[..at]).take_while(|version| version.depth() == 0);
+            letters.count().min(count - 1)
+        });
+        let versions: Vec<_> = versions(tokens)
+            .take(count)
+            .skip(hardware)
+            .cloned()
+            .collect();
+        let only = versions.first().filter(|_| versions.len() == 1);
+        let unlabelled = only.and_then(Version::split_label);
         Self {
-            versions: versions(tokens).take(count).cloned().collect(),
+            unlabelled: unlabelled.map(|(label, bare)| (label.to_owned(), bare)),
+            of_model: None,
+            versions,
             qualifiers: labels
                 .chain(relations)
                 .map(str::to_owned)
                 .chain(remarks(&text))
                 .collect(),
         }
+    }
+
+    /// Its versions for a product: `MP 3.2` is the version 3.2 of "Lumera MP".
+    pub(crate) fn versions_of(&self, name: &str) -> &[Version] {
+        match &self.unlabelled {
+            Some((label, bare)) if is_among(label, name) => std::slice::from_ref(bare),
+            Some(_) | None => &self.versions,
+        }
+    }
+
+    /// Whether it names a patch that no version shows: `2.1 + fix 4711`.
+    pub(crate) fn has_unread_patch(&self) -> bool {
+        let mut qualifiers = self.qualifiers.iter().flat_map(|text| tokens(text));
+        qualifiers
+            .clone()
+            .any(|token| is_among(token, "fix patch patched hotfix"))
+            && !qualifiers.any(|token| is_among(token, "no not without"))
     }
 
     /// Whether it is certainly the version of what the text of an entry names.

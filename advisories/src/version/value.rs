@@ -3,8 +3,9 @@
 use std::cmp::Ordering;
 use std::fmt;
 
+use super::date;
 use super::tail::{self, Part, parts};
-use crate::text::{has_digit, is_among};
+use crate::text::{has_digit, is_among, month_named};
 
 /// A version: an optional prefix, numbers, and a tail.
 #[derive(Debug, Clone)]
@@ -19,6 +20,8 @@ pub(crate) struct Version {
     has_any_minor: bool,
     /// Stands for all versions that begin so: `12.x`, or the revision `N`.
     is_series: bool,
+    /// Its numbers are a year, a month and perhaps a day.
+    is_date: bool,
     /// What follows the numbers: `b`, `L1`, `SP1`, `rc2`.
     tail: Vec<Part>,
 }
@@ -36,21 +39,19 @@ enum Prefix {
 
 /// A last number from this one on counts builds.
 const BUILD_MIN: u64 = 100;
+/// Among so many releases, a version without their number is hardly the first.
+const MANY_RELEASES: u64 = 6;
 /// A second number from this one on may be hundredths. Below it, 2.10 usually follows 2.9.
 const HUNDREDTHS_MIN: u64 = 20;
-/// A spreadsheet turns `2.1` into `2-Jan`.
-const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec";
 
 impl Version {
     /// Reads one token; `None` if it is no version.
     pub(crate) fn parse(written: &str) -> Option<Self> {
-        if let Some((month, year)) = written.split_once('/')
-            && let (Ok(month @ 1..=12_u8), Ok(year @ 1990..2100_u16)) =
-                (month.parse(), year.parse())
-        {
+        if let Some(dotted) = date::as_version(written) {
             return Some(Self {
                 text: written.to_owned(),
-                ..Self::parse(&format!("{year}.{month}"))?
+                is_date: true,
+                ..Self::parse(&dotted)?
             });
         }
         // The `v` of `vD25` is no part of a label, as that of `VD25` is.
@@ -73,13 +74,17 @@ impl Version {
             return None;
         }
         let tail = parts(rest)?;
-        if matches!(tail.first(), Some(Part::Letters(name)) if is_among(name, MONTHS)) {
+        // A spreadsheet turns `2.1` into `2-Jan`.
+        if matches!(tail.first(), Some(Part::Letters(name)) if month_named(name).is_some()) {
             return None;
         }
         Some(Self {
             text: written.to_owned(),
             epoch,
             has_any_minor,
+            is_date: written.len() == 10
+                && written.matches('-').count() == 2
+                && matches!(numbers[..], [1990..2100, 1..=12, 1..=31]),
             prefix,
             is_series: is_series || numbers.is_empty(),
             numbers,
@@ -107,7 +112,7 @@ impl Version {
         if by_prefix.is_ne() {
             return Some(by_prefix);
         }
-        if self.is_other_scheme(other) || self.may_renumber(other) {
+        if self.is_other_scheme(other) || self.may_renumber(other) || other.may_renumber(self) {
             return None;
         }
         if let Some(build) = tail::build(&other.tail)
@@ -115,6 +120,12 @@ impl Version {
                 self.numbers.strip_prefix(other.numbers.as_slice())
         {
             return Some(own.cmp(&build));
+        }
+        if let Some(own) = tail::build(&self.tail)
+            && let Some([build @ (BUILD_MIN..)] | [0, build @ (BUILD_MIN..)]) =
+                other.numbers.strip_prefix(self.numbers.as_slice())
+        {
+            return Some(own.cmp(build));
         }
         // `4.1.62` may be a build before `4.1 (80)`, or a later release.
         if let Some(build @ ..BUILD_MIN) = tail::build(&other.tail)
@@ -127,9 +138,10 @@ impl Version {
         let shortest = series.map(|it| it.numbers.len()).min();
         let count = shortest.unwrap_or(self.numbers.len().max(other.numbers.len()));
         let compared = (0..count).filter(|at| *at != 1 || !other.has_any_minor);
-        let mut orders = compared.map(|at| self.number(at).cmp(&other.number(at)));
-        match orders.find(|order| order.is_ne()) {
-            Some(order) => Some(order),
+        let mut orders =
+            compared.map(|at| date::compare_numbers(self.number(at), other.number(at)));
+        match orders.find(|order| *order != Some(Ordering::Equal)) {
+            Some(order) => order,
             None if shortest.is_some() => Some(Ordering::Equal),
             None => tail::compare(&self.tail, &other.tail),
         }
@@ -139,7 +151,22 @@ impl Version {
     pub(super) fn may_renumber(&self, other: &Self) -> bool {
         self.shared_depth(other) >= other.depth()
             && !self.has_numbers_of(other)
-            && tail::level(&other.tail).is_some_and(|level| self.number(other.depth()) <= level)
+            && (other.depth() > 1 || !tail::is_update(&other.tail))
+            && tail::level(&other.tail).is_some_and(|level| {
+                !(level.saturating_add(1)..BUILD_MIN).contains(&self.number(other.depth()))
+            })
+    }
+
+    /// The `MP` of `MP2.76`, and the version without it.
+    pub(super) fn split_label(&self) -> Option<(&str, Self)> {
+        let Prefix::Label(label) = &self.prefix else {
+            return None;
+        };
+        let bare = Self {
+            prefix: Prefix::None,
+            ..self.clone()
+        };
+        Some((label, bare))
     }
 
     /// Whether both are the same version.
@@ -177,15 +204,18 @@ impl Version {
         is_build && self.extends(other)
     }
 
-    /// Whether `other` is one build of it.
+    /// Whether `other` is one of its many builds or patch releases.
     pub(super) fn lacks_build_of(&self, other: &Self) -> bool {
         (self.tail.is_empty() && self.has_numbers_of(other) && tail::build(&other.tail).is_some())
-            || (self.is_start_of(other) && other.number(self.depth()) >= BUILD_MIN)
+            || (self.is_start_of(other) && other.number(self.depth()) >= MANY_RELEASES)
     }
 
     /// Whether it is the start of `bound`, and too short to be a release before it: `6` for `6.3`,
-    /// and `6.3` for `6.3.5.11`.
+    /// and `6.3` for `6.3.5.11` or `6.3 build 120`.
     pub(super) fn is_truncation_of(&self, bound: &Self) -> bool {
+        if self.tail.is_empty() && self.has_numbers_of(bound) {
+            return tail::has_counter(&bound.tail);
+        }
         let lacking = bound.depth().saturating_sub(self.depth());
         self.is_start_of(bound) && (self.depth() == 1 || lacking + bound.tail.len() >= 2)
     }
@@ -213,17 +243,22 @@ impl Version {
             .count()
     }
 
+    /// Whether it is earlier than `fix`, or a series with earlier members.
+    pub(crate) fn may_lack(&self, fix: &Self) -> bool {
+        self.compare(fix).is_some_and(Ordering::is_lt) || (self.is_series && fix.extends(self))
+    }
+
     /// The one of `fixes` that it has. Each release train has its own: with 1.5 and 2.3, 1.6 has
     /// the first and 2.1 has none.
     pub(crate) fn fix_among<'a>(
         &self,
         fixes: impl Iterator<Item = &'a Self> + Clone,
     ) -> Option<&'a Self> {
-        let pending = fixes
-            .clone()
-            .filter(|fix| self.compare(fix).is_some_and(Ordering::is_lt));
+        let pending = fixes.clone().filter(|fix| self.may_lack(fix));
         let nearest_pending = pending.map(|fix| self.shared_depth(fix)).max();
-        let reached = fixes.filter(|fix| self.reaches(fix) && !self.is_smaller_fraction(fix));
+        let reached = fixes.filter(|fix| {
+            self.reaches(fix) && !self.may_lack(fix) && !self.is_smaller_fraction(fix)
+        });
         let nearest = reached.max_by_key(|fix| self.shared_depth(fix));
         nearest.filter(|fix| Some(self.shared_depth(fix)) > nearest_pending)
     }
@@ -234,7 +269,7 @@ impl Version {
         let is_fraction =
             own.starts_with('0') || (own.len() == 2 && self.number(1) >= HUNDREDTHS_MIN);
         self.shared_depth(other) >= 1
-            && self.depth() == 2
+            && (self.depth() == 2 || (own.ends_with('0') && self.number(2) >= BUILD_MIN))
             && is_fraction
             && own.len() > named.len()
             && own < named
@@ -290,6 +325,11 @@ impl Version {
         (self.text.contains('.') && !is_step) || has_code
     }
 
+    /// Whether it is a year with a release or a service pack: `2017 R2`.
+    pub(crate) fn is_release_of_year(&self) -> bool {
+        matches!(self.numbers.as_slice(), [2005..2040]) && tail::level(&self.tail).is_some()
+    }
+
     fn is_lettered(&self) -> bool {
         let Prefix::Label(label) = &self.prefix else {
             return false;
@@ -324,14 +364,15 @@ impl Version {
 
     /// A year, a serial number or a code such as `22D28` is not a later version than `4.2`.
     fn is_other_scheme(&self, other: &Self) -> bool {
-        if other.text.contains('/') {
+        if other.is_date {
             return !(1990..2100).contains(&self.number(0));
         }
         let is_code =
             |it: &Self| it.numbers.len() == 1 && it.tail.len() > 1 && !it.text.contains(' ');
         let is_dotted = other.numbers.len() > 1 || other.is_series;
         let is_large = self.number(0) >= 100 && self.number(0) / 10 > other.number(0);
-        self.prefix == Prefix::None && (is_large || (is_dotted && is_code(self)))
+        let is_small = other.number(0) >= 10_000 && self.number(0) < 100;
+        self.prefix == Prefix::None && (is_small || is_large || (is_dotted && is_code(self)))
     }
 }
 
@@ -341,8 +382,16 @@ impl fmt::Display for Version {
     }
 }
 
-/// `nvr-b38.20` is `b38.20`, and `rev.b` is `b`.
+/// `nvr-b38.20` is `b38.20`, `image-2-01-00` is `2-01-00`, and `rev.b` is `b`.
 fn without_product_name(text: &str) -> &str {
+    if let Some((name, rest)) = text.rsplit_once("-v").or_else(|| text.split_once('-'))
+        && name.chars().take_while(char::is_ascii_alphabetic).count() >= 5
+        && !name.contains('.')
+        && rest.starts_with(char::is_numeric)
+        && rest.matches(['.', '-']).count() >= 2
+    {
+        return rest;
+    }
     let Some((name, rest)) = text.split_once(['-', '.']) else {
         return text
             .strip_prefix("rev")
@@ -396,7 +445,7 @@ fn split_prefix(text: &str) -> Option<(Prefix, &str)> {
     let prefix = match letters.as_bytes() {
         [] => return Some((Prefix::None, rest)),
         _ if is_among(letters, "v ver version rev rel release sw fw frn") => Prefix::None,
-        b"x" => return None,
+        b"x" | b"cve" | b"cwe" => return None,
         b"r" if is_joined => Prefix::Label(letters.to_owned()),
         [letter] if is_joined && !rest.contains('.') => Prefix::Track(char::from(*letter)),
         [letter] => Prefix::Revision(char::from(*letter)),

@@ -46,7 +46,7 @@ fn siblings_are_other_products() {
         Tessel 754 & Tessel 523K | Tessel Neo 754   | Tessel 754CM; Tessel 523 | Tessel 523M
         Lumera XS Plus & Lumera XS Pro | Lumera XS Pro | Lumera XS | Lumera Guide
         Lumera Telemetry Server  | Lumera Telemetry | Lumera Go    | Lumera B650
-        Lumera Android App       | Lumera App       |              | Lumera iOS App
+        Lumera Android App       | Lumera Android   | Lumera App   | Lumera iOS App
         Vigora CRT-D             | Vigora XT        |              | Vigora CRT-P
         Web Viewer               | Web Viewer       | Orbis Web Viewer | Viewer Pro
     ",
@@ -201,7 +201,7 @@ fn patterns_and_families_cover_their_members() {
         Orbis N00             |                     | Orbis 300        | Orbis 352
         QB-XX50               |                     | QB-1250          | QB-1270
         Orbis 6 700-1500      |                     | Orbis 6 1000     | Orbis 6 400
-        QREA-01 revisions A B |                     | QREA-01 rev B    | QREA-50
+        QREA-01 revisions A B | QREA-01 rev B       |                  | QREA-50
         Orbis 8 BM            |                     | Orbis 8 12/24RC  | Orbis 7
         QB-4nn                | QB-430              |                  | QB-530
         Orbis 3xxx 4xxx and 58xx | Orbis 4008; Orbis 5824E-4 |         | Orbis 2208
@@ -391,4 +391,97 @@ fn a_client_is_a_question_if_the_remediation_names_it() {
         let file = advisory(VENDOR, &[("Orbis Server", "*")], remediation);
         answer(&catalog(&[&file]), model, "")
     });
+}
+
+#[test]
+fn a_version_in_the_range_confirms_a_likely_name_and_no_other() {
+    check(
+        "
+        Orbis M221: <2.0          | TM221CE16 @ 1.0       | TM221CE16              |
+        Orbis K700: <2.0          | Orbis K774-1 @ 1.0    | Orbis K774 @ 1.0       |
+        Lumera Classic: <2.0      | Lumera Classic Lite @ 1.0 | Lumera @ 1.0       |
+        QR600 Tessel: <2.0        | COR QR600 @ 1.0       | QR600B @ 1.0           |
+        Orbis QR600: <2.0         |                       | Tessel QR600 @ 1.0     |
+        Lumera Site Edition: <2.0 | Lumera SE @ 1.0       | Lumera SE              |
+        Lumera Cardiology: <2.0   |                       | Lumera Lab @ 1.0       |
+        Lumera Quantor: 2.0.13    | Lumera @ 2.0.13       | Lumera @ 2.0.12        |
+        Lumera Basic Panels: <2.0 | QP600 Basic @ 1.0     | QP600 Basic            |
+        QE-200A: <2.0 & QE-200E: <3.0 | QE-200 @ 1.0      | QE-200 @ 2.5           | QE-200 @ 3.0
+    ",
+    );
+}
+
+#[test]
+fn a_version_in_the_range_confirms_the_model_of_an_unknown_vendor() {
+    let entries = [("Lumera", "<2.0"), ("QFIX", "<2.0")];
+    let catalog = catalog(&[&advisory("Philips", &entries, "")]);
+    let table = "
+        Quintara | Lumera; Phi Lips QFIX | QFIX; QX15 QFIX | Orbis
+        Stryker  | Lumera | Lumera Bed | Lumera CT660
+    ";
+    check_table(table, |vendor, model| {
+        catalog
+            .check(&device(vendor, model, "1.0"), Scope::All)
+            .remove(0)
+    });
+}
+
+#[test]
+fn other_names_in_an_entry() {
+    check(
+        "
+        Lumera (formerly known as Dormia)   | Dormia       | |
+        Lumera Router (QP70, QV50, QX60)    | QV50         | |
+        Lumera (Part Number QA9-PGM)        | QA9-PGM      | |
+        Lumera: v8.x model 35700QX          | 35700QX @ 8.1 | |
+        Lumera a Tessel Archive             | Lumera       | |
+        Q04/08/16QPU                        | Q08QPU       | | Q32QPU
+        Orbis QJ/QX Series                  | QX701        | |
+        Microserve: 4.0 included in Dormia 3.1 and prior | Dormia @ 3.0 | | Dormia @ 4.0
+        Orbis: up to 1.5 and its Lumera & Lumera: >1.5   | | Lumera @ 1.4 |
+    ",
+    );
+}
+
+#[test]
+fn years_catalog_numbers_and_descriptions_show_no_other_product() {
+    check(
+        "
+        Lumera 2020           | | Lumera 2019           |
+        Lumera 5580           | | Lumera 1756-L83       | Lumera 5570
+        Lumera 2090 Programmer | | Pacemaker programmer | Pacemaker monitor
+        Controller: 10.20.111 | | Dormia @ 10.20.111    | Dormia @ 10.20.110
+        DICOM Viewer          | | Norvane Dormia        |
+    ",
+    );
+}
+
+#[test]
+fn a_name_may_have_the_start_of_its_versions() {
+    check(
+        "
+        Orbis V7.2 and earlier & Orbis V7.4 and newer | Orbis @ 7.0; Orbis @ 8 | | Orbis @ 7.3
+        Orbis 2014 R2: SP1 and prior | Orbis @ 2012; Orbis 2012 @ SP1 | | Orbis @ 2014 R2 SP2
+        Orbis V4.7 & Orbis V4.8: <4.8 SP2 | Orbis @ 4.8 SP1 | | Orbis @ 4.8 SP2
+        Orbis V18                    | Orbis V18    | Orbis @ 19 |
+    ",
+    );
+}
+
+#[test]
+fn a_word_does_not_contradict_a_code() {
+    check(
+        "
+        Lumera EM2400    | | Lumera TPN; Lumera EMxx; Lumera 863283 | Lumera EM1200
+        Lumera QC        | | Lumera Spritzenpumpe; Lumera pompe     | Lumera QH
+        Lumera QBUS Scan | | Lumera QBUS 2.0                        |
+        Orbis Power Expert | |                                      | Orbis Building Expert
+        Orbis (with option X30) | Orbis X30 | Orbis                 |
+        Lumera 4         | | Lumera L4                              | Lumera E4
+        QLN-X10 series   | | QLN8-410                               | QLN8-420
+        Orbis 5230       | | Orbis 5200                             | Orbis 5100
+        Lumera           | | QX80 @ Lumera 4.2                      | QX80 @ 4.2
+        Orbis 600 Control: <=1.7 & Orbis Control: 1.8 | | Orbis 600 @ 1.8 |
+    ",
+    );
 }

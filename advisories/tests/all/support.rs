@@ -35,7 +35,12 @@ pub(crate) fn advisory(vendor: &str, entries: &[(&str, &str)], remediation: &str
             "csaf_version": "2.0",
             "title": "Vulnerabilities",
             "publisher": {"category": "coordinator", "name": "Example CERT"},
-            "tracking": {"id": "EX-1", "current_release_date": "2024-01-01T00:00:00Z", "version": "1"},
+            "tracking": {
+                "id": "EX-1",
+                "initial_release_date": "2024-01-01T00:00:00Z",
+                "current_release_date": "2024-01-01T00:00:00Z",
+                "version": "1",
+            },
         },
         "product_tree": {"branches": [{"category": "vendor", "name": vendor, "branches": products}]},
         "vulnerabilities": [vulnerability("CVE-2024-0001"), vulnerability("CVE-2024-0002")],

@@ -306,3 +306,51 @@ fn what_is_not_understood_clears_nothing() {
 fn months_are_ordered_by_year_first() {
     check("<=01/2025 | 01/2025; 12/2024 | 3.0 | 04/2025; 01/2026");
 }
+
+#[test]
+fn versions_that_are_dates() {
+    check(
+        "
+        <8/30/2024   | 2024-05-15; 20240829 | 4.2; 3/4/2024 | 10/15/2024; 15/10/2024; 3/4/2025
+        <20230518    | 2023-05-17           | 2023          | 2023-09-12
+        <May_1_2024  | 30 April 2024        | 4.2.1         | Aug 2024
+        <1.4.05032019 | 1.4.21112017        | 1.4.21012019  | 1.4.01022020
+        <=2019-09-21 | 2019-09-21           | 1.8.56        | 2019-10-01
+        manufactured prior to August 28 | mfg 03/2024 | _   | mfg 10/2024
+    ",
+    );
+}
+
+#[test]
+fn builds_and_updates_in_other_spellings() {
+    check(
+        "
+        <6.3.0.8233          | 6.3.0 build 8232 | 6.3.0   | 6.3.0 build 8233
+        prior to 3.03 BN 830 | 3.03 BN 812      | 3.03    | 3.03 BN 830; 6.0
+        1.3 Build 14         | 1.3 b14          | 1.3 b15 |
+        prior to A11_U05     | A11_U03          |         | A11_U05
+        <4.4 SP7             | 4.4 SP6          | 4.4.1211; 4.20.1106 | 4.5
+        <=3.3.5              | 3.3 SP4          | 3.3 SP6 | 3.4
+        <=7.2                | 7.2 (no patch)   | 7.2 + fix |
+        <7.1 is affected by CVE-2024-0001 | 7.0 |          | 7.1
+        16 through 20        | 20.04            |         | 21.0
+        4.02 (10.95.208) and earlier | 10.95.201; 4.01 |  | 10.95.209
+        <=2.0                | Rev B, FW 2.0    |         | 2.1 (64-bit)
+        >= 5.0 | < 8.0 # 5.0 | < 8.0 | 6.0      |         | 4.0
+    ",
+    );
+}
+
+#[test]
+fn a_range_and_its_fix_must_agree() {
+    check(
+        "
+        <=3.3 ~ Update to 3.3.                          | 3.2 | 3.3 | 3.4
+        <=3.3 ~ Update to a version later than Lumera 3.3. | 3.3 |  | 3.4
+        >=2.0 ~ It is fixed in 4.8.                     | 4.7 | 4.8 | 1.0
+        <=2.0 ~ Update to 3.1.                          |     | 3.x | 4.x
+        2017 R2 ~ Upgrade to 2017 R2 SP1.               | 2017 R2 | | 2017 R2 SP1
+        1.0 ~ Update to the following if it is used: Lumera 1.2 | 1.0 | 1.1 | 1.2
+    ",
+    );
+}

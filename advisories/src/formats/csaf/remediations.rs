@@ -5,12 +5,16 @@ use std::collections::{BTreeSet, HashMap};
 use serde_json::Value;
 
 use super::tree::Tree;
-use crate::entry::{Entry, Statement, Status, statements};
+use crate::entry::{Entry, Statement, Status, introduces_fixes, statements};
 use crate::formats::json::{items, raw, text, too_many};
 use crate::limits::{COMPARED_MAX, LINKS_MAX, STATEMENT_LINKS_MAX, TEXT_CHARS_MAX};
 use crate::model::{Content, ParseError, Remediation, RemediationKind};
+use crate::name::Role;
 use crate::remedy::corrected_kind;
 use crate::version::{Version, Versions};
+
+/// A longer text is no item of a list.
+const ITEM_TOKENS_MAX: usize = 12;
 
 /// One text, with all that the file lists it for.
 struct Merged {
@@ -33,6 +37,7 @@ pub(super) fn attach(
     let listed = listed_versions(&content.entries);
     let (mut links, mut statement_links) = (0, 0);
     let all = items(&root["vulnerabilities"]);
+    let mut is_in_list = false;
     for merged in merge(all, tree)? {
         let Merged {
             mut remediation,
@@ -43,7 +48,11 @@ pub(super) fn attach(
             .iter()
             .filter_map(|product| entries_of.get(product));
         let entries: Vec<usize> = entries.flatten().copied().collect();
-        let is_fix = remediation.kind == RemediationKind::VendorFix;
+        // Publishers make a remediation of each item of a list.
+        is_in_list &= remediation.details.split(' ').count() <= ITEM_TOKENS_MAX
+            && !remediation.details.ends_with(':');
+        let is_fix = is_in_list || remediation.kind == RemediationKind::VendorFix;
+        is_in_list |= remediation.details.ends_with(':') && introduces_fixes(&remediation.details);
         let statements = statements(&remediation.details, is_fix, all.len());
         links += entries.len();
         statement_links += entries.len() * statements.len();
@@ -132,7 +141,7 @@ fn addressed(statement: &Statement, entries: &[Entry], positions: &[usize]) -> V
             .iter()
             .flat_map(|name| &name.terms);
         terms
-            .filter(|term| term.is_key())
+            .filter(|term| term.is_key() || term.role == Role::Kind)
             .map(|term| term.text.as_str())
     };
     let compared = &positions[..positions.len().min(COMPARED_MAX)];

@@ -31,7 +31,15 @@ type Listings<'a> = Vec<(&'a str, Listing)>;
 impl<'a> Tree<'a> {
     pub(super) fn read(root: &'a Value, title: &[Term]) -> Result<Self, ParseError> {
         let (tree, publisher) = (&root["product_tree"], &root["document"]["publisher"]);
-        let mut above = Listing::default();
+        let released = raw(&root["document"]["tracking"]["initial_release_date"]);
+        let mut above = Listing {
+            year: released
+                .chars()
+                .take_while(char::is_ascii_digit)
+                .take(4)
+                .collect(),
+            ..Listing::default()
+        };
         if publisher["category"] == "vendor" {
             above.vendor = text(&publisher["name"], NAME_CHARS_MAX);
         }
@@ -165,7 +173,9 @@ fn push<'a>(
             .map(|it| clean(it, NAME_CHARS_MAX)),
     );
     listing.identifiers.truncate(NAMES_MAX);
-    listings.push((raw(&product["product_id"]), listing));
+    let (id, host) = (raw(&product["product_id"]), listing.host());
+    listings.push((id, listing));
+    listings.extend(host.map(|host| (id, host)));
     Ok(())
 }
 
