@@ -6,6 +6,8 @@ pub const ADDRESS: &str = "address";
 pub const MAC: &str = "mac";
 /// The first component of MSH-3.
 pub const HL7_APPLICATION: &str = "hl7.application";
+/// The second component of MSH-3, unless it is a universal id.
+pub const HL7_APPLICATION_DETAIL: &str = "hl7.application_detail";
 /// The component of MSH-3 before `EUI-64`; 16 upper-case hex digits.
 pub const HL7_EUI64: &str = "hl7.eui64";
 /// The first component of MSH-4.
@@ -50,6 +52,8 @@ pub const MQTT_VERSION: &str = "mqtt.version";
 
 /// Only in fingerprints: the ASTM sender and the model that follows it.
 pub const ASTM_MODEL: &str = "astm.model";
+/// Only in fingerprints: the HL7 application and the model that follows it.
+pub const HL7_MODEL: &str = "hl7.model";
 /// Only in fingerprints: the maker's prefix of a hardware number that is a device's only name.
 pub const HL7_HARDWARE_PREFIX: &str = "hl7.hardware_prefix";
 

@@ -335,9 +335,12 @@ impl Row {
 
     /// What it calls itself in HL7 or ASTM.
     fn product_name(&self) -> Option<&str> {
-        use collector_api::fact::{ASTM_MODEL, ASTM_SENDER, HL7_APPLICATION, HL7_SOFTWARE_PRODUCT};
+        use collector_api::fact::{
+            ASTM_MODEL, ASTM_SENDER, HL7_APPLICATION, HL7_MODEL, HL7_SOFTWARE_PRODUCT,
+        };
         let names = [
             HL7_SOFTWARE_PRODUCT,
+            HL7_MODEL,
             HL7_APPLICATION,
             ASTM_MODEL,
             ASTM_SENDER,

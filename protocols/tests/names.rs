@@ -76,7 +76,12 @@ fn hl7_has_its_names_in_msh_and_sft() {
     let batch = hl7("MON", "").replace("MSH", "FHS|^~\\&|F\r\nBHS|^~\\&|B\r\nMSH");
     check(Protocol::Hl7, batch, &MONITOR);
     let other_separators = "\x0bMSH#$~\\&#MON$X#ICU#####ACK$R01#1#P#2.3\x1c\r";
-    let expected = ["Hl7Application=MON", "Hl7Facility=ICU", "Hl7Version=2.3"];
+    let expected = [
+        "Hl7Application=MON",
+        "Hl7ApplicationDetail=X",
+        "Hl7Facility=ICU",
+        "Hl7Version=2.3",
+    ];
     check(Protocol::Hl7, other_separators, &expected);
 }
 

@@ -52,7 +52,8 @@ pub(crate) fn of(device: &Device) -> Fingerprint {
 
 /// Whether fingerprints depend on the current value of this fact.
 pub(crate) fn includes(name: &str) -> bool {
-    NAMES.contains(&name) || name == fact::ASTM_SENDER_DETAIL
+    NAMES.contains(&name)
+        || [fact::ASTM_SENDER_DETAIL, fact::HL7_APPLICATION_DETAIL].contains(&name)
 }
 
 fn stated_names(device: &Device) -> Vec<Fact> {
@@ -69,7 +70,7 @@ fn stated_names(device: &Device) -> Vec<Fact> {
     stated.collect()
 }
 
-/// The stated names without the number of the device, and with the model of an ASTM sender.
+/// The stated names without the number of the device, and with the model that follows a maker.
 fn model_names(device: &Device, stated: &[Fact]) -> Vec<Fact> {
     let (mut facts, mut number) = (Vec::new(), None);
     for Fact { name, value } in stated {
@@ -79,11 +80,22 @@ fn model_names(device: &Device, stated: &[Fact]) -> Vec<Fact> {
         }
         facts.extend((!value.is_empty()).then(|| named(name, value)));
     }
-    let sender = device
-        .fact(fact::ASTM_SENDER)
-        .zip(device.fact(fact::ASTM_SENDER_DETAIL));
-    let model = sender.and_then(|(sender, detail)| parts::astm_model(sender, detail));
-    facts.extend(model.map(|model| named(fact::ASTM_MODEL, &model)));
+    let model = |name, sender, detail| {
+        let value = parts::with_model(device.fact(sender)?, device.fact(detail)?)?;
+        Some(named(name, &value))
+    };
+    facts.extend(model(
+        fact::ASTM_MODEL,
+        fact::ASTM_SENDER,
+        fact::ASTM_SENDER_DETAIL,
+    ));
+    if number.is_none() && device.fact(fact::HL7_SOFTWARE_PRODUCT).is_none() {
+        facts.extend(model(
+            fact::HL7_MODEL,
+            fact::HL7_APPLICATION,
+            fact::HL7_APPLICATION_DETAIL,
+        ));
+    }
     if facts.is_empty() {
         let prefix = number.and_then(parts::hardware_prefix);
         facts.extend(prefix.map(|prefix| named(fact::HL7_HARDWARE_PREFIX, &prefix)));

@@ -29,11 +29,11 @@ pub(super) fn hardware_prefix(number: &str) -> Option<String> {
     is_hardware.then(|| digits.take(6).collect::<String>().to_ascii_uppercase())
 }
 
-/// An ASTM sender with the model that follows it; `None` if none does.
+/// An ASTM or HL7 sender with the model that follows it; `None` if none does.
 ///
-/// The standard leaves the components open. Usual are `MAKER^MODEL^VERSION^SERIAL` and
+/// ASTM leaves the components open. Usual are `MAKER^MODEL^VERSION^SERIAL` and
 /// `MODEL^VERSION^SERIAL`.
-pub(super) fn astm_model(sender: &str, detail: &str) -> Option<String> {
+pub(super) fn with_model(sender: &str, detail: &str) -> Option<String> {
     // `GAS800^ICU`: a sender with a model number is followed by what its owner chose.
     if has_digit(sender.trim_start_matches(|letter: char| !letter.is_alphabetic())) {
         return None;
@@ -174,7 +174,7 @@ mod tests {
             ("GAS800^ICU", None),
         ] {
             let (sender, detail) = field.split_once('^').unwrap();
-            assert_eq!(astm_model(sender, detail).as_deref(), expected, "{field}");
+            assert_eq!(with_model(sender, detail).as_deref(), expected, "{field}");
         }
     }
 }

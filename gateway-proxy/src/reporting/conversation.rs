@@ -239,6 +239,7 @@ fn set_names<'a>(
 fn facts(names: &Names) -> Vec<v1::Fact> {
     let name_of = |kind| match kind {
         NameKind::Hl7Application => fact::HL7_APPLICATION,
+        NameKind::Hl7ApplicationDetail => fact::HL7_APPLICATION_DETAIL,
         NameKind::Hl7Eui64 => fact::HL7_EUI64,
         NameKind::Hl7Facility => fact::HL7_FACILITY,
         NameKind::Hl7Version => fact::HL7_VERSION,

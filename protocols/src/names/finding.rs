@@ -47,6 +47,8 @@ pub type Name<'a> = (NameKind, Cow<'a, str>);
 pub enum NameKind {
     /// The first component of MSH-3.
     Hl7Application,
+    /// The second one, unless it is a universal id.
+    Hl7ApplicationDetail,
     /// The component of MSH-3 before `EUI-64`.
     Hl7Eui64,
     /// The first component of MSH-4.

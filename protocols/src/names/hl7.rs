@@ -116,6 +116,10 @@ fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Optio
     let facility = converted.as_ref().map_or(facility, String::as_bytes);
     let names = [
         (NameKind::Hl7Application, text(application)),
+        (
+            NameKind::Hl7ApplicationDetail,
+            detail(universal_id, id_type),
+        ),
         (NameKind::Hl7Eui64, hardware),
         (NameKind::Hl7Facility, text(facility)),
         (NameKind::Hl7Version, version(components(msh[12])[0])),
@@ -125,6 +129,16 @@ fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Optio
     ];
     report(names, found);
     Some(())
+}
+
+/// Some senders write `MAKER^MODEL` where the standard has `NAME^ID^TYPE`.
+fn detail<'a>(second: &'a [u8], third: &[u8]) -> Option<Cow<'a, str>> {
+    let is_type = |part: &[u8]| {
+        ID_TYPES
+            .iter()
+            .any(|name| part.eq_ignore_ascii_case(name.as_bytes()))
+    };
+    text(second).filter(|_| !is_type(second) && !is_type(third))
 }
 
 fn eui64(id: &[u8], id_type: &[u8]) -> Option<Cow<'static, str>> {
@@ -144,6 +158,12 @@ fn version(bytes: &[u8]) -> Option<Cow<'_, str>> {
     let is_number = bytes.iter().all(|it| it.is_ascii_digit() || *it == b'.');
     text(bytes).filter(|_| is_number && bytes.len() <= 7 && bytes.get(1) == Some(&b'.'))
 }
+
+/// Types of universal ids (table 0301), without the local ones, whose ids may be anything.
+const ID_TYPES: [&str; 13] = [
+    "CLIA", "CLIP", "DNS", "EUI-64", "EUI64", "GUID", "HCD", "ISO", "Random", "URI", "UUID",
+    "x400", "x500",
+];
 
 /// MSH and SFT together.
 const HEADER_BYTES_MAX: usize = 16 * 1024;

@@ -254,6 +254,10 @@ impl Output for ClassList<'_> {
                 view.class.kind.clone(),
             ]);
         }
-        table.text() + &count_line(self.0.len(), self.0.len(), "fingerprint")
+        let mut text = table.text() + &count_line(self.0.len(), self.0.len(), "fingerprint");
+        if self.0.iter().any(|view| view.former_class.is_some()) {
+            text += "A device that has the class of a former fingerprint counts under both.\n";
+        }
+        text
     }
 }

@@ -33,6 +33,7 @@ const FACTS = {
   address: "IP address",
   mac: "MAC address",
   "hl7.application": "HL7 application",
+  "hl7.application_detail": "HL7 application, details",
   "hl7.eui64": "Hardware number (EUI-64)",
   "hl7.facility": "HL7 facility",
   "hl7.version": "HL7 version",

@@ -2,7 +2,7 @@
 
 use collector_api::fact::{
     ASTM_SENDER, ASTM_SENDER_DETAIL, DICOM_IMPLEMENTATION_UID, DICOM_IMPLEMENTATION_VERSION,
-    DICOM_MODEL, EQUIPMENT, HL7_APPLICATION,
+    DICOM_MODEL, EQUIPMENT, HL7_APPLICATION, HL7_APPLICATION_DETAIL,
 };
 use collector_api::v1::{Fact, FactsSeen};
 
@@ -46,8 +46,21 @@ fn each_model_has_one_fingerprint_and_keeps_its_released_one() {
     let astm =
         |detail| Site::new().state(0, &[(ASTM_SENDER, "Acme"), (ASTM_SENDER_DETAIL, detail)]);
     let hl7 = |name| Site::new().state(0, &[(HL7_APPLICATION, name)]);
+    let hl7_model = |detail| {
+        Site::new().state(
+            0,
+            &[
+                (HL7_APPLICATION, "VITALUX"),
+                (HL7_APPLICATION_DETAIL, detail),
+            ],
+        )
+    };
     let dicom = |(model, version)| Site::new().store_image(0, model, version);
     for (released, [one, sibling, other]) in [
+        (
+            "bb273a143104",
+            ["Vent V500", "Vent V500 2.1", "Monitor M540"].map(hl7_model),
+        ),
         (
             "53bfd4717310",
             ["GAS-9^1.60^1", "GAS-9^1.61^2", "URINE-3^2.0^7"].map(astm),
@@ -66,6 +79,7 @@ fn each_model_has_one_fingerprint_and_keeps_its_released_one() {
         assert_eq!(one.former[0].fingerprint, released);
     }
     assert_eq!(hl7("VITALUX").value, "bb273a143104");
+    assert_eq!(hl7_model("SN4711").value, "bb273a143104");
     assert_eq!(astm("2.1^4711").value, "53bfd4717310");
 }
 
