@@ -84,6 +84,12 @@ pub struct AnswerAges {
     /// A flow was opened.
     #[prost(uint64, optional, tag = "11")]
     pub opened_age_ms: ::core::option::Option<u64>,
+    /// A delivery got no positive answer but another, such as a redirection; none is accepted since.
+    #[prost(uint64, optional, tag = "12")]
+    pub unaccepted_age_ms: ::core::option::Option<u64>,
+    /// Whether `rejecting` is only about logins, connection tests and reads.
+    #[prost(bool, tag = "13")]
+    pub rejects_only_probes: bool,
 }
 /// One entry of an event log. Its identity is the SHA-256 of its encoding: a gateway that was
 /// restored from a copy sends old records again, and other records under old numbers.
@@ -920,6 +926,12 @@ pub struct Answers {
     /// When its latest flow was opened.
     #[prost(uint64, tag = "12")]
     pub opened_ms: u64,
+    /// The last answer to a delivery that was not positive, such as a redirection.
+    #[prost(uint64, tag = "13")]
+    pub unaccepted_ms: u64,
+    /// As in `AnswerAges`.
+    #[prost(bool, tag = "14")]
+    pub rejects_only_probes: bool,
 }
 /// That a conversation has passwords, never which.
 #[derive(serde::Serialize)]

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use common::case_id::RETIRED;
-use common::route::RULES_NOT_LOADED;
-use kms_client::model::{BypassedRoute, ContainLevel, Containment, EntryStatus, Route};
+use common::route::{FIREWALL_UNCONFIRMED, RULES_NOT_LOADED};
+use common::status::rounded;
+use kms_client::model::{
+    BypassedRoute, ContainLevel, Containment, EntryStatus, GatewayCondition, Route,
+};
 use serde::Serialize;
 
 use crate::phrases::first_of;
@@ -86,6 +89,19 @@ pub fn bypass_notes(id: &str, routes: &[BypassedRoute]) -> Vec<String> {
         )
     };
     routes.iter().map(note).collect()
+}
+
+/// A warning if nothing checks the firewall rules of this gateway.
+#[must_use]
+pub fn firewall_note(gateway: &str, condition: &GatewayCondition) -> Option<String> {
+    let mut faults = condition.faults.iter();
+    let fault = faults.find(|fault| fault.reason == FIREWALL_UNCONFIRMED)?;
+    Some(format!(
+        "the firewall rules of {gateway} were loaded by hand, and are unconfirmed for at least {}: \
+         if they were removed, its transparent routes are not in force and contain no device; \
+         enable ward-gateway-rules-follow there",
+        rounded(fault.lasts)
+    ))
 }
 
 /// Says where the orders for `ids` do not hold for the devices' addresses. `routes` are all routes.

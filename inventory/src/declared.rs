@@ -1,13 +1,14 @@
 //! Reads what people declared from the cluster. Each read writes audit records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::{
-    Absence, Absences, CollectorEndpoint, Device, Document, EntryStatus, Route, Service,
+    Absence, Absences, CollectorEndpoint, Device, Document, EntryStatus, GatewayCondition,
+    KeyState, Route, Service,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -67,6 +68,12 @@ pub struct Gateway {
     pub without_lease_ms: Option<u64>,
     /// What it does not do for its devices, such as `ARCHIVE_STALLED`.
     pub faults: Vec<String>,
+    /// Its last report, with the details of `faults`.
+    #[serde(skip)]
+    pub condition: GatewayCondition,
+    /// If it lacks data keys: the devices whose keys are disabled, as far as that could be read.
+    #[serde(skip)]
+    pub disabled_keys: BTreeSet<String>,
 }
 
 impl Declared {
@@ -223,9 +230,25 @@ async fn gateways(client: &Client) -> Result<Vec<Gateway>, Error> {
             without_lease_ms: without_lease.and_then(|it| it.as_millis().try_into().ok()),
             faults: faults.map(|fault| fault.reason.clone()).collect(),
             id: gateway.id,
+            condition: condition.cloned().unwrap_or_default(),
+            disabled_keys: BTreeSet::new(),
         }
     });
-    Ok(gateways.collect())
+    let mut gateways: Vec<_> = gateways.collect();
+    for gateway in &mut gateways {
+        if gateway.faults.iter().any(|fault| fault == NO_DATA_KEY) {
+            gateway.disabled_keys = Box::pin(disabled_keys(client)).await;
+        }
+    }
+    Ok(gateways)
+}
+
+/// Empty if the keys cannot be read: diagnoses then name the fault for all devices of the core.
+async fn disabled_keys(client: &Client) -> BTreeSet<String> {
+    let keys = client.list_keys(DEVICE_KEYS).await.unwrap_or_default();
+    let disabled = keys.iter().filter(|key| key.state == KeyState::Disabled);
+    let ids = disabled.filter_map(|key| key.name.strip_prefix(DEVICE_KEYS));
+    ids.map(str::to_owned).collect()
 }
 
 /// What is left out, by cause.
@@ -265,6 +288,11 @@ impl Notices {
         self.0.into_iter().map(sentence).collect()
     }
 }
+
+/// The fault of a core gateway that gets no data key for some devices.
+pub(crate) const NO_DATA_KEY: &str = "NO_DATA_KEY";
+
+const DEVICE_KEYS: &str = "device/";
 
 /// The notice of a cluster without a collector.
 pub const NO_COLLECTOR: &str = "no collector is registered, so only what was declared is shown; \

@@ -1,7 +1,8 @@
 //! One gateway of a snapshot.
 
-use collector_api::v1;
+use collector_api::{refusal, v1};
 use common::route::NO_FIREWALL_RULES;
+use kms_client::model::GatewayFault;
 use serde::Serialize;
 
 use crate::declared::Gateway;
@@ -23,9 +24,42 @@ impl GatewayRow {
         self.reporter.as_ref().is_some_and(|it| it.reporting)
     }
 
+    /// The faults for which it does not serve some devices.
+    fn unserved(&self) -> impl Iterator<Item = &GatewayFault> {
+        let faults = self.gateway.condition.faults.iter();
+        faults.filter(|fault| fault.effect == NOT_SERVED)
+    }
+
+    /// If it is away or serves no device: for how many milliseconds, and a predicate that says so.
+    pub(crate) fn outage(&self) -> Option<(u64, String)> {
+        if let Some(lasts_ms) = self.gateway.without_lease_ms {
+            return Some((lasts_ms, "has had no contact with the cluster".to_owned()));
+        }
+        // A core that serves its devices and archives none is not ready either.
+        let condition = &self.gateway.condition;
+        if condition.ready
+            || condition
+                .faults
+                .iter()
+                .any(|fault| fault.effect == NOT_ARCHIVED)
+        {
+            return None;
+        }
+        let fault = self.unserved().max_by_key(|fault| fault.devices)?;
+        let what = if fault.reason == refusal::CORE_UNREACHABLE {
+            "has reached no core gateway".to_owned()
+        } else {
+            format!("has served no device ({})", fault.reason)
+        };
+        Some((fault.lasts.as_millis() as u64, what))
+    }
+
     /// Whether it may not know a containment order, or devices may pass it.
     pub(crate) fn may_miss_orders(&self) -> bool {
         let mut faults = self.gateway.faults.iter();
         self.gateway.without_lease_ms.is_some() || faults.any(|fault| fault == NO_FIREWALL_RULES)
     }
 }
+
+const NOT_SERVED: &str = "not_served";
+const NOT_ARCHIVED: &str = "not_archived";

@@ -21,7 +21,7 @@ pub struct Observed {
     pub devices: Vec<v1::ObservedDevice>,
     /// What was seen outside of Ward's routes.
     pub hosts: Vec<v1::Host>,
-    /// The latest refusals of all devices and of unknown addresses.
+    /// The latest refusals of all devices and of unknown addresses, and the latest rejections.
     pub refusals: Vec<v1::Event>,
     /// The collector's store, and the gateways that report.
     pub status: v1::GetCollectorStatusResponse,
@@ -55,21 +55,26 @@ impl Observed {
         collector: &CollectorClient,
         devices: impl Future<Output = Result<Vec<v1::ObservedDevice>, Error>>,
     ) -> Self {
-        let mut refusals = Ok(v1::ListEventsResponse::default());
-        let devices = Box::pin(devices);
-        let both = async {
+        // One call for each kind, so that neither displaces the other.
+        let latest = |kind: &str| {
             let events = collector.list_events(v1::ListEventsRequest {
-                kinds: vec![event::REFUSED.to_owned()],
+                kinds: vec![kind.to_owned()],
                 limit: REFUSALS_MAX,
                 ..v1::ListEventsRequest::default()
             });
-            let answers = futures::join!(devices, within(collector, REFUSALS_WAIT, events));
-            refusals = answers.1;
-            answers.0
+            Box::pin(within(collector, REFUSALS_WAIT, events))
+        };
+        let events = futures::future::try_join(latest(event::REFUSED), latest(event::REJECTED));
+        let mut refusals = Ok(Vec::new());
+        let devices = Box::pin(devices);
+        let both = async {
+            let (devices, events) = futures::join!(devices, events);
+            refusals = events.map(|(refused, rejected)| [refused.events, rejected.events].concat());
+            devices
         };
         let mut observed = Self::read(collector, Box::pin(both)).await;
         match refusals {
-            Ok(list) => observed.refusals = list.events,
+            Ok(events) => observed.refusals = events,
             Err(_) if observed.now_ms.is_none() => {}
             Err(error) => observed
                 .notices

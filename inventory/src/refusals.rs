@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use collector_api::{refusal, v1};
+use collector_api::{event::REJECTED, refusal, v1};
 use common::dates::is_future;
 
 use crate::row::Row;
@@ -14,6 +14,12 @@ pub struct Refusals {
     by_device: HashMap<String, Vec<v1::Event>>,
     /// Those of unknown addresses, by gateway and listener.
     by_listener: HashMap<String, HashMap<String, UnknownSources>>,
+    /// The latest one that a server has caused, by service.
+    by_server: HashMap<String, v1::Event>,
+    /// The latest one for lack of a core, by edge and service.
+    by_tunnel: HashMap<String, HashMap<String, v1::Event>>,
+    /// The latest rejection of a message, by service.
+    rejections: HashMap<String, v1::Event>,
 }
 
 /// The addresses that one listener has refused because no route permits them.
@@ -35,10 +41,14 @@ impl Refusals {
         events.dedup_by_key(|event| event.id);
         let mut all = Self::default();
         for event in events {
+            if event.kind == REJECTED {
+                all.rejections.insert(event.subject.clone(), event.clone());
+            }
             let Some(refused) = &event.refused else {
                 continue;
             };
             if !event.device_id.is_empty() {
+                all.add_to_path(event, refused);
                 let of_device = all.by_device.entry(event.device_id.clone());
                 of_device.or_default().push(event.clone());
             } else if refused.reason == refusal::SOURCE_NOT_PERMITTED && !refused.source.is_empty()
@@ -49,6 +59,36 @@ impl Refusals {
             }
         }
         all
+    }
+
+    /// Keeps a refusal whose cause other devices would meet too.
+    fn add_to_path(&mut self, event: &v1::Event, refused: &v1::Refused) {
+        let by_service = match &*refused.reason {
+            refusal::UPSTREAM_REFUSED
+            | refusal::UPSTREAM_UNREACHABLE
+            | refusal::UPSTREAM_TLS
+            | refusal::ROUTE_LOOP
+            | refusal::SERVICE_UNKNOWN => &mut self.by_server,
+            refusal::CORE_UNREACHABLE => self.by_tunnel.entry(event.gateway.clone()).or_default(),
+            _ => return,
+        };
+        by_service.insert(refused.service.clone(), event.clone());
+    }
+
+    /// The latest refusal of any device that the path from `edge` to `service` has caused.
+    pub(crate) fn on_path(&self, edge: &str, service: &str) -> Option<&v1::Event> {
+        let indexes = self
+            .by_tunnel
+            .get(edge)
+            .into_iter()
+            .chain([&self.by_server]);
+        let events = indexes.filter_map(|by_service| by_service.get(service));
+        events.max_by_key(|event| event.time_ms)
+    }
+
+    /// The latest rejection of any device's message.
+    pub(crate) fn rejection_by(&self, service: &str) -> Option<&v1::Event> {
+        self.rejections.get(service)
     }
 
     /// Without those of a former device with its id.

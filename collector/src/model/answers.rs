@@ -11,6 +11,7 @@ pub(crate) fn update(stored: &mut Answers, seen: AnswerAges, time_of: impl Fn(u6
         (&mut stored.received_ms, seen.received_age_ms),
         (&mut stored.accepted_ms, seen.accepted_age_ms),
         (&mut stored.delivered_ms, seen.delivered_age_ms),
+        (&mut stored.unaccepted_ms, seen.unaccepted_age_ms),
         (&mut stored.opened_ms, seen.opened_age_ms),
         (&mut stored.rejected_ms, seen.rejected_age_ms),
     ] {
@@ -27,6 +28,7 @@ pub(crate) fn update(stored: &mut Answers, seen: AnswerAges, time_of: impl Fn(u6
     };
     if needed_age_ms.or(seen.rejected_age_ms).is_some() {
         stored.rejecting = seen.rejecting;
+        stored.rejects_only_probes = seen.rejects_only_probes;
     }
     if seen.usual_pause_ms != 0 {
         stored.usual_pause_ms = seen.usual_pause_ms.min(COUNT_MAX);
@@ -41,6 +43,7 @@ pub(crate) fn add_rejections(stored: &mut Answers, rejection: &str, count: u64, 
     if time_ms > stored.rejected_ms + CLOCK_TOLERANCE_MS {
         (stored.rejected_ms, stored.rejection) = (time_ms, rejection.to_owned());
         stored.rejecting |= time_ms > stored.accepted_ms;
+        stored.rejects_only_probes = false;
     }
 }
 

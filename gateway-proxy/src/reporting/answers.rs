@@ -98,6 +98,8 @@ impl Answers {
             waiting_age_ms: waits.into_iter().flatten().min().map(age_ms),
             rejection: rejection.map(|code| code.to_string()).unwrap_or_default(),
             rejecting: worse.is_rejecting(),
+            rejects_only_probes: worse.is_rejecting() && !self.deliveries.is_rejecting(),
+            unaccepted_age_ms: self.deliveries.unaccepted_at().map(age_ms),
             usual_pause_ms: self.usual_pause_ms(),
             cluster_route: self.is_cluster_route,
         }
@@ -111,7 +113,8 @@ mod tests {
     use super::*;
 
     /// One letter a second: accepted, rejected, challenged for credentials, a handshake and then no
-    /// answer, waiting, an accepted probe, or nothing. Returns also the rejections that count.
+    /// answer, waiting, moved (302), an accepted probe, a probe not found (404), or nothing.
+    /// Returns also the rejections that count.
     fn after(history: &str) -> (v1::AnswerAges, u64) {
         let (mut answers, mut now, mut counted) = (Answers::default(), sys::clock::monotonic(), 0);
         for letter in history.chars() {
@@ -119,7 +122,7 @@ mod tests {
             let status = if letter == 'c' { 401 } else { 500 };
             let delivery = News {
                 was_accepted: letter == 'a',
-                was_answered: "arch".contains(letter),
+                was_answered: "archm".contains(letter),
                 is_waiting: "wh".contains(letter),
                 rejections: "rc"
                     .contains(letter)
@@ -127,7 +130,8 @@ mod tests {
             };
             let probe = News {
                 was_accepted: letter == 'p',
-                was_answered: letter == 'p',
+                was_answered: "pn".contains(letter),
+                rejections: (letter == 'n').then_some((Rejection::Http(404), 1)),
                 ..News::default()
             };
             let progress = Progress {
@@ -170,6 +174,15 @@ mod tests {
     fn the_first_request_without_an_answer_is_the_one_that_waits() {
         let waiting = ["awpp", "ahhh", "awwa"].map(|history| after(history).0.waiting_age_ms);
         assert_eq!(waiting, [Some(2_000), Some(2_000), None]);
+    }
+
+    #[test]
+    fn probes_and_deliveries_do_not_hide_the_results_of_each_other() {
+        let ages =
+            ["appmp", "mpp", "mpa", "appp"].map(|history| after(history).0.unaccepted_age_ms);
+        assert_eq!(ages, [Some(1_000), Some(2_000), None, None]);
+        let only_probes = ["an", "rn", "ap"].map(|history| after(history).0.rejects_only_probes);
+        assert_eq!(only_probes, [true, false, false]);
     }
 
     #[test]

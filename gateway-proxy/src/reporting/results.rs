@@ -87,6 +87,13 @@ impl Results {
         self.rejected = Some((rejection, before.map_or(at, |before| before.max(at))));
     }
 
+    /// When the last answer came, if it was not positive. An acceptance and its answer are counted
+    /// separately, and can be read by two successive sweeps.
+    pub(super) fn unaccepted_at(&self) -> Option<Instant> {
+        let accepted_until = self.accepted_at.map(|at| at + 2 * SWEEP_INTERVAL);
+        self.answered_at.filter(|at| Some(*at) > accepted_until)
+    }
+
     /// Whether the last result was negative, or negative and positive ones alternate.
     pub(super) fn is_rejecting(&self) -> bool {
         self.rejected

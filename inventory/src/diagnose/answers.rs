@@ -39,6 +39,18 @@ impl Exchange<'_> {
         answers.is_some_and(|answers| answers.cluster_route) && self.route().is_none()
     }
 
+    /// Whether it has recent traffic, from after the last change of the device's routes.
+    pub(super) fn is_still_used(&self) -> bool {
+        let last_ms = self.peer.last_seen_ms;
+        self.elapsed(last_ms)
+            .is_some_and(|pause| pause <= self.lately())
+            && self
+                .row
+                .routes
+                .iter()
+                .all(|route| route.changed_ms + CHANGE_OVER_MS < last_ms)
+    }
+
     /// Whether the device is known to pause for as long as it has now.
     pub(super) fn is_in_usual_pause(&self) -> bool {
         let pause = self.elapsed(self.peer.last_seen_ms).zip(self.usual_pause());
@@ -50,6 +62,19 @@ impl Exchange<'_> {
     fn rejected(&self, answers: &v1::Answers) -> Option<Diagnosis> {
         if !answers.rejecting {
             return None;
+        }
+        if answers.rejects_only_probes
+            && self.has_delivered(answers)
+            && !self.is_unaccepted(answers)
+        {
+            let why = format!(
+                "{} accepted its data {} ago, but rejects reads, logins or connection tests: {}.",
+                self.receiver(),
+                age(answers.delivered_ms, self.now_ms),
+                self.rejections(answers)
+            );
+            let advice = "Check in the receiver's log whether the device needs those requests.";
+            return Some(Diagnosis::bad(Cause::Rejected, why, advice));
         }
         let why = format!(
             "{} rejects messages: {}.",
@@ -81,25 +106,22 @@ impl Exchange<'_> {
     }
 
     fn accepted(&self, answers: &v1::Answers) -> Option<Diagnosis> {
-        if self.changed_ms() > answers.accepted_ms {
+        if self.changed_ms() > answers.accepted_ms || self.is_unaccepted(answers) {
             return None;
         }
-        let seen = format!("{} answered positively", self.receiver());
+        let mut seen = format!("{} answered positively", self.receiver());
+        if !self.has_delivered(answers) {
+            seen += " (only a login, a connection test or a read)";
+        }
         let Status::Good(evidence) =
             Status::observed(seen, self.elapsed(answers.accepted_ms), self.lately())
         else {
             return None;
         };
         let mut diagnosis = Diagnosis::gets_through(evidence, &self.row.gateway);
-        if self
-            .elapsed(answers.delivered_ms)
-            .is_none_or(|age| age > self.lately())
-        {
-            let note = "That was only a login, a connection test or a read.";
-            diagnosis = diagnosis.with_note(
-                note,
-                "If it has sent data, check at the server that it arrived.",
-            );
+        if !self.has_delivered(answers) {
+            diagnosis =
+                diagnosis.with_advice("If it has sent data, check at the server that it arrived.");
         }
         if self.changed_ms() > answers.opened_ms {
             let note = "Its connection is older than the last change of its route or service, \
@@ -111,6 +133,37 @@ impl Exchange<'_> {
         }
         let note = format!("Before that: {}.", self.rejections(answers));
         Some(diagnosis.with_note(&note, "Check that those messages were sent again."))
+    }
+
+    fn has_delivered(&self, answers: &v1::Answers) -> bool {
+        self.elapsed(answers.delivered_ms)
+            .is_some_and(|age| age <= self.lately())
+    }
+
+    /// Whether its last delivery was seen and not accepted, whatever became of its probes.
+    fn is_unaccepted(&self, answers: &v1::Answers) -> bool {
+        self.unaccepted(answers).is_some()
+    }
+
+    /// A sentence about that delivery.
+    fn unaccepted(&self, answers: &v1::Answers) -> Option<String> {
+        if answers.unaccepted_ms > answers.delivered_ms
+            && let Some(age) = self.elapsed(answers.unaccepted_ms)
+        {
+            let example = if self.peer.protocol == "http" {
+                ", such as a redirection (HTTP 3xx)"
+            } else {
+                ""
+            };
+            return Some(format!(
+                "Its last data, {} ago, got an answer that is not positive{example}.",
+                rounded(age)
+            ));
+        }
+        let mut kinds = self.conversation.message_kinds.iter();
+        let kind =
+            kinds.find(|kind| answers.delivered_ms == 0 && DELIVERIES.contains(&kind.as_str()))?;
+        Some(format!("No {kind} was seen to be accepted."))
     }
 
     fn idle(&self) -> Option<Diagnosis> {
@@ -171,7 +224,10 @@ impl Exchange<'_> {
                 ago(accepted_ms)
             ),
         };
-        let why = format!("not confirmed: {seen}. {missing}.");
+        let why = match self.unaccepted(answers) {
+            Some(delivery) => format!("not confirmed: {seen}. {missing}. {delivery}"),
+            None => format!("not confirmed: {seen}. {missing}."),
+        };
         Diagnosis::unknown(
             Cause::Unconfirmed,
             why,
@@ -200,7 +256,7 @@ impl Exchange<'_> {
         }
     }
 
-    fn route(&self) -> Option<&RowRoute> {
+    pub(super) fn route(&self) -> Option<&RowRoute> {
         let mut routes = self.row.routes.iter();
         routes.find(|route| route.service == self.peer.name && route.protocol == self.peer.protocol)
     }
@@ -236,3 +292,6 @@ impl Exchange<'_> {
         is_known.then(|| Duration::from_millis(self.now_ms.saturating_sub(time_ms)))
     }
 }
+
+/// The kinds of message that carry data, in the protocols that also have probes.
+const DELIVERIES: [&str; 5] = ["POST", "PUT", "PATCH", "PUBLISH", "C-STORE"];

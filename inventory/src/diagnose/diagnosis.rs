@@ -36,6 +36,8 @@ pub enum Cause {
     RoutePending,
     /// Its gateway has no contact with the cluster, or does not report.
     GatewayNotReporting,
+    /// Its edge gateway serves no device, or no core gateway is left.
+    GatewayFailed,
     /// A gateway refuses it.
     Refused,
     /// It is absent as planned.
@@ -56,7 +58,7 @@ pub enum Cause {
     Unanswered,
     /// It has no recent traffic.
     Idle,
-    /// It has recent traffic, and no positive answer was seen.
+    /// It has recent traffic, and no positive answer, or its path has failed after the last.
     Unconfirmed,
 }
 
@@ -88,6 +90,11 @@ impl Diagnosis {
     /// Adds something that the reader should know as well.
     pub(super) fn with_note(mut self, note: &str, advice: &str) -> Self {
         self.why = format!("{} {note}", self.why);
+        self.with_advice(advice)
+    }
+
+    /// Adds something that the reader should do as well.
+    pub(super) fn with_advice(mut self, advice: &str) -> Self {
         if self.advice == NOTHING_TO_DO {
             advice.clone_into(&mut self.advice);
         } else if !self.advice.contains(advice) {

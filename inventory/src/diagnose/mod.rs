@@ -2,16 +2,19 @@
 
 mod answers;
 mod diagnosis;
+mod path;
 mod reasons;
 mod refusal;
 mod unknown_source;
 
-use common::route::{NO_FIREWALL_RULES, RULES_NOT_LOADED};
+use common::route::{NO_FIREWALL_RULES, lacks_firewall_rules};
 use kms_client::model::ContainLevel;
 
 use self::answers::Exchange;
 pub use self::diagnosis::{Cause, Diagnosis};
+use self::path::Path;
 use self::unknown_source::UnknownSource;
+use crate::declared::{Gateway, NO_DATA_KEY};
 use crate::gateway_row::GatewayRow;
 use crate::limits::{ARCHIVE_GAP_RECENT_MS, PEER_CURRENT_MS, REPORT_AGE_MAX_MS};
 use crate::phrases::{self, age};
@@ -57,7 +60,8 @@ impl Diagnoser<'_> {
             .or_else(|| refusal::own(row, self.refusals.of_device(row), now_ms))
             .or_else(|| absent(row, now_ms).map(with_failure));
         found.unwrap_or_else(|| {
-            let diagnosis = with_exposure(self.by_traffic(row, &exchanges), row);
+            let diagnosis = with_former_service(self.by_traffic(row, &exchanges), row, &removed);
+            let diagnosis = with_exposure(diagnosis, row);
             let diagnosis = self.with_edge_fault(diagnosis, row);
             let Some(source) = UnknownSource::find(row, self.refusals) else {
                 return diagnosis;
@@ -94,15 +98,24 @@ impl Diagnoser<'_> {
         index.ok().map(|index| &self.gateways[index])
     }
 
+    fn path<'a>(&'a self, exchange: &'a Exchange<'a>) -> Path<'a> {
+        Path {
+            exchange,
+            edge: self.gateway(&exchange.row.gateway),
+            gateways: self.gateways,
+            refusals: self.refusals,
+        }
+    }
+
     fn with_absent_edge(&self, order: Diagnosis, row: &Row) -> Diagnosis {
         let Some(absence) = self.gateway_away(row) else {
             return order;
         };
-        let note = format!(
-            "But {} may not know the order: {}",
-            row.gateway,
-            absence.why.trim_start_matches("not known: ")
-        );
+        let why = absence.why.trim_start_matches("not known: ");
+        if row.containment.as_ref().is_some_and(|order| order.settled) {
+            return order.with_note(&format!("Also, {why}"), &absence.advice);
+        }
+        let note = format!("But {} may not know the order: {why}", row.gateway);
         order.with_note(
             &note,
             &format!(
@@ -118,7 +131,10 @@ impl Diagnoser<'_> {
         let faults = self
             .gateway(id)
             .map_or(&[][..], |edge| &edge.gateway.faults);
-        if faults.is_empty() || diagnosis.status.is_good() {
+        if faults.is_empty()
+            || diagnosis.status.is_good()
+            || diagnosis.cause == Cause::GatewayFailed
+        {
             return diagnosis;
         }
         let mut note = format!("Its gateway {id} reports {}", faults.join(", "));
@@ -202,7 +218,7 @@ impl Diagnoser<'_> {
     fn by_answers(&self, exchanges: &[Exchange<'_>]) -> Option<Diagnosis> {
         let mut all: Vec<_> = exchanges
             .iter()
-            .map(|exchange| (exchange.diagnose(), exchange))
+            .map(|exchange| (self.path(exchange).diagnose(), exchange))
             .collect();
         all.sort_by_key(|(diagnosis, _)| (!diagnosis.status.is_bad(), !diagnosis.status.is_good()));
         let mut all = all.into_iter();
@@ -211,7 +227,7 @@ impl Diagnoser<'_> {
         let is_core_away = self
             .gateway(core)
             .is_some_and(|row| row.gateway.without_lease_ms.is_some());
-        if is_core_away && !first.status.is_good() {
+        if is_core_away && !first.status.is_good() && first.cause != Cause::GatewayFailed {
             let note = format!("Its core gateway {core} has no contact with the cluster.");
             let advice =
                 std::mem::replace(&mut first.advice, format!("First check that {core} runs."));
@@ -238,7 +254,7 @@ impl Diagnoser<'_> {
     }
 
     /// For a device with traffic. The cluster knows only that a core fails to archive some
-    /// devices; a recent gap shows that this is one of them.
+    /// devices; a recent gap or a disabled key shows that this is one of them.
     fn archive_fault(&self, row: &Row, diagnosis: &Diagnosis) -> Option<Diagnosis> {
         let (id, observed) = (&row.id, row.observed.as_ref()?);
         let conversations = row.peers.iter().filter_map(|it| it.conversation.as_ref());
@@ -247,20 +263,24 @@ impl Diagnoser<'_> {
                 .clone()
                 .any(|it| it.core.is_empty() || it.core == id)
         };
+        let has_gap = observed.last_seen_ms < observed.last_archive_gap_ms + ARCHIVE_GAP_RECENT_MS;
         let gateways = self.gateways.iter().map(|it| &it.gateway);
         let (core, fault) = gateways.filter(|it| is_its_core(&it.id)).find_map(|core| {
             let is_of_archive = |it: &&String| it.starts_with("ARCHIVE_") || *it == NO_DATA_KEY;
-            Some((&core.id, core.faults.iter().find(is_of_archive)?))
+            let mut faults = core.faults.iter().filter(is_of_archive);
+            Some((
+                core,
+                faults.find(|fault| has_gap || !is_about_other_keys(core, fault, id))?,
+            ))
         })?;
-        let since_gap_ms = observed
-            .last_seen_ms
-            .saturating_sub(observed.last_archive_gap_ms);
+        let is_affected = has_gap || core.disabled_keys.contains(id);
+        let core = &core.id;
         let mut advice = format!("Check what {core} says (ward gateway status, on its host)");
         if fault == NO_DATA_KEY {
             advice += &format!(", and that the key is enabled (ward key describe device/{id})");
         }
         advice += ".";
-        if since_gap_ms < ARCHIVE_GAP_RECENT_MS {
+        if is_affected {
             let why = format!(
                 "{} But {core} does not archive it ({fault}).",
                 diagnosis.why
@@ -270,6 +290,41 @@ impl Diagnoser<'_> {
         let note = format!("But {core} does not archive some devices ({fault}).");
         Some(diagnosis.clone().with_note(&note, &advice))
     }
+}
+
+/// Whether the disabled keys of other devices account for all that a fault counts.
+fn is_about_other_keys(core: &Gateway, reason: &str, id: &str) -> bool {
+    let faults = core
+        .condition
+        .faults
+        .iter()
+        .filter(|fault| fault.reason == reason);
+    let devices: usize = faults.map(|fault| fault.devices as usize).sum();
+    reason == NO_DATA_KEY
+        && !core.disabled_keys.contains(id)
+        && (1..=core.disabled_keys.len()).contains(&devices)
+}
+
+/// Names a connection that has outlived its route.
+fn with_former_service(diagnosis: Diagnosis, row: &Row, removed: &[Exchange<'_>]) -> Diagnosis {
+    let Some(open) = removed.iter().find(|exchange| exchange.is_still_used()) else {
+        return diagnosis;
+    };
+    if diagnosis.cause != Cause::NeverSeen {
+        return diagnosis;
+    }
+    let (service, ago) = (&open.peer.name, age(open.peer.last_seen_ms, open.now_ms));
+    Diagnosis::unknown(
+        Cause::Unconfirmed,
+        format!(
+            "not confirmed: its open connection still went to its former service {service} \
+             {ago} ago, and none has used its new route."
+        ),
+        format!(
+            "End that connection (ward route edit {} --end-connections).",
+            row.id
+        ),
+    )
 }
 
 /// Names a route whose data is readable on the network.
@@ -297,10 +352,17 @@ fn with_exposure(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
 }
 
 fn route_removed(row: &Row, removed: &[Exchange<'_>]) -> Option<Diagnosis> {
-    let service = &removed.first().filter(|_| row.routes.is_empty())?.peer.name;
+    let last = removed.first().filter(|_| row.routes.is_empty())?;
+    let service = &last.peer.name;
+    let mut why =
+        format!("it has no route in the cluster any more; its last one led to {service}.");
+    if last.is_still_used() {
+        let ago = age(last.peer.last_seen_ms, last.now_ms);
+        why += &format!(" A connection had traffic {ago} ago, and may still be open.");
+    }
     Some(Diagnosis::bad(
         Cause::NoRoute,
-        format!("it has no route in the cluster any more; its last one led to {service}."),
+        why,
         format!(
             "Add one (ward route add {} --service {service} --listen IP:PORT --from IP).",
             row.id
@@ -362,7 +424,7 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     let (gateway, message) = route.errors.first()?;
     let at = if gateway.is_empty() { "" } else { " at " };
     let (service, message) = (&route.service, message.trim_end_matches('.'));
-    let advice = if message.starts_with(RULES_NOT_LOADED) {
+    let advice = if lacks_firewall_rules(message) {
         "On the gateway's host: systemctl enable --now ward-gateway-rules-follow."
     } else {
         "Change the route (ward route edit --help), or the gateway's settings."
@@ -428,6 +490,3 @@ fn never_seen(row: &Row) -> Diagnosis {
         format!("Set {listen} as the device's server, and check the network between them.");
     Diagnosis::unknown(Cause::NeverSeen, why, advice)
 }
-
-/// The fault of a core gateway that gets no data key for some devices.
-const NO_DATA_KEY: &str = "NO_DATA_KEY";

@@ -150,7 +150,11 @@ fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (
 }
 
 /// The sentences of [`REASONS`], filled in.
-fn explain(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (String, String) {
+pub(super) fn explain(
+    row: &Row,
+    route: Option<&RowRoute>,
+    refused: &v1::Refused,
+) -> (String, String) {
     let mut known = REASONS.iter();
     let known = known.find(|(reason, ..)| *reason == refused.reason);
     let (why, advice) = known.map_or((UNKNOWN.0, UNKNOWN.1), |it| (it.1, it.2));

@@ -8,7 +8,7 @@ use kms_client::model::{ContainLevel, DeviceState};
 use crate::site::{NOW_MS, Site, conversation, refusal};
 
 /// `ct-2`, with a route and traffic.
-fn site() -> Site {
+pub(crate) fn site() -> Site {
     let mut site = Site::new();
     site.enroll("ct-2", &[]);
     site.route("ct-2");
@@ -21,7 +21,7 @@ fn diagnose(site: &Site, events: &[v1::Event]) -> Diagnosis {
 }
 
 /// Checks that the list and the diagnosis agree.
-fn state_and_diagnosis(site: &Site, events: &[v1::Event]) -> (State, Diagnosis) {
+pub(crate) fn state_and_diagnosis(site: &Site, events: &[v1::Event]) -> (State, Diagnosis) {
     let observed = Observed {
         refusals: events.to_vec(),
         ..site.observed.clone()
@@ -375,6 +375,8 @@ fn one_conversation_is_no_evidence_for_another_or_for_a_changed_route() {
         why.contains("rejects messages") && why.contains("may not know the order"),
         "{why}"
     );
+    site.declared.devices[0].containment.settled = true;
+    assert!(!diagnose(&site, &[]).why.contains("may not know"));
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod classes;
 mod diagnoses;
 mod exports;
 mod imports;
+mod paths;
 mod reports;
 mod rows;
 mod saved_lists;

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use common::route::NO_FIREWALL_RULES;
-use inventory::containment::{OrderLine, address_notes, bypass_notes, order_lines};
+use inventory::containment::{OrderLine, address_notes, bypass_notes, firewall_note, order_lines};
 use inventory::{Declared, Row, State};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainmentDetail, PendingGateway};
@@ -58,6 +58,10 @@ impl Progress {
         };
         if order.level >= ContainLevel::Restrict && row.state != State::Retired {
             shown.warnings = address_notes(&declared.routes, std::slice::from_ref(&row.id));
+            let gateways = declared.gateways.iter();
+            let notes =
+                gateways.filter_map(|gateway| firewall_note(&gateway.id, &gateway.condition));
+            shown.warnings.extend(notes);
         }
         let key = (row.id.clone(), order.epoch);
         match self.detail(client, key, order.settled, may_bypass).await {

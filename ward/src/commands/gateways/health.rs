@@ -4,7 +4,8 @@ use std::fmt;
 use std::time::Duration;
 
 use common::route::FIREWALL_UNCONFIRMED;
-use common::status::{Status, rounded};
+use common::status::Status;
+use inventory::containment::firewall_note;
 use kms_client::Client;
 use kms_client::model::{ClusterReport, GatewayCondition, GatewayFault, GatewayHealth};
 
@@ -98,15 +99,7 @@ pub(crate) async fn firewall_warnings(client: &Client) -> Vec<String> {
 }
 
 fn firewall_warning(health: &GatewayHealth) -> Option<String> {
-    let faults = &health.condition.as_ref()?.faults;
-    let fault = faults.iter().find(|fault| is_unconfirmed(fault))?;
-    Some(format!(
-        "the firewall rules of {} were loaded by hand, and are unconfirmed for at least {}: if \
-         they were removed, its transparent routes are not in force and contain no device; enable \
-         ward-gateway-rules-follow there",
-        health.gateway_id,
-        rounded(fault.lasts)
-    ))
+    firewall_note(&health.gateway_id, health.condition.as_ref()?)
 }
 
 fn is_unconfirmed(fault: &GatewayFault) -> bool {

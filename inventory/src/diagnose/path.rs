@@ -1,0 +1,134 @@
+//! What became known of a conversation's gateways and server after its last answer. A device
+//! between two transmissions has not noticed their failure yet.
+
+use collector_api::refusal::CORE_UNREACHABLE;
+use kms_client::model::GatewayRole;
+
+use super::answers::Exchange;
+use super::diagnosis::{Cause, Diagnosis};
+use super::refusal;
+use crate::gateway_row::GatewayRow;
+use crate::phrases::{age, clock};
+use crate::refusals::Refusals;
+
+/// One conversation, and what is known of its path.
+pub(super) struct Path<'a> {
+    pub(super) exchange: &'a Exchange<'a>,
+    pub(super) edge: Option<&'a GatewayRow>,
+    pub(super) gateways: &'a [GatewayRow],
+    pub(super) refusals: &'a Refusals,
+}
+
+impl Path<'_> {
+    /// The diagnosis of the conversation, unless newer evidence contradicts it.
+    pub(super) fn diagnose(&self) -> Diagnosis {
+        let edge_failure = || self.failure(self.edge?);
+        if let Some(failure) = self.failure_of_all_cores().or_else(edge_failure) {
+            return failure;
+        }
+        let own = self.exchange.diagnose();
+        if !own.status.is_good() {
+            return own;
+        }
+        let Some((fault, advice)) = self.unreachable_core().or_else(|| self.later_refusal()) else {
+            return self.with_later_rejection(own);
+        };
+        let why = format!("not confirmed: {fault}. Before that, {}.", own.status);
+        Diagnosis::unknown(Cause::Unconfirmed, why, advice)
+    }
+
+    /// A core that fails stops nothing while another one can carry the traffic.
+    fn failure_of_all_cores(&self) -> Option<Diagnosis> {
+        let gateways = self.gateways.iter();
+        let cores = gateways.filter(|row| row.gateway.role == GatewayRole::Core.as_str());
+        let outages: Option<Vec<_>> = cores.map(|core| Some((core.outage()?.0, core))).collect();
+        let (_, last) = outages?.into_iter().min_by_key(|(lasts_ms, _)| *lasts_ms)?;
+        self.failure(last)
+    }
+
+    fn failure(&self, row: &GatewayRow) -> Option<Diagnosis> {
+        let (lasts_ms, what) = row.outage()?;
+        let (id, role, since) = (&row.gateway.id, row.gateway.role, self.start(lasts_ms)?);
+        Some(Diagnosis::bad(
+            Cause::GatewayFailed,
+            format!("its {role} gateway {id} {what} since {since}."),
+            format!("Check that {id} runs and what it says (ward gateway status, on its host)."),
+        ))
+    }
+
+    /// The cluster knows that an edge reaches no core for some routes, not for which.
+    fn unreachable_core(&self) -> Option<(String, String)> {
+        let edge = self.edge?;
+        let mut faults = edge.gateway.condition.faults.iter();
+        let fault = faults.find(|fault| fault.reason == CORE_UNREACHABLE)?;
+        let (id, since) = (
+            &edge.gateway.id,
+            self.start(fault.lasts.as_millis() as u64)?,
+        );
+        Some((
+            format!("since {since}, {id} reaches no core gateway for some of its routes"),
+            format!("Check what {id} says (ward gateway status, on its host)."),
+        ))
+    }
+
+    /// When a gateway's fault began; `None` if bytes have come back through the gateways since.
+    fn start(&self, lasts_ms: u64) -> Option<String> {
+        let Exchange {
+            conversation,
+            peer,
+            now_ms,
+            ..
+        } = *self.exchange;
+        let answers = conversation.answers.as_ref();
+        let passed_ms = match answers.map(|answers| answers.received_ms.max(answers.accepted_ms)) {
+            // One-way traffic.
+            None | Some(0) => peer.last_seen_ms,
+            Some(time_ms) => time_ms,
+        };
+        let start_ms = now_ms.saturating_sub(lasts_ms);
+        (passed_ms < start_ms).then(|| clock(start_ms, now_ms))
+    }
+
+    /// The server may be back, so this is no failure of the device.
+    fn later_refusal(&self) -> Option<(String, String)> {
+        let Exchange {
+            row, peer, now_ms, ..
+        } = *self.exchange;
+        let accepted_ms = self.accepted_ms()?;
+        let event = self.refusals.on_path(&row.gateway, &peer.name);
+        let event = event.filter(|event| event.time_ms > accepted_ms)?;
+        let (why, advice) = refusal::explain(row, self.exchange.route(), event.refused.as_ref()?);
+        let (other, ago) = (&event.device_id, age(event.time_ms, now_ms));
+        Some((
+            format!("{other} was refused on the same path {ago} ago: {why}"),
+            advice,
+        ))
+    }
+
+    /// A rejection may be due to its sender, so it is only named.
+    fn with_later_rejection(&self, own: Diagnosis) -> Diagnosis {
+        let Exchange {
+            row, peer, now_ms, ..
+        } = *self.exchange;
+        let event = self.refusals.rejection_by(&peer.name).filter(|event| {
+            let is_later = self
+                .accepted_ms()
+                .is_some_and(|accepted_ms| event.time_ms > accepted_ms);
+            is_later && event.device_id != row.id
+        });
+        let Some(event) = event else {
+            return own;
+        };
+        let (other, ago, code) = (&event.device_id, age(event.time_ms, now_ms), &event.after);
+        own.with_note(
+            &format!("But that server has rejected a message of {other} {ago} ago ({code})."),
+            "Check in the server's log whether that concerns all devices.",
+        )
+    }
+
+    /// `None` where the server connects to the device, and so need not accept connections.
+    fn accepted_ms(&self) -> Option<u64> {
+        let conversation = self.exchange.conversation;
+        (!conversation.id.as_ref()?.reverse).then_some(conversation.answers.as_ref()?.accepted_ms)
+    }
+}
