@@ -250,7 +250,7 @@ impl<'a> Candidate<'a> {
         is_partial && best.level == Level::Exact && own != shorter && own.starts_with(shorter)
     }
 
-    /// Whether its name is that of the other without the model: "Orbis Control" of "Orbis 60 Control".
+    /// Whether its name is the other without its model: "Orbis Control" of "Orbis 60 Control".
     fn is_line_of(&self, other: &Self) -> bool {
         let mut own = self.entry.subject.name.split(' ');
         own.all(|token| is_among(token, &other.entry.subject.name))

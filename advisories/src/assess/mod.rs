@@ -74,7 +74,7 @@ pub(crate) fn assess(
         .iter()
         .any(|candidate| candidate.level <= Level::Shortened);
     let found = by_entries(advisory, &candidates, device);
-    let ask = |reason| Assessment {
+    let question = |reason| Assessment {
         vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
         ..Answer::Ask(reason).assessment(advisory, None)
     };
@@ -83,7 +83,7 @@ pub(crate) fn assess(
         .is_some_and(|found| found.verdict == Verdict::NotAffected)
         && let Some(text) = resemblance::among_other_versions(content, &compared)
     {
-        return Some(ask(format!("another entry names it too: {text}")));
+        return Some(question(format!("another entry names it too: {text}")));
     }
     if found
         .as_ref()
@@ -93,7 +93,7 @@ pub(crate) fn assess(
     }
     match resemblance::search(content, device, relation, &compared) {
         Ok(searched) => found.or_else(|| absent(Proof::Unrelated(searched))),
-        Err(reason) => Some(ask(reason)),
+        Err(reason) => Some(question(reason)),
     }
 }
 

@@ -161,32 +161,7 @@ fn of_versions<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
             let reason = format!("the versions of {name} cannot be read; {}", yours(device));
             return Outcome::new(Strength::Open, reason);
         }
-        Versions::All => {
-            let reached = |fix: &&Version| typed.iter().any(|it| it.reaches(fix));
-            return match (
-                entry.fixes.fixed.iter().find(reached),
-                &entry.subject.models,
-            ) {
-                // A list of models states nothing on versions.
-                (Some(fix), Some(_))
-                    if fix.depth() >= 3
-                        && typed.iter().all(|own| own.is(fix))
-                        && entry.subject.is_meant_by(&device.version) =>
-                {
-                    fixed(fix, fix)
-                }
-                (Some(fix), _) => {
-                    Outcome::new(Strength::Possible, contradiction("all versions", fix))
-                }
-                (None, Some(_)) => {
-                    Outcome::new(Strength::Covered, "the entry lists this model".to_owned())
-                }
-                (None, None) => Outcome::new(
-                    Strength::Covered,
-                    format!("all versions of {name} are named"),
-                ),
-            };
-        }
+        Versions::All => return of_all_versions(entry, device),
     };
     let is_listed = |version: &&Version| range.listed.iter().any(|listed| version.is(listed));
     if let Some(version) = device.version.of_model.as_ref().filter(is_listed) {
@@ -223,6 +198,31 @@ fn of_versions<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
             ..open()
         },
         Some(_) | None => open(),
+    }
+}
+
+fn of_all_versions<'a>(entry: &'a Entry, device: &Device) -> Outcome<'a> {
+    let name = &entry.subject.name;
+    let typed = device.version.versions_of(name);
+    let reached = |fix: &&Version| typed.iter().any(|it| it.reaches(fix));
+    match (
+        entry.fixes.fixed.iter().find(reached),
+        &entry.subject.models,
+    ) {
+        // A list of models states nothing on versions.
+        (Some(fix), Some(_))
+            if fix.depth() >= 3
+                && typed.iter().all(|own| own.is(fix))
+                && entry.subject.is_meant_by(&device.version) =>
+        {
+            fixed(fix, fix)
+        }
+        (Some(fix), _) => Outcome::new(Strength::Possible, contradiction("all versions", fix)),
+        (None, Some(_)) => Outcome::new(Strength::Covered, "the entry lists this model".to_owned()),
+        (None, None) => Outcome::new(
+            Strength::Covered,
+            format!("all versions of {name} are named"),
+        ),
     }
 }
 

@@ -27,9 +27,10 @@ pub(super) fn search(
     if content.mentions.is_cut {
         return Err("the advisory has too many names to search for this model".to_owned());
     }
-    let model = &device.model;
-    let all_keys = model.keys(|_| true);
-    if all_keys == 0 && relation == Relation::Same && is_described(content, device) {
+    if device.model.keys(|_| true) == 0
+        && relation == Relation::Same
+        && is_described(content, device)
+    {
         return Err("the advisory names such devices, and the inventory has no model".to_owned());
     }
     if let Some(name) = name_within(content, device, relation, entries) {
@@ -37,20 +38,26 @@ pub(super) fn search(
             "the advisory names {name}, which may be this model"
         ));
     }
-    if relation == Relation::Same
-        && entries.is_empty()
-        && let Some(name) = name_by_version(content, device)
-    {
-        return Err(format!("the advisory names this very version, for {name}"));
+    if relation == Relation::Same && entries.is_empty() {
+        if let Some(name) = name_by_version(content, device) {
+            return Err(format!("the advisory names the same version for {name}"));
+        } else if let Some(name) = name_in_version(content, device) {
+            return Err(format!(
+                "the advisory names {name}, which this device may run"
+            ));
+        }
     }
-    if relation == Relation::Same
-        && entries.is_empty()
-        && let Some(name) = name_in_version(content, device)
-    {
-        return Err(format!(
-            "the advisory names {name}, which this device may run"
-        ));
-    }
+    search_prose(content, device, relation, entries)
+}
+
+fn search_prose(
+    content: &Content,
+    device: &Device,
+    relation: Relation,
+    entries: &[Compared<'_>],
+) -> Result<NoResemblance, String> {
+    let model = &device.model;
+    let all_keys = model.keys(|_| true);
     // A name such as "cobas" has no capital to mark it.
     let is_single = all_keys.count_ones() == 1 && relation == Relation::Same && entries.is_empty();
     let token = model

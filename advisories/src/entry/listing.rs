@@ -1,12 +1,12 @@
 //! A product as a file lists it, and which of its texts has the versions.
 
 use super::trains::{
-    VERSION_KEYWORDS, is_dotted, split_at_release, split_at_versions, with_versions_of_name,
+    VERSION_KEYWORDS, continued_release, is_dotted, split_at_versions, with_versions_of_name,
 };
 use crate::condition::{Condition, without_system};
 use crate::name::{Term, split};
 use crate::text::{has_digit, is_among, month_named, split_once, split_parentheses, tokens};
-use crate::version::{Token, Version, Versions, head, is_grammar, lex, starts_with_addition};
+use crate::version::{Token, Version, Versions, head, is_grammar, lex};
 
 /// The texts of a product, cleaned.
 #[derive(Debug, Clone, Default)]
@@ -78,15 +78,18 @@ impl Listing {
             let versions = of_field.with(|range| range.is_approximate |= is_narrative);
             return with_versions_of_name(name, versions);
         };
-        // "Portal 3.1: Service Pack 1 and prior"
-        if let Some((rest, last)) = split_at_release(name.trim_end())
-            && starts_with_addition(prose)
-            && let whole = format!("{last} {prose}")
-            && matches!(lex(&whole).first(), Some(Token::Version(version))
-                if (version.is_unmistakable() || version.is_release_of_year()) && version.to_string() != last)
-        {
-            return (rest.to_owned(), Versions::parse(&whole));
-        }
+        continued_release(&name, prose)
+            .unwrap_or_else(|| self.versions_in_prose(name, prose, of_field, title))
+    }
+
+    /// The prose counts, as far as it is understood; otherwise the field does.
+    fn versions_in_prose(
+        &self,
+        name: String,
+        prose: &str,
+        of_field: Versions,
+        title: &[Term],
+    ) -> (String, Versions) {
         let (rest_of_name, prose) = split_rest_of_name(prose, title);
         let has_date = || {
             Condition::find(prose)

@@ -84,7 +84,7 @@ impl Entry {
         }
     }
 
-    /// Whether it lists the device's version, and that has so many parts that hardly two products have it.
+    /// Whether it lists the device's version, and that is too long for a coincidence.
     pub(crate) fn lists_rare_version(&self, typed: &Typed) -> bool {
         let Versions::Some(range) = &*self.versions else {
             return false;

@@ -1,7 +1,7 @@
 //! Versions and release trains within the name of a product: "Portal V8", "Pump 3.1 and later".
 
 use crate::text::{is_among, split_parentheses};
-use crate::version::{Bound, Inclusion, Token, Version, Versions, lex};
+use crate::version::{Bound, Inclusion, Token, Version, Versions, lex, starts_with_addition};
 
 pub(super) const VERSION_KEYWORDS: &str = "version versions release releases revision revisions";
 
@@ -128,8 +128,16 @@ pub(super) fn is_dotted(piece: &str) -> bool {
     matches!(lex(piece).as_slice(), [Token::Version(version)] if is_version(version))
 }
 
-/// Before the year of "Portal 2014 R2", or else before the last word.
-pub(super) fn split_at_release(name: &str) -> Option<(&str, &str)> {
+/// "Portal 2014 R2" in "SP1 and prior" is "Portal" in "2014 R2 SP1 and prior".
+pub(super) fn continued_release(name: &str, prose: &str) -> Option<(String, Versions)> {
+    let name = name.trim_end();
     let at = name.rfind(" 20").or_else(|| name.rfind(' '))?;
-    Some((&name[..at], &name[at + 1..]))
+    let release = &name[at + 1..];
+    let whole = starts_with_addition(prose).then(|| format!("{release} {prose}"))?;
+    let Some(Token::Version(first)) = lex(&whole).into_iter().next() else {
+        return None;
+    };
+    let is_version = first.is_unmistakable() || first.is_release_of_year();
+    (is_version && first.to_string() != release)
+        .then(|| (name[..at].to_owned(), Versions::parse(&whole)))
 }

@@ -150,7 +150,7 @@ fn differs_in_kind(overlap: &Overlap<'_>) -> bool {
         || kinds.any(|named| is_excluded(named) || (is_device_of_line && is_program(&named.text)))
 }
 
-/// Between two keys, a common word is part of a name: "Orbis Power Expert", "Orbis Building Expert".
+/// Between two keys, a common word is part of a name: "Orbis Power Expert".
 fn differs_between_keys(overlap: &Overlap<'_>) -> bool {
     let has_own_middle = |side: Side<'_>| {
         let keys = side.select(true).filter(|(_, term)| term.is_distinctive());
@@ -205,52 +205,7 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
             (true, false) | (false, true) => false,
         };
     }
-    // The members of a group that is known by a word have codes: "Comfort series", "ROS devices".
-    let is_group = overlap
-        .name
-        .terms
-        .iter()
-        .any(|term| is_among(&term.text, GROUPS));
-    let is_name = named.has_letters(4)
-        || (named.has_letters(3)
-            && overlap
-                .name
-                .terms
-                .iter()
-                .any(|term| is_among(&term.text, "devices firmware")));
-    if is_group
-        && is_name
-        && !overlap.missing().any(Term::is_number)
-        && overlap.extra().any(Term::is_number)
-    {
-        return false;
-    }
-    // "Lumera L4" has the initial of its line before the number.
-    if named.is_number()
-        && typed.text.len() == 1
-        && overlap.keys().any(|line| line.first == typed.first)
-        && overlap.extra().any(|own| own.text == named.text)
-    {
-        return false;
-    }
-    // A word may describe what the name knows by a code: "Orbis TPN" and "Orbis EM2400".
-    let has_number = overlap
-        .model
-        .terms
-        .iter()
-        .any(|term| term.is_key() && term.is_number());
-    if !has_number && typed.is_proper(3) && starts_code(overlap.name.terms, named) {
-        return false;
-    }
-    // After a name of several words, a small number or "Plus" is an edition.
-    let is_edition = typed.is_variant || (typed.is_number() && !typed.is_long_number());
-    if is_edition
-        && !typed.is_attached
-        && named.has_letters(2)
-        && !named.is_variant
-        && !overlap.keys().any(Term::is_number)
-        && overlap.keys().count() >= 2
-    {
+    if may_mean_the_same(overlap, named, typed) {
         return false;
     }
     let is_list = overlap.missing().filter(|term| !term.is_attached).count() >= LIST_TERMS_MIN
@@ -281,6 +236,55 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
             are_attached || is_code() || !(named.is_long_number() || named.is_attached)
         }
     }
+}
+
+/// Whether two terms at the same place may be two ways to name one product.
+fn may_mean_the_same(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
+    // The members of a group that is known by a word have codes: "Comfort series", "ROS devices".
+    let is_group = overlap
+        .name
+        .terms
+        .iter()
+        .any(|term| is_among(&term.text, GROUPS));
+    let is_name = named.has_letters(4)
+        || (named.has_letters(3)
+            && overlap
+                .name
+                .terms
+                .iter()
+                .any(|term| is_among(&term.text, "devices firmware")));
+    if is_group
+        && is_name
+        && !overlap.missing().any(Term::is_number)
+        && overlap.extra().any(Term::is_number)
+    {
+        return true;
+    }
+    // "Lumera L4" has the initial of its line before the number.
+    if named.is_number()
+        && typed.text.len() == 1
+        && overlap.keys().any(|line| line.first == typed.first)
+        && overlap.extra().any(|own| own.text == named.text)
+    {
+        return true;
+    }
+    // A word may describe what the name knows by a code: "Orbis TPN" and "Orbis EM2400".
+    let has_number = overlap
+        .model
+        .terms
+        .iter()
+        .any(|term| term.is_key() && term.is_number());
+    if !has_number && typed.is_proper(3) && starts_code(overlap.name.terms, named) {
+        return true;
+    }
+    // After a name of several words, a small number or "Plus" is an edition.
+    let is_edition = typed.is_variant || (typed.is_number() && !typed.is_long_number());
+    is_edition
+        && !typed.is_attached
+        && named.has_letters(2)
+        && !named.is_variant
+        && !overlap.keys().any(Term::is_number)
+        && overlap.keys().count() >= 2
 }
 
 /// Whether `first` is a number, or the letters before one.

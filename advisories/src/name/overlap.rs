@@ -97,8 +97,8 @@ impl<'a> Overlap<'a> {
                 && self.keys().any(is_member))
     }
 
-    /// Whether the name is a grade of some kind of device, and the model a code with that grade: "Basic
-    /// Panels" and "QP600 Basic".
+    /// Whether the name is a grade of some kind of device, and the model a code with that grade:
+    /// "Basic Panels" and "QP600 Basic".
     pub(super) fn is_of_grade(&self) -> bool {
         self.keys().any(|term| is_grade(&term.text))
             && self.name.own(Role::Kind).next().is_some()

@@ -30,7 +30,8 @@ const FILLERS: &str = "\
     portable handheld removable resting electrocardiograph ecg ekg holter cardiac stress testing \
     analysis hemodialysis dialysis delivery management energy generator ventilator analyzer meter \
     processing review compounder poc new version versions rtos stack all fw sw incl variants \
-    families multiple various certain framework references rev revision revisions ser variant using x64 x86";
+    families multiple various certain framework references rev revision revisions ser \
+    variant using x64 x86";
 const KINDS: &str = "\
     app cloud server viewer web android ios client builds html5 telemetry receiver station \
     workstation control panel remote controller card suite crtp pacemaker";

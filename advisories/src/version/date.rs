@@ -32,8 +32,8 @@ pub(super) fn as_version(text: &str) -> Option<String> {
     Some(format!("{year}.{month}.{day}"))
 }
 
-/// Compares two numbers of versions. Of dates that end with their year, as `21112017` does, only the
-/// years have a known order.
+/// Compares two numbers of versions. Of dates that end with their year, as `21112017` does, only
+/// the years have a known order.
 pub(super) fn compare_numbers(one: u64, other: u64) -> Option<Ordering> {
     let year = |number: u64| {
         let (start, year) = (number / 10_000, number % 10_000);
