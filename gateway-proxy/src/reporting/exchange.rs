@@ -4,19 +4,27 @@
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use protocols::exchange::{ExchangeEvent, ExchangeReader};
 
-use super::limits::MESSAGE_KINDS_MAX;
+use super::limits::{HELD_BYTES_MAX, MESSAGE_KINDS_MAX};
 use super::observation::{FlowCounters, Observation};
 use super::queue::CURRENT;
+
+/// So much of a header is not counted, so that long ones cannot stop the reading of other flows.
+const USUAL_HEADER_BYTES: usize = 2048;
+
+/// The sum of [`ExchangeTap::excess_bytes`].
+static EXCESS_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 /// See the module.
 pub(super) struct ExchangeTap {
     reader: ExchangeReader,
     /// The hashes of the kinds that were reported.
     kinds: Vec<u64>,
+    /// What the reader holds beyond a usual header.
+    excess_bytes: usize,
 }
 
 impl ExchangeTap {
@@ -24,6 +32,7 @@ impl ExchangeTap {
         Self {
             reader,
             kinds: Vec::new(),
+            excess_bytes: 0,
         }
     }
 
@@ -57,7 +66,26 @@ impl ExchangeTap {
                 answers.fetch_add(1, Ordering::Release);
             }
         }
-        is_intact
+        is_intact && self.reserve()
+    }
+
+    /// Whether there is memory for what the reader holds.
+    fn reserve(&mut self) -> bool {
+        let excess = self.reader.held_bytes().saturating_sub(USUAL_HEADER_BYTES);
+        let before = std::mem::replace(&mut self.excess_bytes, excess);
+        if excess < before {
+            EXCESS_BYTES.fetch_sub(before - excess, Ordering::Relaxed);
+        }
+        excess <= before
+            || EXCESS_BYTES.fetch_add(excess - before, Ordering::Relaxed) < HELD_BYTES_MAX
+    }
+}
+
+impl Drop for ExchangeTap {
+    fn drop(&mut self) {
+        if self.excess_bytes > 0 {
+            EXCESS_BYTES.fetch_sub(self.excess_bytes, Ordering::Relaxed);
+        }
     }
 }
 
@@ -75,4 +103,28 @@ fn push(observation: Observation) -> bool {
         .load()
         .as_ref()
         .is_some_and(|queue| queue.push(observation))
+}
+
+#[cfg(test)]
+mod tests {
+    use protocols::exchange::Role;
+    use protocols::protocol::Protocol;
+
+    use super::*;
+
+    /// A flow that stops within a header, unless its answers are no longer read.
+    fn stalled(header_bytes: usize) -> Option<ExchangeTap> {
+        let mut tap = ExchangeTap::new(ExchangeReader::new(Protocol::Hl7, Role::Client)?);
+        let header = format!("\x0bMSH|{}", "x".repeat(header_bytes));
+        tap.read(&Arc::default(), header.as_bytes()).then_some(tap)
+    }
+
+    #[test]
+    fn long_incomplete_headers_share_a_limit_that_spares_usual_ones() {
+        let held: Vec<_> = (0..6000).map_while(|_| stalled(16_000)).collect();
+        assert!((4000..5000).contains(&held.len()), "{}", held.len());
+        assert!(stalled(200).is_some());
+        drop(held);
+        assert!(stalled(16_000).is_some());
+    }
 }

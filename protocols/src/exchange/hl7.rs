@@ -112,6 +112,13 @@ impl Hl7 {
         let used = match segment_end(shown) {
             Some(end) => end,
             None if shown.len() == SEGMENT_BYTES_MAX => shown.len(),
+            // Of other segments only the name is needed, and the rest is not held.
+            None if single_bytes(shown)
+                .first_chunk()
+                .is_some_and(|name| ![b"MSH", b"MSA"].contains(&name)) =>
+            {
+                shown.len()
+            }
             None => return Step::Short,
         };
         let segment = single_bytes(&shown[..used]);

@@ -51,6 +51,12 @@ impl ExchangeReader {
         })
     }
 
+    /// How many bytes wait for the rest of a header.
+    #[must_use]
+    pub fn held_bytes(&self) -> usize {
+        self.cursor.held_bytes()
+    }
+
     /// Takes the next bytes. Both directions of a flow share `awaited`.
     pub fn read(
         &mut self,
