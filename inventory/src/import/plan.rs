@@ -7,7 +7,7 @@ use spreadsheet::cell;
 
 use super::mapping::Target;
 use super::record::{Form, KEYS, Record, comparable, key_text};
-use super::replacement::Overwrite;
+use super::replacement::{Overwrite, warning};
 use crate::field::{Field, Fields};
 use crate::phrases::counted;
 use crate::row::Row;
@@ -137,12 +137,13 @@ impl PlannedRow {
         self.not_as_observed.clear();
     }
 
-    /// Drops the changes that would lose what is known, and notes them.
+    /// Drops the changes that would lose what is known, and notes them and doubtful ones.
     fn retain_known(&mut self, device: &Row, overwrite: Overwrite) {
         let mut notes = Vec::new();
         self.changes.retain(|change| {
             let Some(reason) = overwrite.reason_to_retain(device, change.field, &change.after)
             else {
+                notes.extend(warning(device, change.field, &change.after));
                 return true;
             };
             notes.push(reason);

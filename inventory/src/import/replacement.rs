@@ -17,7 +17,7 @@ use crate::version_change;
 pub struct Overwrite {
     /// Takes a version that is not evidently later.
     pub version: bool,
-    /// Takes any vendor, model, serial and criticality.
+    /// Takes any serial and criticality.
     pub identity: bool,
 }
 
@@ -54,24 +54,26 @@ impl Overwrite {
         })
     }
 
-    /// Refuses a value that does not follow from the device's.
+    /// Refuses a version that does not follow from the device's.
     pub(super) fn check(self, device: &Row, field: Field, after: &str) -> Result<(), String> {
         if field == Field::SoftwareVersion && !self.version {
             return check_version(device.declared.get(field), after)
                 .map_err(|problem| format!("{problem}: correct the list, or use --any-version"));
         }
-        match contradicted(device, field, after).filter(|_| !self.identity) {
-            Some(known) => Err(format!(
-                "the {} {} is unlike {}, by which advisories are matched with {}: correct the \
-                 list, or use --overwrite",
-                field.as_str(),
-                quoted(after),
-                quoted(known),
-                device.id
-            )),
-            None => Ok(()),
-        }
+        Ok(())
     }
+}
+
+/// A list may correct a vendor or a model, but whoever imports it must see what that means.
+pub(super) fn warning(device: &Row, field: Field, after: &str) -> Option<String> {
+    let known = contradicted(device, field, after)?;
+    Some(format!(
+        "the {} {} is unlike {}, whose advisories will no longer count for {}",
+        field.as_str(),
+        quoted(after),
+        quoted(known),
+        device.id
+    ))
 }
 
 fn check_version(before: &str, after: &str) -> Result<(), String> {

@@ -123,7 +123,7 @@ fn check(site: &Site, text: &str, expected: &str, remark: &str) {
 }
 
 #[test]
-fn what_is_known_is_not_replaced_by_what_is_not_understood() {
+fn what_is_known_is_not_replaced_silently_by_a_doubtful_value() {
     let mut site = Site::new();
     site.enroll(
         "p",
@@ -138,10 +138,10 @@ fn what_is_known_is_not_replaced_by_what_is_not_understood() {
     );
     for (columns, cells, expected, remark) in [
         ("Model", "(blank)", "", "placeholder"),
-        ("Model", "muu laite", "", "is unlike"),
-        ("Model", "V5000", "", "is unlike"),
+        ("Model", "muu laite", "p: muu laite", "is unlike"),
+        ("Model", "V5000", "p: V5000", "is unlike"),
         ("Model", "Evita V-500", "p: Evita V-500", ""),
-        ("Make", "Dealer AG", "", "is unlike"),
+        ("Make", "Dealer AG", "p: Dealer AG", "is unlike"),
         ("Make", "DRAEGER AG", "p: DRAEGER AG", ""),
         ("Serial", "Z7", "p: Z7", ""),
         ("Serial;Version", "Z7;2.3", "", "another serial"),
@@ -171,7 +171,7 @@ fn what_a_class_declares_is_known_too() {
     site.declared
         .classes
         .insert("n".into(), crate::site::stored(class));
-    check(&site, "device;model\np;Infusion pump", "", "is unlike");
+    check(&site, "device;model\np;Pump", "p: Pump", "is unlike");
     check(&site, "device;model;risk\np;PX-2;B", "p: PX-2", "stays");
 }
 

@@ -106,11 +106,15 @@ fn the_list_of_a_maintenance_system_is_compared_imported_and_imported_again() {
 
 fn a_person_decides_what_an_import_does_not_guess(stack: &Stack) {
     let list = b"Asset No,Make,Make\n4712,Supply,Zeta\n";
-    let refused =
-        |options, text| assert_refused(&import(stack, options, list), "INVALID_ARGUMENT", text);
-    refused("--yes", "two columns");
-    refused("--map make-column-3=vendor", "1 unreadable row");
-    assert_prints(import(stack, "--overwrite", list), &["Acme → Zeta"]);
+    assert_refused(
+        &import(stack, "--yes", list),
+        "INVALID_ARGUMENT",
+        "two columns",
+    );
+    assert_prints(
+        import(stack, "--map make-column-3=vendor", list),
+        &["Acme → Zeta"],
+    );
 }
 
 fn a_workbook_is_accounted_for(stack: &Stack) {

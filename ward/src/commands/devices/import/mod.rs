@@ -38,7 +38,7 @@ pub(crate) struct ImportArguments {
     /// Also take a software version that is older than the device's, or cannot be compared with it.
     #[arg(long)]
     any_version: bool,
-    /// Also take a vendor, model, serial or criticality that contradicts the device's.
+    /// Also take a serial or criticality that contradicts the device's.
     #[arg(long)]
     overwrite: bool,
     #[command(flatten)]
