@@ -293,5 +293,6 @@ impl Exchange<'_> {
     }
 }
 
-/// The kinds of message that carry data, in the protocols that also have probes.
-const DELIVERIES: [&str; 5] = ["POST", "PUT", "PATCH", "PUBLISH", "C-STORE"];
+/// The kinds of message that carry data, in the protocols that also have probes. A PUBLISH need
+/// not be answered.
+const DELIVERIES: [&str; 4] = ["POST", "PUT", "PATCH", "C-STORE"];

@@ -128,8 +128,8 @@ fn probes_and_deliveries_are_told_apart() {
     answers(&mut site).delivered_ms = 0;
     let status = state_and_diagnosis(&site, &[]).1.status;
     assert!(status.is_good() && status.to_string().contains("only a login"));
-    site.observed.devices[0].conversations[0].message_kinds = vec!["PUBLISH".into()];
-    check(&site, &[], State::Unconfirmed, "No PUBLISH");
+    site.observed.devices[0].conversations[0].message_kinds = vec!["C-STORE".into()];
+    check(&site, &[], State::Unconfirmed, "No C-STORE");
     answers(&mut site).delivered_ms = NOW_MS - 9_000;
     answers(&mut site).unaccepted_ms = NOW_MS - 5_000;
     check(&site, &[], State::Unconfirmed, "is not positive");
