@@ -128,6 +128,9 @@ fn facts(fields: &[Field<'_>], is_client: bool) -> Vec<String> {
         match (field.name, segment, number.unwrap_or_default(), field.show) {
             (_, "MSH", "field 3", _) => {
                 found.push((fact::HL7_APPLICATION, parts[0].to_owned()));
+                if let [_, detail] | [_, detail, "" | "L" | "M" | "N"] = parts[..] {
+                    found.push((fact::HL7_APPLICATION_DETAIL, detail.to_owned()));
+                }
                 if parts.get(2) == Some(&"EUI-64") {
                     found.push((fact::HL7_EUI64, parts[1].to_uppercase()));
                 }
