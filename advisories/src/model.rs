@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::entry::{Entry, EntrySummary, Mentions};
+use crate::entry::{Entry, EntrySummary, Mentions, Reservations};
 use crate::name::Term;
 
 /// The content of one file. Cheap to clone.
@@ -125,6 +125,7 @@ pub struct Content {
     pub(crate) remediations: Vec<(Remediation, Vec<usize>)>,
     pub(crate) title: Vec<Term>,
     pub(crate) mentions: Mentions,
+    pub(crate) reservations: Reservations,
     /// Orders revisions that have one date.
     pub(crate) revision: Vec<u64>,
     /// Of the file; tells copies from different files with one id and revision.

@@ -3,6 +3,7 @@
 //! The entries whose names fit best decide. One that fits less well can raise a question, but
 //! never clear a device.
 
+use std::cmp::Ordering;
 use std::collections::HashSet;
 
 use super::compared::{Compared, Relation, has_one_product};
@@ -59,6 +60,10 @@ impl<'a> Compared<'a> {
                 Level::Possible
             }
             Relation::Other if fit.has_model_number && fit.weight >= OTHER_VENDOR_WEIGHT_MIN => {
+                Level::Possible
+            }
+            // A code such as `QBL90`, with an edition more or less.
+            Relation::Other if fit.shares_code && fit.weight > NO_VENDOR_WEIGHT_MIN => {
                 Level::Possible
             }
             Relation::Other
@@ -197,10 +202,32 @@ impl<'a> Candidate<'a> {
 
     fn outcome(&self, device: &'a Device) -> Outcome<'a> {
         if self.is_excepted {
-            Outcome::cleared(Proof::Excepted(self.entry))
-        } else {
-            of_entry(self.entry, device)
+            return Outcome::cleared(Proof::Excepted(self.entry));
         }
+        let outcome = of_entry(self.entry, device);
+        let subject = &self.entry.subject;
+        if outcome.strength == Strength::Outside && subject.is_part_of(&device.model) {
+            let reason = format!("{} may have versions of its own", subject.name);
+            return Outcome::new(Strength::Open, reason);
+        }
+        outcome
+    }
+
+    /// Whether the device's version is earlier (`Less`) than all that it names, or none is later.
+    pub(super) fn is_beyond(&self, device: &Device, order: Ordering) -> bool {
+        let Versions::Some(range) = &*self.entry.versions else {
+            return false;
+        };
+        let mut own = device.version.versions.iter();
+        own.any(|own| {
+            range.versions().all(|named| {
+                if order.is_lt() {
+                    own.may_lack(named)
+                } else {
+                    own.reaches(named)
+                }
+            })
+        })
     }
 
     /// Whether a version within the entry's range settles what the names leave open. A likely name

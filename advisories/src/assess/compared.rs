@@ -2,7 +2,7 @@
 
 use crate::device::Device;
 use crate::entry::Entry;
-use crate::name::{Fit, Level, Name, Term, compare};
+use crate::name::{Difference, Fit, Level, Name, Term, compare};
 use crate::text::{has_digit, is_among};
 
 /// What the vendor of a device has to do with an advisory or an entry.
@@ -46,7 +46,10 @@ impl<'a> Compared<'a> {
         let exception = best(&subject.exceptions).filter(Fit::is_possible);
         let mut fit = best(&subject.names).or(exception)?;
         fit.keys |= exception.map_or(0, |exception| exception.keys);
-        if !fit.is_possible() && fit.is_specific && subject.is_open_list() {
+        // Any member of a line may have its network module.
+        let may_have_it =
+            fit.level == Level::Sibling(Difference::Member) && subject.accessory().is_some();
+        if !fit.is_possible() && fit.is_specific && (subject.is_open_list() || may_have_it) {
             fit.level = Level::Possible;
         }
         // The name of the line alone is none of the models that the entry lists.

@@ -8,6 +8,7 @@ mod outcome;
 mod proof;
 mod resemblance;
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 
 use self::candidates::{Candidate, outcomes};
@@ -18,7 +19,7 @@ use self::proof::{Answer, Proof};
 use crate::device::Device;
 use crate::entry::Entry;
 use crate::limits::REMEDIATIONS_MAX;
-use crate::model::{Advisory, Assessment, Remediation, Verdict};
+use crate::model::{Advisory, Assessment, Content, Remediation, Verdict};
 use crate::name::Level;
 
 /// What one advisory shares with a device.
@@ -81,9 +82,9 @@ pub(crate) fn assess(
     if found
         .as_ref()
         .is_some_and(|found| found.verdict == Verdict::NotAffected)
-        && let Some(text) = resemblance::among_other_versions(content, &compared)
+        && let Some(reason) = objection(content, &compared, &candidates, device)
     {
-        return Some(question(format!("another entry names it too: {text}")));
+        return Some(question(reason));
     }
     if found
         .as_ref()
@@ -95,6 +96,36 @@ pub(crate) fn assess(
         Ok(searched) => found.or_else(|| absent(Proof::Unrelated(searched))),
         Err(reason) => Some(question(reason)),
     }
+}
+
+/// Why the rest of the advisory does not let the candidates clear the device.
+fn objection(
+    content: &Content,
+    compared: &[Compared<'_>],
+    candidates: &[Candidate<'_>],
+    device: &Device,
+) -> Option<String> {
+    if let Some(text) = resemblance::among_other_versions(content, compared) {
+        return Some(format!("another entry names it too: {text}"));
+    }
+    let is_beyond_all = |order: Ordering| {
+        let is_beyond = |candidate: &Candidate<'_>| candidate.is_beyond(device, order);
+        let mut named = candidates
+            .iter()
+            .filter(|candidate| candidate.level <= Level::Shortened);
+        candidates.iter().any(is_beyond) && named.all(is_beyond)
+    };
+    let reservations = &content.reservations;
+    if let Some(sentence) = &reservations.older_versions
+        && is_beyond_all(Ordering::Less)
+    {
+        return Some(format!(
+            "its version is older than those named, but: {sentence}"
+        ));
+    }
+    let sentence = reservations.later_versions.as_ref()?;
+    is_beyond_all(Ordering::Greater)
+        .then(|| format!("its version is later than those named, but: {sentence}"))
 }
 
 /// `None` without candidates.

@@ -47,6 +47,12 @@ pub(super) fn search(
             ));
         }
     }
+    if relation == Relation::Same
+        && let Some(sentence) = &content.reservations.other_products
+        && (!entries.is_empty() || device.model.describes(&split(sentence)))
+    {
+        return Err(format!("no entry names this model, but: {sentence}"));
+    }
     search_prose(content, device, relation, entries)
 }
 
@@ -67,6 +73,7 @@ fn search_prose(
     let mut question = token
         .map(|token| &token.text)
         .filter(|token| content.mentions.has_name(token));
+    let (mut is_denied, mut is_listed) = (false, false);
     for mention in content.mentions.near(model) {
         let fit = compare(&mention.name, model, &[]);
         let Some(fit) = fit.filter(|fit| fit.keys != 0 && fit.is_possible()) else {
@@ -89,14 +96,14 @@ fn search_prose(
             }
         };
         if mention.source == Source::Denial {
-            if is_whole && fit.level <= Level::Shortened {
-                return Ok(NoResemblance(relation));
-            }
+            is_denied |= is_whole && fit.level <= Level::Shortened;
         } else if is_clear && !is_settled(content, device, entries, mention, fit) {
             question = question.or(Some(&mention.text));
+            is_listed |= is_whole && is_in_entry(content, mention);
         }
     }
-    match question {
+    // A denial does not outweigh an entry, which may be about the device's computer or module.
+    match question.filter(|_| is_listed || !is_denied) {
         Some(text) => Err(format!(
             "no entry names this model, but the advisory mentions {text}"
         )),
@@ -241,12 +248,7 @@ fn is_settled(
     }
     // The entries list which members of "the 3000 series" are affected.
     let is_member = |other: &&Compared<'_>| other.fit.level == Level::Sibling(Difference::Number);
-    let is_in_entry = || {
-        content
-            .entries
-            .iter()
-            .any(|entry| entry.subject.text.contains(&mention.text))
-    };
+    let is_in_entry = || is_in_entry(content, mention);
     if fit.is_by_family && entries.iter().filter(is_member).count() >= 2 && !is_in_entry() {
         return true;
     }
@@ -256,6 +258,11 @@ fn is_settled(
             && entries.iter().any(|entry| is_member(&entry))
             && !is_in_entry())
         || (source == Source::Title && numbers != 0 && fit.keys & numbers == 0 && are_numbered())
+}
+
+fn is_in_entry(content: &Content, mention: &Mention) -> bool {
+    let mut entries = content.entries.iter();
+    entries.any(|entry| entry.subject.text.contains(&mention.text))
 }
 
 /// Whether the model is a numbered unit of a line, and an entry another unit, such as its server.

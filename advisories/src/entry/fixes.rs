@@ -49,10 +49,10 @@ const REMAINING: [&str; 9] = [
     "not fixed",
     "does not address",
 ];
-/// After these, the version alone does not show that a device has the fix.
+/// With these behind it, a version alone does not show that a device has the fix.
 const FURTHER_STEPS: [&str; 4] = [
-    "and apply patch",
-    "and apply the patch",
+    "and apply",
+    "and run",
     "and install the patch",
     "then apply",
 ];
@@ -75,7 +75,9 @@ pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -
         let effect = if let Some(at) = REMAINING.iter().find_map(|cue| lower.find(cue)) {
             Effect::Remaining(cve_numbers(&lower[at..]))
         } else if (1..vulnerability_count).contains(&named)
-            || FURTHER_STEPS.iter().any(|cue| lower.contains(cue))
+            || FURTHER_STEPS
+                .iter()
+                .any(|cue| lower.rfind(cue).is_some_and(|at| has_digit(&lower[..at])))
         {
             Effect::Partial
         } else {

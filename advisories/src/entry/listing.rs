@@ -58,6 +58,13 @@ impl Listing {
         } else {
             without_system(&self.name, true)
         };
+        // The versions after "except" are those that are not meant.
+        if let Some((own, excepted)) = EXCEPTIONS.iter().find_map(|cue| split_once(&name, cue))
+            && has_versions(&excepted.replace(')', " "))
+        {
+            let own = own.trim_end_matches([' ', ',', '(']);
+            return (split_at_versions(own).0, Versions::Unreadable);
+        }
         if self.field.is_empty() {
             return split_at_versions(&name);
         }

@@ -45,7 +45,9 @@ const DENIALS: [&str; 6] = [
     "no impact",
 ];
 const RESERVATIONS: &str = "if when unless but while whereas unlike only except other with without \
-                            after before since later version versions cve although however";
+                            after before since later version versions cve although however yet \
+                            whether may might likely probably wrongly incorrectly erroneously \
+                            mistakenly previously earlier initially";
 /// A longer row of words is a list, and is read in parts.
 const TOKENS_MAX: usize = 8;
 
@@ -143,6 +145,7 @@ fn source_of(sentence: &str) -> Source {
     let is_plain = || {
         !tokens(&lower).any(|token| is_among(token, RESERVATIONS))
             && !lower.split(' ').any(is_version)
+            && lower.matches("not ").count() <= 1
             && ["affect", "impact", "vulnerable"]
                 .iter()
                 .map(|verb| lower.matches(verb).count())

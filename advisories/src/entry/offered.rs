@@ -95,7 +95,11 @@ pub(super) fn offered(tokens: &[Token]) -> Vec<usize> {
                 .take_while(|next| !is_among(next, "not for which"))
                 .any(|next| is_among(next, NEEDS))
         };
+        // "Update to 4.1, and then install 4.5"
+        let is_step = last_target
+            .is_some_and(|last| (at..last).any(|next| is_among(text(next), "then followed")));
         match used {
+            _ if is_step => false,
             Use::Target | Use::Object => true,
             Use::Subject => !is_source && !is_needy(),
             Use::Installed => is_least && !is_source && !is_needy() && found.len() == 1,

@@ -5,9 +5,12 @@ use std::sync::Arc;
 use super::listing::Listing;
 use crate::condition::Condition;
 use crate::limits::NAMES_MAX;
-use crate::name::{Form, Name, Role, Term, Vendor, expand, split};
+use crate::name::{Form, Model, Name, Role, Term, Vendor, expand, split};
 use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
 use crate::version::{Typed, Versions};
+
+/// With one of these, a name means more models than it lists.
+const OPEN_ENDS: &str = "other others etc later newer higher successors similar";
 
 /// A product of an advisory, whatever its status.
 #[derive(Debug)]
@@ -97,7 +100,29 @@ impl Subject {
     /// Whether it means more models than it names: "all other types", or a list that is cut off.
     pub(crate) fn is_open_list(&self) -> bool {
         let is_cut = self.name.ends_with([',', '…']) && self.name.matches(',').count() > 1;
-        is_cut || tokens(&self.name).any(|token| is_among(token, "other others etc"))
+        is_cut || tokens(&self.name).any(|token| is_among(token, OPEN_ENDS))
+    }
+
+    /// The first term of "wireless module" and the like in its name.
+    pub(crate) fn accessory(&self) -> Option<Term> {
+        let terms = split(&self.name);
+        let is_accessory = |pair: &&[Term]| {
+            is_among(&pair[0].text, "wifi bluetooth battery")
+                && is_among(&pair[1].text, "module modules card adapter")
+        };
+        Some(terms.windows(2).find(is_accessory)?[0].clone())
+    }
+
+    /// Whether it names something that belongs to the model, and not the model itself: "NetCard for
+    /// Orbis 100", "Orbis 100 wireless module".
+    pub(crate) fn is_part_of(&self, model: &Model) -> bool {
+        let lacks = |term: &Term| model.own_terms().iter().all(|own| own.text != term.text);
+        let part = split_once(&self.name, " for ").map_or(Vec::new(), |(part, _)| split(part));
+        let is_proper =
+            |term: &&Term| term.is_proper(3) && !self.vendor.has_all(std::slice::from_ref(term));
+        let mut proper = part.iter().filter(is_proper).peekable();
+        (proper.peek().is_some() && proper.all(lacks))
+            || self.accessory().as_ref().is_some_and(lacks)
     }
 
     /// Whether the version of a device is certainly that of this product.
@@ -108,7 +133,13 @@ impl Subject {
     /// A package of OSV. It has no vendor, and a model must be its name or the last part of that.
     pub(crate) fn package(name: &str, text: String, versions: Versions) -> Self {
         let vendor = Vendor::default();
-        let last = name.rsplit(['/', ':']).next().unwrap_or(name);
+        // The path of a Go module may end with its major version.
+        let is_major = |part: &&str| {
+            part.strip_prefix('v')
+                .is_some_and(|n| n.parse::<u8>().is_ok())
+        };
+        let mut parts = name.rsplit(['/', ':']);
+        let last = parts.find(|part| !is_major(part)).unwrap_or(name);
         let mut package = Name::new(last, name, &vendor, Form::Package);
         let own = package.terms.iter_mut().take(split(last).len());
         own.for_each(|term| term.role = Role::Key);

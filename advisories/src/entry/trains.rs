@@ -34,9 +34,12 @@ pub(super) fn with_versions_of_name(name: String, versions: Versions) -> (String
             .next()
             .is_some_and(|first| is_dotted(first) || is_train(first))
             && !start.ends_with("hardware version")
-            && let Versions::Some(range) = Versions::parse(rest)
+            && let Versions::Some(mut range) = Versions::parse(rest)
             && range.has_interval()
         {
+            // "V100 through V800" may be models.
+            range.is_approximate |= !range.versions().any(Version::is_unmistakable)
+                && range.versions().any(|bound| bound.to_string().len() > 3);
             let is_all = matches!(versions, Versions::All);
             return (
                 start.to_owned(),

@@ -260,10 +260,10 @@ fn may_mean_the_same(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
     {
         return true;
     }
-    // "Lumera L4" has the initial of its line before the number.
+    // "Lumera L4" has the initial of its line before the number, and "G4" that of "generation".
     if named.is_number()
         && typed.text.len() == 1
-        && overlap.keys().any(|line| line.first == typed.first)
+        && (typed.text == "g" || overlap.keys().any(|line| line.first == typed.first))
         && overlap.extra().any(|own| own.text == named.text)
     {
         return true;

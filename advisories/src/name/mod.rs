@@ -5,6 +5,7 @@ mod compare;
 mod difference;
 mod expand;
 mod model;
+mod notation;
 mod overlap;
 mod pattern;
 mod terms;

@@ -1,5 +1,6 @@
 //! Splits a name into terms, so that `NM750b`, `NM 750 B` and `nm-750b` are the same three.
 
+use super::notation;
 use super::pattern::{self, Pattern};
 use super::vocabulary::{Role, canonical, is_common, is_ordinary, is_variant, role};
 use crate::limits::TERMS_MAX;
@@ -80,10 +81,8 @@ pub(crate) fn split(text: &str) -> Vec<Term> {
         .replace('\'', "")
         .replace(" + ", " ")
         .replace('+', " plus ")
-        .replace(['•', '●'], "-")
-        .replace("**", "xx")
-        .replace("##", "xx")
-        .replace("??", "xx");
+        .replace(['•', '●'], "-");
+    let folded = notation::normalize(&folded);
     let mut terms = Vec::new();
     let is_part = |letter: char| letter.is_alphanumeric() || letter == '-' || letter == '.';
     for compound in folded.split(|letter| !is_part(letter)) {

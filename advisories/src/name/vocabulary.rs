@@ -103,7 +103,7 @@ pub(super) fn canonical(term: &str) -> &str {
         "generation" => "gen",
         "defib" => "defibrillator",
         "mr" | "mrt" | "irm" => "mri",
-
+        "mark" => "mk",
         "info" => "information",
         "centre" | "ctr" => "center",
         "tesla" => "t",

@@ -191,7 +191,11 @@ fn is_planned(terms: &[String]) -> bool {
             "available released releases ready published",
         )
         || near("become becomes", 1, "available")
-        || near("is are", 2, "being testing producing creating establishing")
+        || near(
+            "is are",
+            2,
+            "being testing validating producing creating establishing",
+        )
         || near("working work", 1, "on to")
         || near(
             "in under",
@@ -207,6 +211,10 @@ fn is_offered(terms: &[String]) -> bool {
     let near = |first, distance, second| is_near(terms, first, distance, second);
     let is_new_software = near(NEW, 4, SOFTWARE);
     let is_instruction = has(&terms[..terms.len().min(1)], UPDATING) || near(ADVISING, 6, UPDATING);
+    // "Upgrade to the Orbis 200" is the purchase of another device.
+    let names_release = near(UPDATING, 1, "to")
+        && terms.iter().any(|term| has_digit(term))
+        && (!near("to", 1, "the a") || has(terms, SOFTWARE) || has(terms, NEW));
     near(PROVIDED, 6, FIXES)
         || near(INSTALLING, 6, FIXES)
         || near(
@@ -220,7 +228,7 @@ fn is_offered(terms: &[String]) -> bool {
                 .iter()
                 .any(|list| has(terms, list)))
         || (is_instruction && (terms.len() == 1 || near(UPDATING, 4, SOFTWARE)))
-        || (is_instruction && near(UPDATING, 1, "to") && terms.iter().any(|term| has_digit(term)))
+        || (is_instruction && names_release)
 }
 
 /// For a clause with a version. A vendor's fix may have no verb, as in "Service Tool: v1.10".
@@ -259,10 +267,10 @@ fn following(terms: &[String], at: usize, count: usize) -> &[String] {
     &terms[at + 1..terms.len().min(at + 1 + count)]
 }
 
-const FIXES: &str = "fix fixes hotfix hotfixes patch patches update updates upgrade upgrades";
+const FIXES: &str = "fix fixes hotfix hotfixes patch patches update updates upgrade upgrades pack";
 const FIXED: &str = "fixed patched addressed resolved corrected remediated mitigated";
 const SOFTWARE: &str = "version versions firmware software release releases";
-const NEW: &str = "new newer newest latest updated fixed patched corrected";
+const NEW: &str = "new newer newest latest most updated fixed patched corrected";
 const UPDATING: &str = "update updating upgrade upgrading upgraded aktualisieren";
 const INSTALLING: &str = "install installing apply applying download downloading obtain deploy";
 const PROVIDED: &str = "released issued published provided provides produced developed created \
@@ -278,4 +286,4 @@ const HYGIENE: &str = "antivirus virus malware regularly regular always subscrib
                        browser browsers successor disable block trusted";
 const NO_SOFTWARE: &str = "advisory bulletin notice documentation manual manuals guidance guide \
                            password passwords credentials rules settings configuration policy \
-                           policies library mechanism";
+                           policies library mechanism battery";

@@ -6,6 +6,7 @@ mod advice;
 mod claim;
 mod scope;
 
+use std::cmp::Ordering;
 use std::collections::{BTreeSet, HashSet};
 
 use self::advice::Part;
@@ -15,7 +16,7 @@ use self::scope::{Names, Scope};
 use crate::entry::{Entry, Fixes, Status, statements};
 use crate::limits::COMPARED_MAX;
 use crate::model::{Advisory, Assessment, Remediation, RemediationKind, Verdict};
-use crate::text::sentences;
+use crate::text::{is_among, sentences};
 use crate::version::{Version, Versions};
 
 /// What an advisory offers for one product.
@@ -51,7 +52,8 @@ impl Assessment {
         let mut evidence = evidence(advisory, &positions, &Names::new(name, &content.entries));
         evidence.retain(|found| {
             !found.clause.claim.is_fix()
-                || !self.is_outdated(&content.remediations[found.remediation].0)
+                || !(self.is_outdated(&content.remediations[found.remediation].0)
+                    || self.is_for_other_train(&found.clause.terms))
         });
         let is_fixed_version = |entry: &&Entry| {
             entry.status == Status::Fixed
@@ -110,6 +112,28 @@ impl Assessment {
         }
         self.has_all(fixes.fixed.iter())
             && !has(&terms(&remediation.details), "patch patches hotfix")
+    }
+
+    /// Whether a clause begins with the releases that it is for, as "For 4.x" does, and the device
+    /// has none of them.
+    fn is_for_other_train(&self, clause: &[String]) -> bool {
+        let Some(own) = &self.affected_version else {
+            return false;
+        };
+        let introduction = clause.split(|term| is_among(term, ": update upgrade install apply"));
+        let introduction = introduction
+            .take(1)
+            .filter(|terms| terms.len() < clause.len());
+        let named: Vec<Version> = introduction
+            .filter(|terms| terms.first().is_some_and(|first| first == "for"))
+            .filter(|terms| !has(terms, "prior before earlier older below to through"))
+            .flat_map(versions)
+            .filter_map(Version::parse)
+            .collect();
+        !named.is_empty()
+            && named
+                .iter()
+                .all(|train| train.is_series() && own.compare(train).is_some_and(Ordering::is_ne))
     }
 
     /// Whether there are fixes, and the device is affected although it has reached them all.

@@ -179,6 +179,7 @@ impl Range {
             (Ordering::Equal, Inclusion::Included) => Position::Inside,
             (Ordering::Equal, Inclusion::Unclear) => Position::Unclear,
             _ if version.is_smaller_fraction(bound) => Position::Unclear,
+            (_, Inclusion::Excluded) if version.may_precede(bound) => Position::Unclear,
             (_, Inclusion::Excluded) => Position::Above,
             (Ordering::Greater, Inclusion::Included) if version.is_build_of(bound) => {
                 Position::Extends

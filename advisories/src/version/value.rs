@@ -256,11 +256,19 @@ impl Version {
     ) -> Option<&'a Self> {
         let pending = fixes.clone().filter(|fix| self.may_lack(fix));
         let nearest_pending = pending.map(|fix| self.shared_depth(fix)).max();
-        let reached = fixes.filter(|fix| {
-            self.reaches(fix) && !self.may_lack(fix) && !self.is_smaller_fraction(fix)
-        });
+        let reached =
+            fixes.filter(|fix| self.reaches(fix) && !self.may_lack(fix) && !self.may_precede(fix));
         let nearest = reached.max_by_key(|fix| self.shared_depth(fix));
         nearest.filter(|fix| Some(self.shared_depth(fix)) > nearest_pending)
+    }
+
+    /// Whether it is earlier than `other` in another usual numbering. SemVer has `5.1.0-1` before
+    /// `5.1.0`, and distributions have it after.
+    pub(super) fn may_precede(&self, other: &Self) -> bool {
+        let release = self.text.split_once('-').map(|(release, _)| release);
+        let release = release.and_then(Self::parse).filter(|own| own.depth() == 3);
+        let is_prerelease = release.is_some_and(|own| own.tail.is_empty() && own.is(other));
+        (is_prerelease && !self.is(other)) || self.is_smaller_fraction(other)
     }
 
     /// Whether it is earlier than `other` only as a decimal fraction: `4.02` or `4.52`, and `4.6`.

@@ -161,11 +161,8 @@ fn a_model_that_only_the_prose_mentions_is_a_question() {
     let entry = ("Lumera (shipped with Orbis Sorter)", "*");
     let catalog = catalog(&[&advisory(VENDOR, &[entry], remediation)]);
     assert_eq!(answer(&catalog, "MX 8000 Dual", "").verdict, Verdict::Ask);
-    assert!(
-        catalog
-            .assess(&device("Norvane", "Orbis Sorter", ""))
-            .is_empty()
-    );
+    // The sorter itself is not affected, but the computer that came with it is.
+    assert_eq!(answer(&catalog, "Orbis Sorter", "").verdict, Verdict::Ask);
     assert!(
         catalog
             .assess(&device("Quintara", "MX8000 Dual", ""))
@@ -484,4 +481,68 @@ fn a_word_does_not_contradict_a_code() {
         Orbis 600 Control: <=1.7 & Orbis Control: 1.8 | | Orbis 600 @ 1.8 |
     ",
     );
+}
+
+#[test]
+fn spans_and_placeholders_in_other_notations() {
+    check(
+        "
+        Orbis MX100 through MX800  | Orbis MX450; Orbis MX800 |      | Orbis MX900
+        Orbis MX100 to 800         | Orbis MX450  |                  | Orbis MX900
+        Orbis 100 - 800            |              | Orbis 450        | Orbis 900
+        Orbis V100 through V800    |              | Orbis V450 @ 1   |
+        Orbis 300 and later models | Orbis 300    | Orbis 500        | Tessel 500
+        Orbis OB-4□□               | Orbis OB-410 |                  | Orbis OB-510
+        Orbis CX?00                |              | Orbis CX300      | Orbis CX310
+        Orbis T##0                 |              | Orbis T120       | Orbis T121
+        Orbis Mk 3                 | Orbis Mark III |                | Orbis Mark II
+        Orbis 2nd generation       |              | Orbis G2         | Orbis G3
+    ",
+    );
+}
+
+#[test]
+fn the_versions_of_a_part_or_an_exception_clear_no_device() {
+    check(
+        "
+        NetLink for Orbis 100: <2.0      | | NetLink @ 1.0; Orbis 100 @ 5.0 | NetLink @ 5.0
+        Firmware for Orbis 100: <2.0     | Orbis 100 @ 1.0 |               | Orbis 100 @ 5.0
+        Orbis 100 wireless module: <2.0 | | Orbis 100 @ 5.0 | Orbis 100 WLAN module @ 5.0; Orbis 200
+        Orbis Connect WiFi module: <2.0  | | Orbis VP @ 5.0  | Tessel VP @ 1.0
+        Orbis 300 (except firmware 2.0 or later) | | Orbis 300 @ 1.0; Orbis 300 @ 2.5 | Orbis 400
+    ",
+    );
+}
+
+#[test]
+fn only_a_plain_denial_clears_and_a_reservation_asks() {
+    let table = "
+        Dormia is not affected                             | |            | Dormia
+        Norvane has not confirmed that Dormia is not affected | | Dormia  |
+        Revision 1 wrongly said that Dormia is not affected | | Dormia    |
+        Tessel is not affected                             | | Tessel     |
+        Other patient monitors may be affected | | Orbis 300; Patient monitor | Dormia
+        Further models are under investigation             | | Orbis 300  |
+        Other models are not affected                      | |            | Orbis 300
+        No other products are known to be affected         | |            | Orbis 300
+    ";
+    check_table(table, |text, model| {
+        let entries = [
+            ("Orbis 100", "<2.0"),
+            ("Chorus (sold with Tessel Sorter)", "1.0"),
+        ];
+        let mut file = advisory(VENDOR, &entries, "");
+        file["document"]["notes"] = json!([{"text": text}]);
+        answer(&catalog(&[&file]), model, "3.0")
+    });
+}
+
+#[test]
+fn a_code_under_another_vendor_is_a_question_despite_an_edition() {
+    let catalog = catalog(&[&advisory(VENDOR, &[("QBL90 FLEX", "<3.5")], "")]);
+    let table = "Halden | QBL90 FLEX PLUS | QBL90 | QBL80";
+    check_table(table, |vendor, model| {
+        let answers = catalog.check(&device(vendor, model, "3.4"), Scope::All);
+        answers.into_iter().next().unwrap()
+    });
 }

@@ -19,7 +19,7 @@ pub(crate) fn example() -> Value {
         "affected": [
             {"package": {"name": "org.example:dicom-core"}, "ranges": [{"type": "SEMVER", "events": events}]},
             {"package": {"name": "hl7lib"}, "versions": ["v1.0", "1.1"], "ranges": [commits]},
-            {"package": {"name": "fhirkit"}, "ranges": [commits]},
+            {"package": {"name": "example.org/fhirkit/v2"}, "ranges": [commits]},
             {"package": {"name": "astmkit"}, "versions": ["1.0"], "ranges": [unreadable]},
         ],
     })

@@ -29,6 +29,9 @@ fn a_fix_that_exists_is_available() {
         Lumera: v2.0
         Install a version after 1.9.
         Apply the security patch.
+        Install service pack 3.
+        For 1.x, update to 1.5. No fix is planned for 0.x.
+        Norvane recommends updating each unit to the most current firmware.
         This is fixed in release 7.
         A firmware update is available that will close the port.
         Norvane has released new firmware.|If you cannot update, isolate the unit.
@@ -51,6 +54,9 @@ fn advice_plans_and_fixes_of_other_products_are_no_fix() {
         Upgrade connections to TLS 1.2.
         Switch off Telnet on units with version 1.4.
         No patch is available.
+        For 4.x, update to 4.5.
+        Upgrade to the Tessel 200.
+        Norvane is validating a patch that its supplier has released.
         Norvane hasn't released a fix.
         Version 2.0 will fix this.
         Install the patch as soon as it is available.

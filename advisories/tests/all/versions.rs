@@ -354,3 +354,23 @@ fn a_range_and_its_fix_must_agree() {
     ",
     );
 }
+
+#[test]
+fn a_version_outside_the_range_is_not_cleared_against_the_prose() {
+    check(
+        "
+        4.0 to 4.4 ~ Update to 4.5.                                     | 4.2 |     | 3.2; 4.5
+        4.0 to 4.4 ~ Older, unsupported versions are also affected.     | 4.2 | 3.2 | 4.5
+        4.0 to 4.4 ~ Versions 3.x and earlier were not evaluated.       | 4.2 | 3.2 | 4.5
+        4.0 to 4.4 ~ Earlier releases should be considered vulnerable.  | 4.2 | 3.2 | 4.5
+        4.0 to 4.4 ~ Earlier versions are not affected.                 | 4.2 |     | 3.2
+        4.0 ~ Update to 4.5. The second vulnerability has not been mitigated. | 4.0 | 4.5 |
+        4.0 ~ Update to 4.5. Manual steps are needed for CWE-757.       | 4.0 | 4.5 |
+        4.0 ~ Update to 4.5 and apply the Credential Tool.              | 4.0 | 4.5 |
+        4.0 ~ Download and apply version 4.5.                           | 4.0 |     | 4.5
+        4.0 ~ First upgrade to 4.1 and then install 4.5.                | 4.0 | 4.1 | 4.5
+        <5.1.0 ~ Update to 5.1.0.   | 5.0.9-1 | 5.1.0-1; 5.1.0-0.3.7 | 5.1.0; 5.1.1-1
+        vers:semver/<5.1.0          |         | 5.1.0-1; 5.1.0-x.7   | 5.1.0
+    ",
+    );
+}

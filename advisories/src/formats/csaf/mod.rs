@@ -14,7 +14,7 @@ use self::tree::Tree;
 use super::cvss::base_score;
 use super::json::{self, invalid, items, raw, text, time_ms, too_many};
 use super::rows::enumerated;
-use crate::entry::{Mentions, link_siblings};
+use crate::entry::{Mentions, Reservations, link_siblings};
 use crate::limits::{ID_CHARS_MAX, LINE_CHARS_MAX, NAME_CHARS_MAX, TERMS_MAX, VULNERABILITIES_MAX};
 use crate::model::{Advisory, Content, ParseError, Vulnerability};
 use crate::name::split;
@@ -85,6 +85,7 @@ fn content(root: &Value, title: &str) -> Result<Content, ParseError> {
         collect_prose(&mut texts, part, "");
     }
     content.mentions = Mentions::new(title, &texts, &content.entries);
+    content.reservations = Reservations::find(&texts);
     Ok(content)
 }
 
