@@ -2,6 +2,7 @@
 //!
 //! Its fingerprint can change without a person: when its images name a model, when they name a
 //! second one, and when Ward learns to tell more models apart. None of these takes a class away.
+//! A class that is made for the wider fingerprint afterwards is not meant for the device.
 
 use std::collections::BTreeMap;
 
@@ -29,6 +30,8 @@ pub(crate) fn assign(row: &mut Row, classes: &BTreeMap<String, Stored<Class>>) {
             let before = candidates.get(1).map(|next| next.stored.value.clone());
             row.class_before_images = Some(before.unwrap_or_default());
         }
+        row.class_ignores_images =
+            first.joined_ms == 0 && first.stored.written_ms < first_image_ms(row);
         row.class = Some(first.stored.value.clone());
         first.fingerprint.clone_into(&mut row.class_fingerprint);
     }
@@ -65,12 +68,32 @@ fn candidates<'a>(row: &Row, classes: &'a BTreeMap<String, Stored<Class>>) -> Ve
             && first_written_ms(found.stored) <= former.until_ms;
         let is_renamed = own.is_some_and(|own| own.stored.written_ms > former.until_ms);
         if former.since_ms == 0 {
-            all.push(found);
+            all.extend(was_member(found.stored, former.until_ms).then_some(found));
         } else if had_it && !is_renamed {
             all.insert(0, found);
         }
     }
     all
+}
+
+/// Whether a class was made while the device's wider fingerprint still was its own: before its
+/// first image, or with `until_ms` 0, in an earlier version of Ward.
+fn was_member(stored: &Stored<Class>, until_ms: u64) -> bool {
+    if until_ms == 0 {
+        !stored.value.is_exact
+    } else {
+        first_written_ms(stored) <= until_ms
+    }
+}
+
+/// When it sent its first image that names a model, or 0.
+fn first_image_ms(row: &Row) -> u64 {
+    let formers = row
+        .observed
+        .iter()
+        .flat_map(|seen| &seen.former_fingerprints);
+    let changes = formers.flat_map(|former| [former.since_ms, former.until_ms]);
+    changes.filter(|time_ms| *time_ms != 0).min().unwrap_or(0)
 }
 
 /// When a fingerprint got its class.

@@ -17,6 +17,10 @@ pub struct Class {
     /// When the class was first written, if it was changed since. `edit::set_class` sets it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first_written_ms: Option<u64>,
+    /// It was made when fingerprints told the models of one maker apart, so it is not meant for
+    /// those. `edit::set_class` sets it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_exact: bool,
 }
 
 /// What is declared of a device beyond its inventory: a document of the kind `device`.

@@ -131,6 +131,7 @@ pub async fn set_class(
     let before = before.and_then(|document| Stored::parse(&document).ok());
     let class = Class {
         first_written_ms: before.as_ref().map(first_written_ms),
+        is_exact: before.is_none_or(|stored: Stored<Class>| stored.value.is_exact),
         ..class.clone()
     };
     put(client, DocumentKind::Class, fingerprint, &class, revision).await

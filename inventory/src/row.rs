@@ -61,6 +61,9 @@ pub struct Row {
     /// criticality and advisories still apply. Its texts are empty if there is none.
     #[serde(skip)]
     pub class_before_images: Option<Class>,
+    /// Its class is that of a toolkit, and was written before its images named a model.
+    #[serde(skip)]
+    pub class_ignores_images: bool,
     /// Why other models may have its fingerprint, or empty.
     pub fingerprint_warning: &'static str,
     /// What is uncertain about its model; sentences for people.
@@ -424,6 +427,17 @@ impl Row {
         let mut facts = self.observed.iter().flat_map(|it| &it.fingerprint_facts);
         let found = facts.find(|fact| fact.name == name);
         found.map_or("", |fact| &fact.value)
+    }
+
+    /// Its declared and its observed MAC address, as far as they are known.
+    pub(crate) fn macs(&self) -> Vec<String> {
+        let macs = [
+            self.declared.get(Field::Mac),
+            self.observed_value(Field::Mac),
+        ];
+        macs.into_iter()
+            .filter_map(crate::field::normal_mac)
+            .collect()
     }
 
     /// The fields whose observed value contradicts the declared one.

@@ -15,29 +15,46 @@ use inventory::{Class, Field, Row};
 /// Where only its images have given it a class, it also is what it was without them.
 pub(super) fn products(row: &Row) -> Vec<Product> {
     let classes = row.class_before_images.iter().map(Some);
-    let (first, stated) = versions(row);
-    let of_class = |class| {
-        let (vendor, model) = make(row, class);
-        [first]
-            .into_iter()
-            .chain(stated)
-            .map(move |version| Product {
-                vendor: vendor.to_owned(),
-                model: model.to_owned(),
-                version: version.to_owned(),
-            })
-    };
     classes
         .chain([row.class.as_ref()])
-        .flat_map(of_class)
+        .flat_map(|class| of_class(row, class))
         .collect()
+}
+
+/// What it calls its model, where a class has given it another name such as "Bedside monitor".
+pub(super) fn without_class(row: &Row) -> Vec<Product> {
+    let names = [
+        fact::HL7_SOFTWARE_PRODUCT,
+        fact::HL7_MODEL,
+        fact::ASTM_MODEL,
+    ];
+    let states_model = names.iter().any(|name| !row.fact(name).is_empty());
+    if row.class.is_some() && states_model && row.declared.get(Field::Model).is_empty() {
+        of_class(row, None).collect()
+    } else {
+        Vec::new()
+    }
+}
+
+fn of_class<'a>(row: &'a Row, class: Option<&'a Class>) -> impl Iterator<Item = Product> {
+    let (vendor, model) = make(row, class);
+    let (first, stated) = versions(row);
+    [first]
+        .into_iter()
+        .chain(stated)
+        .map(move |version| Product {
+            vendor: vendor.to_owned(),
+            model: model.to_owned(),
+            version: version.to_owned(),
+        })
 }
 
 /// What its first image names, until a person has said what the device is. Neither a later image
 /// nor a version in an image changes it, so that none of them resolves a finding.
 pub(super) fn of_images(row: &Row) -> Option<Product> {
     let first = row.observed.as_ref()?.first_equipment.as_ref()?;
-    (!is_named(row) && !first.model.is_empty()).then(|| Product {
+    let is_of_toolkit = row.class_ignores_images && row.declared.get(Field::Model).is_empty();
+    ((!is_named(row) || is_of_toolkit) && !first.model.is_empty()).then(|| Product {
         vendor: first.manufacturer.clone(),
         model: first.model.clone(),
         version: row.declared.get(Field::SoftwareVersion).to_owned(),

@@ -139,3 +139,19 @@ fn a_kind_is_declared_or_of_the_class_and_is_filtered_searched_and_exported() {
     let last_cells = text.lines().filter_map(|line| line.rsplit(',').next());
     assert_eq!(last_cells.collect::<Vec<_>>(), ["kind", "Injector"]);
 }
+
+#[test]
+fn a_later_class_of_a_wider_fingerprint_is_not_meant_for_a_device_with_its_own() {
+    let mut of_maker = site(0, 0);
+    name(&mut of_maker, "old", "diagnostic", 1);
+    let class = of_maker.declared.classes.get_mut("old").unwrap();
+    class.value.is_exact = true;
+    assert_eq!(of_maker.row("ct").class, None);
+
+    let mut of_toolkit = site(0, 10);
+    name(&mut of_toolkit, "old", "diagnostic", 11);
+    assert_eq!(of_toolkit.row("ct").class, None);
+    name(&mut of_toolkit, "old", "diagnostic", 9);
+    assert_eq!(shown(&of_toolkit), ["old", "diagnostic"]);
+    assert!(of_toolkit.row("ct").class_ignores_images);
+}

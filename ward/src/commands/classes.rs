@@ -114,7 +114,7 @@ async fn set<'a>(
         vendor: arguments.vendor.unwrap_or(view.class.vendor),
         criticality: arguments.criticality.unwrap_or(view.class.criticality),
         kind: arguments.kind.unwrap_or(view.class.kind),
-        first_written_ms: before.first_written_ms,
+        ..before.clone()
     };
     if view.class != before || view.revision == 0 || view.has_unconfirmed {
         view.revision =

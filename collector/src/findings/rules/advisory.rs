@@ -23,20 +23,39 @@ pub(super) const RULE: Rule = Rule {
 /// product that it is about.
 type Match = (Assessment, Arc<FindingAdvisory>, Remedy, Product);
 
+/// What a device may be.
+#[derive(PartialEq, Eq, Hash)]
+struct Products {
+    own: Vec<Product>,
+    /// A class settles the questions about these, but hides no finding.
+    stated: Vec<Product>,
+    /// This raises a question at most.
+    of_images: Option<Product>,
+}
+
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut known = HashMap::new();
     let mut detections = Vec::new();
     for row in input.devices() {
-        let matches = known.entry((product::products(row), product::of_images(row)));
-        let matches =
-            matches.or_insert_with_key(|(own, of_images)| assess(input, own, of_images.as_ref()));
+        let products = Products {
+            own: product::products(row),
+            stated: product::without_class(row),
+            of_images: product::of_images(row),
+        };
+        let matches = known.entry(products);
+        let matches = matches.or_insert_with_key(|products| assess(input, products));
         detections.extend(matches.iter().map(|it| detection(input, row, it)));
     }
     detections
 }
 
 /// For each advisory, the worst verdict on any of the products.
-fn assess(input: &Input<'_>, own: &[Product], of_images: Option<&Product>) -> Vec<Match> {
+fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
+    let Products {
+        own,
+        stated,
+        of_images,
+    } = products;
     let mut all = Vec::new();
     for product in own.iter().chain(of_images) {
         let mut assessments = input.catalog.assess(product);
@@ -49,6 +68,11 @@ fn assess(input: &Input<'_>, own: &[Product], of_images: Option<&Product>) -> Ve
             }
             all.push((found, product));
         }
+    }
+    for product in stated {
+        let assessments = input.catalog.assess(product).into_iter();
+        let affected = assessments.filter(|found| found.verdict == Verdict::Affected);
+        all.extend(affected.map(|found| (found, product)));
     }
     all.sort_by_key(|(it, _)| (it.advisory.qualified_id(), it.verdict == Verdict::Ask));
     all.dedup_by(|(later, _), (first, _)| {

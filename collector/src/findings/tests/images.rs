@@ -1,7 +1,8 @@
 //! Equipment attributes open questions and resolve nothing.
 
+use collector_api::fact;
 use collector_api::finding::QUESTION;
-use collector_api::v1::{Equipment, ObservedDevice};
+use collector_api::v1::{Equipment, Fact, ObservedDevice};
 use inventory::{Class, Field, Row};
 
 use super::site::Site;
@@ -60,4 +61,31 @@ fn neither_the_version_nor_the_class_of_an_image_resolves_a_finding() {
         row.class_before_images = row.class.replace(class("Dosimax"));
         assert_eq!(site.evaluate(), [""; 0]);
     }
+}
+
+#[test]
+fn a_class_hides_neither_the_model_of_later_images_nor_that_which_a_device_states() {
+    let mut site = site();
+    let class = Class {
+        name: "Bedside unit".to_owned(),
+        ..Class::default()
+    };
+    let row = site.enroll("ct", "", "2.0");
+    (row.class, row.class_ignores_images) = (Some(class.clone()), true);
+    store_image(row, "Helixon", "2.0");
+    assert_eq!(site.evaluate(), ["F-1 ct opened"]);
+
+    let observed = site
+        .enroll("mon", "", "2.0")
+        .observed
+        .insert(ObservedDevice::default());
+    observed.fingerprint_facts.push(Fact {
+        name: fact::HL7_SOFTWARE_PRODUCT.to_owned(),
+        value: "Helixon".to_owned(),
+    });
+    assert_eq!(site.evaluate(), ["F-2 mon opened"]);
+    site.row("mon").class = Some(class);
+    assert_eq!(site.evaluate(), [""; 0]);
+    site.row("mon").declared.set(Field::Model, "Dosimax");
+    assert_eq!(site.evaluate(), ["F-2 mon resolved"]);
 }
