@@ -26,7 +26,10 @@ pub fn parse_network(text: &str) -> Result<IpNet, String> {
     let network = network.map_err(|_| format!("{text} has more than {width} bits"))?;
     let first = network.network();
     if first != address {
-        return Err(format!("{text} begins at {first}: write {first}/{prefix}"));
+        return Err(format!(
+            "{text} begins at {first}: write {first}/{prefix} for that whole network, or \
+             {address} for one host"
+        ));
     }
     Ok(network)
 }
@@ -77,6 +80,8 @@ fn unmatchable(network: &IpNet, listen: Option<IpAddr>) -> Option<String> {
     };
     let is_no_host = (first.is_multicast() && network.broadcast().is_multicast())
         || (is_single && (first.is_unspecified() || first == IpAddr::from([255_u8; 4])));
+    let mask = Some(first).filter(|ip| is_single && ip.to_string().starts_with("255."));
+    let mask_prefix = mask.and_then(|mask| ipnet::ip_mask_to_prefix(mask).ok());
     // A service manager's listener on every address may take both families.
     let listen = listen.filter(|ip| ip.is_ipv4() || !ip.is_unspecified());
     let remedy = if first != first.to_canonical() {
@@ -84,6 +89,8 @@ fn unmatchable(network: &IpNet, listen: Option<IpAddr>) -> Option<String> {
         format!("it is an address of IPv4; write it as {meant}")
     } else if is_no_host {
         "no host has this address; write the one that it connects from".to_owned()
+    } else if let Some(prefix) = mask_prefix {
+        format!("it is a netmask; write /{prefix} after the address of the network")
     } else {
         let listen = listen.filter(|ip| ip.to_canonical().is_ipv4() != first.is_ipv4())?;
         format!("it cannot connect to {listen}; write both in IPv4, or both in IPv6")
@@ -182,6 +189,11 @@ mod tests {
             ("0.0.0.0", "", "connects from"),
             ("255.255.255.255", "", "connects from"),
             ("ff02::/16", "", "connects from"),
+            (
+                "255.255.255.0",
+                "",
+                "write /24 after the address of the network",
+            ),
             ("0.0.0.0/0", "10.0.0.1", ""),
             ("10.0.0.9", "::", ""),
             ("2001:db8::9", "", ""),

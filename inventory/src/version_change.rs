@@ -68,12 +68,29 @@ pub fn check_form(before: &str, after: &str) -> Result<(), String> {
         "has text that is no part of a version"
     } else if is_address && old.len() < 4 && old.first() != new.first() {
         "resembles an IP address"
+    } else if has_several(after) && !has_several(before) {
+        "is a list or a range"
+    } else if new.len() < old.len() && after.replace('.', "") == before.replace('.', "") {
+        "may be the device's without a dot"
     } else if is_leap {
         "is implausibly far ahead of the device's"
     } else {
         return Ok(());
     };
     Err(format!("the version \"{after}\" {problem}"))
+}
+
+/// As in `2.5 2.3.1` and `2.4-2.6`.
+fn has_several(text: &str) -> bool {
+    let is_dotted = |piece: &str| {
+        let piece = piece.trim_start_matches(['v', 'V']);
+        piece.contains('.') && piece.split('.').all(is_digits)
+    };
+    let pieces = text
+        .split([' ', '\n', '-'])
+        .filter(|piece| !piece.is_empty());
+    let pieces: Vec<_> = pieces.map(is_dotted).collect();
+    pieces.windows(2).any(|pair| pair == [true, true])
 }
 
 #[derive(PartialEq, Eq)]
@@ -168,7 +185,11 @@ mod tests {
         {
             assert!(check("9.10", text).is_err(), "{text}");
         }
+        for text in ["2.5 2.3.1", "2.4-2.6", "v2.4 - v2.6", "2.31"] {
+            assert!(check("2.3.1", text).is_err(), "{text}");
+        }
         for (before, after) in [
+            ("2.1-0.3", "2.2-0.1"),
             ("2.10", "4.0.1b"),
             ("2.10", "2.12 (build 7)"),
             ("1.1 Neo/2", "1.2 Neo/1"),

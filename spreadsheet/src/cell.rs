@@ -42,12 +42,22 @@ pub fn whole_number(text: &str) -> &str {
     }
 }
 
-/// Whether it is what people type for a value that they do not have.
+/// Whether it is what people or programs write for a value that they do not have.
 #[must_use]
 pub fn is_placeholder(text: &str) -> bool {
     const NAMES: &str = "n/a|n.a.|n. a.|k.a.|k. a.|n.v.|null|nan|unknown|unbekannt|tbd|tba|\
                          not available|not applicable|not known|nicht bekannt|keine angabe|\
                          not assigned|\\N|blank|inconnu|desconocido";
+    const OF_PROGRAMS: [&str; 5] = [
+        "<NA>",
+        "&nbsp;",
+        "undefined",
+        "[object Object]",
+        "System.Object[]",
+    ];
+    if OF_PROGRAMS.contains(&text) {
+        return true;
+    }
     let text = text.trim_matches(['(', ')', '<', '>', '[', ']']);
     NAMES.split('|').any(|name| name.eq_ignore_ascii_case(text))
         || text.chars().all(|letter| "-–—?./\"〃".contains(letter))

@@ -12,6 +12,8 @@ pub(crate) struct Markup {
     struck: HashSet<String>,
     /// A program wrote it, and left its formulas to be calculated when it is opened.
     pub(crate) is_uncalculated: bool,
+    /// A cell refers to a shared text by something that is no index. calamine reads the first.
+    pub(crate) has_wrong_index: bool,
 }
 
 impl Markup {
@@ -19,15 +21,22 @@ impl Markup {
     pub(crate) fn read(&mut self, xml: &[u8]) {
         let mut reader = Reader::from_reader(xml);
         let (mut text, mut is_struck, mut is_phonetic) = (Vec::new(), false, false);
+        let mut is_shared = false;
         loop {
             match reader.read_event() {
                 Ok(Event::Start(tag) | Event::Empty(tag)) => match tag.local_name().as_ref() {
                     b"si" | b"is" => (text, is_struck, is_phonetic) = (Vec::new(), false, false),
                     b"strike" => is_struck |= flag(&tag, "val").unwrap_or(true),
+                    b"c" => is_shared = refers_to_shared_text(&tag),
+                    b"f" => is_shared = false,
                     b"rPh" => is_phonetic = true,
                     b"calcPr" => self.is_uncalculated = flag(&tag, "fullCalcOnLoad") == Some(true),
                     _ => {}
                 },
+                Ok(Event::Text(index)) if is_shared => {
+                    self.has_wrong_index |= !index.trim_ascii().iter().all(u8::is_ascii_digit);
+                }
+                Ok(Event::End(tag)) if tag.local_name().as_ref() == b"c" => is_shared = false,
                 Ok(Event::Text(part)) if !is_phonetic => text.extend_from_slice(&part),
                 Ok(Event::GeneralRef(name)) => text.extend([b"&", &name[..], b";"].concat()),
                 Ok(Event::End(tag))
@@ -53,6 +62,10 @@ fn key(text: &str) -> String {
     text.replace("_x000D_", "").split_whitespace().collect()
 }
 
+fn refers_to_shared_text(cell: &BytesStart<'_>) -> bool {
+    matches!(cell.try_get_attribute("t"), Ok(Some(kind)) if &*kind.value == b"s")
+}
+
 fn flag(tag: &BytesStart<'_>, name: &str) -> Option<bool> {
     let attribute = tag.try_get_attribute(name).ok()??;
     Some(matches!(&*attribute.value, b"1" | b"true"))
@@ -71,5 +84,14 @@ mod tests {
         );
         assert!(markup.is_struck("A&2") && !markup.is_struck("4"));
         assert!(markup.is_uncalculated);
+    }
+
+    #[test]
+    fn a_wrong_index_of_a_shared_text_is_noticed() {
+        let mut markup = Markup::default();
+        markup.read(br#"<c t="s"><v>12</v></c><c><v>-1</v></c><c t="s"/><c t="str"><v>a</v></c>"#);
+        assert!(!markup.has_wrong_index);
+        markup.read(br#"<c t="s"><v>-1</v></c>"#);
+        assert!(markup.has_wrong_index);
     }
 }

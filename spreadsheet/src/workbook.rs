@@ -38,6 +38,9 @@ pub(crate) fn is_workbook(bytes: &[u8]) -> bool {
 /// Reads all sheets.
 pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, String> {
     let markup = unpack(bytes)?;
+    if markup.has_wrong_index {
+        return Err(unreadable("a cell refers to a text that does not exist"));
+    }
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
     let mut listed = workbook.sheets_metadata().to_vec();
     listed.retain(|sheet| sheet.typ == SheetType::WorkSheet);

@@ -87,6 +87,8 @@ fn a_vulnerability_ends_when_its_script_runs_again_or_its_port_is_closed() {
         ("--script banner", "445", &[445], None, true),
         ("--script vuln", "80", &[], None, true),
         ("--script vuln", "445", &[445], Some("ERROR: failed"), true),
+        ("--script vuln", "445", &[445], Some("NT_STATUS_IO"), true),
+        ("--script vuln", "445", &[445], Some("false"), false),
         ("--script vuln", "445", &[445], None, false),
         ("--script=a,smb-vuln-x", "445", &[445], None, false),
         (

@@ -172,6 +172,9 @@ impl Reported {
         let name = normal(text);
         let mut states = STATES.iter();
         let found = states.find(|(_, names)| names.split(' ').any(|it| it == name));
+        // A sign such as `?` or `✗` may question or deny the word.
+        let is_plain = |sign: char| sign.is_alphanumeric() || " _-.!✓✔✅☑\u{fe0f}".contains(sign);
+        let found = found.filter(|_| text.chars().all(is_plain));
         found.map(|(state, _)| *state).ok_or_else(|| {
             format!(
                 "{text:?} is no state: write available, planned, forbidden, mitigated, installed \
@@ -231,3 +234,18 @@ const STATES: [(Reported, &str); 6] = [
         "installed patched updated upgraded done completed installiert erledigt",
     ),
 ];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_that_a_sign_questions_or_denies_is_refused() {
+        for text in ["Installed.", "✔ done"] {
+            assert_eq!(Reported::parse(text), Ok(Reported::Installed));
+        }
+        for text in ["installed?", "☐ installed", "✗ done", "(patched)", "~done"] {
+            assert!(Reported::parse(text).is_err(), "{text}");
+        }
+    }
+}

@@ -98,7 +98,11 @@ impl Mapping {
         let free = self.columns.iter_mut().filter(|it| it.1 == Target::Ignored);
         let ranked = free.filter_map(|column| {
             let exact = rank(names, &normal(&column.0)).map(|rank| (rank, 0));
-            let qualified = || rank(names, &names::unqualified(&column.0)).map(|rank| (rank, 1));
+            let is_version = target == Target::Field(Field::SoftwareVersion);
+            let qualified = || {
+                let rank = rank(names, &names::unqualified(&column.0))?;
+                names::is_present_value(&column.0, is_version).then_some((rank, 1))
+            };
             Some((exact.or_else(qualified)?, column))
         });
         if let Some((_, best)) = ranked.min_by_key(|(rank, _)| *rank) {

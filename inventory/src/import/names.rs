@@ -71,6 +71,21 @@ pub(super) fn unqualified(column: &str) -> String {
         .to_owned()
 }
 
+/// Whether a remark in the name of a column leaves it the present value of its field. A version is
+/// often listed beside the one that is wanted, so there only known remarks do.
+pub(super) fn is_present_value(column: &str, is_version: bool) -> bool {
+    let remark = column.split_once(['(', '[']).map_or("", |(_, rest)| rest);
+    let remark = terms(remark);
+    let is_in = |list: &str, term: &String| list.split(' ').any(|known| known == term);
+    !remark.iter().any(|term| is_in(OTHER_TIMES, term))
+        && (!is_version || remark.iter().all(|term| is_in(PRESENT, term)))
+}
+
+const OTHER_TIMES: &str = "target soll ziel planned plan geplant new neu old alt previous former \
+    latest required recommended replacement successor nachfolger";
+const PRESENT: &str = "ist current currently installed actual running active aktuell installiert \
+    main sw fw software firmware device text optional if known any applicable";
+
 /// The names of each field, the best first.
 pub(super) const NAMES: [(Field, &str); 12] = [
     (

@@ -135,6 +135,7 @@ impl PlannedRow {
         (self.outcome, self.problem) = (Outcome::Unreadable, problem);
         self.changes.clear();
         self.not_as_observed.clear();
+        self.note.clear();
     }
 
     /// Drops the changes that would lose what is known, and notes them and doubtful ones.

@@ -187,9 +187,10 @@ fn is_id(target: Target) -> bool {
 pub(super) fn is_placeholder(target: Target, text: &str) -> bool {
     const OF_NUMBERS: &str = "none na nil unk nsn nosn noserial noserialnumber notag missing \
         pending various illegible unreadable notfound notlisted notspecified defaultstring \
-        tobefilledbyoem ohne keine fehlt entfaellt nichtvorhanden nichtlesbar unleserlich";
+        tobefilledbyoem ohne keine fehlt entfaellt nichtvorhanden nichtlesbar unleserlich \
+        true false wahr falsch";
     const OF_NAMES: &str = "none other generic various misc miscellaneous sonstige diverse \
-        seeabove ditto dito";
+        seeabove seenote seenotes seecomment siehebemerkung ditto dito";
     let name = normal(text);
     if target == Target::Device {
         return name.is_empty();

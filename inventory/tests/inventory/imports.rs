@@ -55,6 +55,14 @@ fn usual_names_of_columns_are_recognised() {
             "serial ignore model location mac ignore",
         ),
         (
+            "Tag;Firmware (Soll);Firmware (Ist);Model (replacement);Model (as labelled)",
+            "asset_number ignore software_version ignore model",
+        ),
+        (
+            "Tag;Software Version (after update);Firmware [latest]",
+            "asset_number ignore ignore",
+        ),
+        (
             "ID;Serial;Serial;;x",
             "asset_number serial ignore ignore ignore",
         ),

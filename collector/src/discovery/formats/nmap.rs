@@ -87,6 +87,9 @@ pub(super) fn read(text: &str, sink: &mut Sink<'_>) -> usize {
         rest = after;
     }
     sink.recognise(Format::Nmap);
+    if text[..length].contains(" exit=\"error\"") {
+        sink.refuse("nmap has stopped with an error, so hosts may be missing: repeat the scan");
+    }
     if text[length..].starts_with(RUN_END) {
         return length + RUN_END.len();
     }

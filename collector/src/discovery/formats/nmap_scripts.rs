@@ -37,10 +37,12 @@ pub(super) fn vulnerability(id: &str, output: &str) -> Option<Alert> {
     })
 }
 
-/// Whether the script has come to a result.
+/// Whether the script has come to a verdict. Any other output may be the reason why it has not.
 pub(super) fn has_worked(output: &str) -> bool {
     let failures = ["ERROR", "State: UNKNOWN", "Could not", "Couldn't"];
-    !failures.iter().any(|failure| output.contains(failure))
+    let has_verdict =
+        ["", "false"].contains(&output.trim()) || output.to_uppercase().contains("VULNERABLE");
+    has_verdict && !failures.iter().any(|failure| output.contains(failure))
 }
 
 /// The scripts that a command line selects, or empty.

@@ -388,3 +388,11 @@ fn only_a_scan_that_finds_open_ports_has_tested_them() {
         assert_eq!(tested, Some(expected), "{kind}");
     }
 }
+
+#[test]
+fn a_scan_that_has_failed_is_refused() {
+    let end =
+        |exit| format!(r#"<nmaprun><runstats><finished exit="{exit}"/></runstats></nmaprun>"#);
+    let is_refused = |exit| format!("{:?}", imported(end(exit).as_bytes())).contains("an error");
+    assert_eq!(["error", "success"].map(is_refused), [true, false]);
+}
