@@ -62,6 +62,17 @@ fn hl7_is_accepted_only_by_a_positive_code_of_the_server() {
             &format!("ORU^R01; {expected}"),
         );
     }
+    let (query, acknowledgement) = (hl7("QBP^Q22", "\r"), hl7("ACK", "\rMSA|CA|1\r"));
+    check(
+        Protocol::Hl7,
+        &[&query, &acknowledgement],
+        "QBP^Q22; probed",
+    );
+    check(
+        Protocol::Hl7,
+        &[&[result, query].concat(), &hl7("RSP^K22", "\rMSA|AA|1\r")],
+        "ORU^R01; QBP^Q22; RSP^K22; probed; waits",
+    );
     check(Protocol::Hl7, &[&hl7("ORR^O02", "\rMSA|AA|1\r")], "ORR^O02");
     check(Protocol::Hl7, &[&hl7("ORU^R01", "|||NE|NE\r")], "ORU^R01");
 }
@@ -124,7 +135,8 @@ fn dicom_is_accepted_only_by_a_status() {
             [command(0x8001, 0xb000), abort.clone()].concat(),
             "accepted",
         ),
-        (command(0x8020, 0xff00), "answered"),
+        (command(0x8020, 0xff00), "answered; waits"),
+        (command(0x8020, 0), "probed; waits"),
         (
             command(0x8001, 0xa700),
             "DICOM status A700, out of resources",

@@ -109,16 +109,16 @@ fn describe(command: Command, exchange: &mut Exchange<'_>) -> Option<()> {
     let (info, has_data_set) = command.end()?;
     if let Some(kind) = info.name()?.strip_suffix("-RQ") {
         exchange.kind(kind);
-        if has_data_set {
+        if PROBES.contains(&kind) {
+            exchange.query();
+        } else if has_data_set {
             exchange.request(Awaited::RestOfRequest);
-        } else if kind == "C-ECHO" {
-            exchange.request(Awaited::Probe);
         } else if kind != "C-CANCEL" {
             exchange.request(Awaited::Answer);
         }
         return Some(());
     }
-    let purpose = if info.name() == Some("C-ECHO-RSP") {
+    let purpose = if PROBES.contains(&info.name()?.trim_end_matches("-RSP")) {
         Probe
     } else {
         Delivery
@@ -131,6 +131,9 @@ fn describe(command: Command, exchange: &mut Exchange<'_>) -> Option<()> {
     }
     Some(())
 }
+
+/// A server that answers these may still store no image.
+const PROBES: [&str; 5] = ["C-ECHO", "C-FIND", "C-GET", "C-MOVE", "N-GET"];
 
 /// More than a command set, or an A-ASSOCIATE-AC with 128 contexts, has.
 const HELD_BYTES_MAX: usize = 32 * 1024;

@@ -19,7 +19,7 @@ pub enum ExchangeEvent<'a> {
 /// What a request is for. A server that accepts probes may still refuse every delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// A login, a handshake, a connection test, or an HTTP request that only reads.
+    /// A login, a handshake, a connection test, or a request that only reads.
     Probe,
     /// Any other message.
     Delivery,
@@ -103,6 +103,13 @@ impl Exchange<'_> {
     pub(super) fn request(&mut self, awaited: Awaited) {
         if self.role != Role::Server {
             *self.awaited = awaited;
+        }
+    }
+
+    /// A request that reads. It ends no wait for the answer to a delivery.
+    pub(super) fn query(&mut self) {
+        if *self.awaited != Awaited::Answer {
+            self.request(Awaited::Probe);
         }
     }
 

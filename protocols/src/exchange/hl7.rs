@@ -5,8 +5,8 @@ use std::borrow::Cow;
 
 use memchr::{memchr, memchr2, memchr3};
 
-use super::event::Purpose::Delivery;
-use super::event::{Awaited, Exchange, Grammar};
+use super::event::Purpose::Probe;
+use super::event::{Awaited, Exchange, Grammar, Purpose};
 use super::rejection::Rejection;
 use crate::astm::{ACK, NAK};
 use crate::charset::Scheme;
@@ -22,6 +22,8 @@ pub(super) struct Hl7 {
     reads_all_segments: bool,
     /// This frame must be answered once it has ended.
     requests_answer: bool,
+    /// It is a query, or the response to one.
+    is_query: bool,
     /// Its positive answers, which count once it has ended: the device reads none before.
     acceptances: usize,
     /// What precedes this frame may be the text of a message, and so may its header.
@@ -51,9 +53,12 @@ impl Grammar for Hl7 {
             }
             (Position::FrameStart, EB) => self.then(Position::BetweenFrames, 1),
             (_, EB) => {
+                let purpose = self.purpose(exchange);
                 let frame = std::mem::take(self);
-                (0..frame.acceptances).for_each(|_| exchange.accept(Delivery));
-                if frame.requests_answer {
+                (0..frame.acceptances).for_each(|_| exchange.accept(purpose));
+                if frame.requests_answer && frame.is_query {
+                    exchange.query();
+                } else if frame.requests_answer {
                     exchange.request(Awaited::Answer);
                 }
                 self.then(Position::BehindFrame, 1)
@@ -63,7 +68,7 @@ impl Grammar for Hl7 {
                 self.then(Position::RestOfFrame, 1)
             }
             (Position::FrameStart, NAK) => {
-                exchange.reject(Delivery, Rejection::Hl7("NAK"));
+                exchange.reject(exchange.purpose(), Rejection::Hl7("NAK"));
                 self.then(Position::RestOfFrame, 1)
             }
             (Position::FrameStart | Position::SegmentStart, first) => {
@@ -85,6 +90,15 @@ impl Hl7 {
     fn then(&mut self, next: Position, used: usize) -> Step {
         self.position = next;
         Step::pass(used)
+    }
+
+    /// Of the request that this frame answers.
+    fn purpose(&self, exchange: &Exchange<'_>) -> Purpose {
+        if self.is_query {
+            Probe
+        } else {
+            exchange.purpose()
+        }
     }
 
     fn between_frames(&mut self, bytes: &[u8]) -> Step {
@@ -154,6 +168,8 @@ impl Hl7 {
             (fields[15], fields[16]),
             (b"NE" | b"ER", b"" | b"NE" | b"ER") | (b"", b"NE" | b"ER")
         );
+        // A batch with one message that is no query is a delivery.
+        self.is_query = QUERIES.contains(&code) && (self.is_query || !self.requests_answer);
         self.requests_answer |= !is_waived;
         if self.may_be_text {
             return;
@@ -172,8 +188,8 @@ impl Hl7 {
         let [_, field] = split(msa, Scheme::Bytes, msa.get(3).copied(), 0);
         match code(field) {
             Some("AA" | "CA") => self.acceptances += 1,
-            Some(code) => exchange.reject(Delivery, Rejection::Hl7(code)),
-            None => exchange.answer_without_result(Delivery),
+            Some(code) => exchange.reject(self.purpose(exchange), Rejection::Hl7(code)),
+            None => exchange.answer_without_result(self.purpose(exchange)),
         }
     }
 }
@@ -190,6 +206,8 @@ fn single_bytes(segment: &[u8]) -> Cow<'_, [u8]> {
     segment.iter().copied().filter(|byte| *byte != 0).collect()
 }
 
+/// Queries and their responses (chapter 5). `DSR` and `ORF` are left out: they carry results.
+const QUERIES: [&str; 8] = ["QBP", "QRY", "QCK", "RSP", "RTB", "RDY", "ADR", "OSQ"];
 /// So much of a segment is read.
 const SEGMENT_BYTES_MAX: usize = 16 * 1024;
 /// Changes the character set in ISO 2022.
