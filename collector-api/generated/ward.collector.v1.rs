@@ -78,7 +78,7 @@ pub struct AnswerAges {
     /// Whether its latest flow came by a route of the cluster, not by one of the gateway's file.
     #[prost(bool, tag = "9")]
     pub cluster_route: bool,
-    /// A positive answer to more than a login, a connection test or an HTTP request that only reads.
+    /// A positive answer to more than a login, a connection test or a request that only reads.
     #[prost(uint64, optional, tag = "10")]
     pub delivered_age_ms: ::core::option::Option<u64>,
     /// A flow was opened.
@@ -90,6 +90,9 @@ pub struct AnswerAges {
     /// Whether `rejecting` is only about logins, connection tests and reads.
     #[prost(bool, tag = "13")]
     pub rejects_only_probes: bool,
+    /// Whether a flow has ended, and none has had traffic since.
+    #[prost(bool, tag = "14")]
+    pub closed: bool,
 }
 /// One entry of an event log. Its identity is the SHA-256 of its encoding: a gateway that was
 /// restored from a copy sends old records again, and other records under old numbers.
@@ -932,6 +935,9 @@ pub struct Answers {
     /// As in `AnswerAges`.
     #[prost(bool, tag = "14")]
     pub rejects_only_probes: bool,
+    /// As in `AnswerAges`.
+    #[prost(bool, tag = "15")]
+    pub closed: bool,
 }
 /// That a conversation has passwords, never which.
 #[derive(serde::Serialize)]

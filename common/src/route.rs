@@ -213,6 +213,9 @@ pub fn lacks_firewall_rules(message: &str) -> bool {
 /// The reason of the same fault in a gateway's health.
 pub const NO_FIREWALL_RULES: &str = "NO_FIREWALL_RULES";
 
+/// The reason in a gateway's health while its host lacks the address of a listener.
+pub const ADDRESS_LOST: &str = "ADDRESS_LOST";
+
 /// The reason in a gateway's health while nothing checks rules that were loaded by hand.
 pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";
 

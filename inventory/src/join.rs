@@ -7,11 +7,12 @@ use common::confirmed_time::TOLERANCE_MS;
 use common::status::Status;
 use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 
+use crate::current_refusal::current_refusal;
 use crate::declared::Declared;
 use crate::diagnose::{Cause, Diagnoser};
 use crate::field::{Field, criticality_rank};
 use crate::gateway_row::GatewayRow;
-use crate::limits::{CHANGE_OVER_MS, NEW_MS, PEER_CURRENT_MS};
+use crate::limits::{NEW_MS, PEER_CURRENT_MS};
 use crate::phrases;
 use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
 
@@ -68,7 +69,7 @@ impl Join<'_> {
         };
         crate::class::assign(&mut row, &self.declared.classes);
         row.absences.sort_by_key(|it| it.period_ms.start);
-        row.refusal = current_refusal(&row, device).cloned();
+        row.refusal = current_refusal(&row, device, self.diagnoser.refusals, self.now_ms).cloned();
         row.gateway = gateway(&row, device);
         self.summarize(&mut row);
         row.state = self.state(&row, device);
@@ -219,37 +220,6 @@ fn observed_since(observed: &v1::ObservedDevice, since_ms: u64) -> Option<v1::Ob
     let conversations = &mut observed.conversations;
     conversations.retain(|it| it.last_seen_ms.max(it.first_seen_ms) >= since_ms);
     Some(observed)
-}
-
-/// The last refusal, unless its cause is known to be gone or to be another host's.
-fn current_refusal<'a>(row: &'a Row, device: &Device) -> Option<&'a v1::Event> {
-    let observed = row.observed.as_ref()?;
-    let event = observed.last_refusal.as_ref()?;
-    let refused = event.refused.as_ref()?;
-    let is_released = refused.reason == refusal::DEVICE_CONTAINED
-        && device.containment.level < ContainLevel::Restrict;
-    // A listener with one device's routes names that device, whoever connects to it.
-    let mut peers = row.peers.iter().filter(|it| it.conversation.is_some());
-    let is_other_host = refused.reason == refusal::SOURCE_NOT_PERMITTED
-        && peers.any(|peer| {
-            let is_same = refused.service.is_empty() || refused.service == peer.name;
-            is_same && peer.last_seen_ms > event.time_ms
-        });
-    (!is_released && !is_other_host && !is_of_former_route(row, &refused.service, event.time_ms))
-        .then_some(event)
-}
-
-/// Whether the route to a refused service has since been replaced or removed.
-fn is_of_former_route(row: &Row, service: &str, refused_ms: u64) -> bool {
-    if service.is_empty() || row.routes.iter().any(|route| route.service == service) {
-        return false;
-    }
-    let peers = row.peers.iter().filter(|peer| peer.name == service);
-    let mut answers = peers.filter_map(|peer| peer.conversation.as_ref()?.answers.as_ref());
-    let was_removed = answers.any(|answers| answers.cluster_route);
-    row.routes
-        .iter()
-        .any(|route| was_removed || route.changed_ms + CHANGE_OVER_MS > refused_ms)
 }
 
 fn peers(conversations: Vec<v1::Conversation>, routes: &[RowRoute]) -> Vec<Peer> {

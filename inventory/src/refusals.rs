@@ -51,7 +51,12 @@ impl Refusals {
                 all.add_to_path(event, refused);
                 let of_device = all.by_device.entry(event.device_id.clone());
                 of_device.or_default().push(event.clone());
-            } else if refused.reason == refusal::SOURCE_NOT_PERMITTED && !refused.source.is_empty()
+            }
+            // At a listener of one device, a MAC address may show that it was another host.
+            let may_be_unknown = event.device_id.is_empty() || !refused.source_mac.is_empty();
+            if may_be_unknown
+                && refused.reason == refusal::SOURCE_NOT_PERMITTED
+                && !refused.source.is_empty()
             {
                 let listeners = all.by_listener.entry(event.gateway.clone()).or_default();
                 let sources = listeners.entry(refused.listen.clone()).or_default();
@@ -64,11 +69,7 @@ impl Refusals {
     /// Keeps a refusal whose cause other devices would meet too.
     fn add_to_path(&mut self, event: &v1::Event, refused: &v1::Refused) {
         let by_service = match &*refused.reason {
-            refusal::UPSTREAM_REFUSED
-            | refusal::UPSTREAM_UNREACHABLE
-            | refusal::UPSTREAM_TLS
-            | refusal::ROUTE_LOOP
-            | refusal::SERVICE_UNKNOWN => &mut self.by_server,
+            reason if is_of_server(reason) => &mut self.by_server,
             refusal::CORE_UNREACHABLE => self.by_tunnel.entry(event.gateway.clone()).or_default(),
             _ => return,
         };
@@ -110,4 +111,16 @@ impl UnknownSources {
         let of_address = self.by_address.entry(refused.source.clone());
         of_address.or_default().push(event.clone());
     }
+}
+
+/// Whether a service or its server has caused a refusal with this reason.
+pub(crate) fn is_of_server(reason: &str) -> bool {
+    matches!(
+        reason,
+        refusal::UPSTREAM_REFUSED
+            | refusal::UPSTREAM_UNREACHABLE
+            | refusal::UPSTREAM_TLS
+            | refusal::ROUTE_LOOP
+            | refusal::SERVICE_UNKNOWN
+    )
 }

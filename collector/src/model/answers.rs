@@ -33,6 +33,11 @@ pub(crate) fn update(stored: &mut Answers, seen: AnswerAges, time_of: impl Fn(u6
     if seen.usual_pause_ms != 0 {
         stored.usual_pause_ms = seen.usual_pause_ms.min(COUNT_MAX);
     }
+    // Nor does it know of a request that was never answered.
+    if stored.delivered_ms != 0 && seen.delivered_age_ms.or(seen.waiting_age_ms).is_none() {
+        stored.unaccepted_ms = stored.unaccepted_ms.max(stored.waiting_since_ms);
+    }
+    stored.closed = seen.closed;
     stored.waiting_since_ms = seen.waiting_age_ms.and_then(&time_of).unwrap_or(0);
     stored.cluster_route = seen.cluster_route;
 }
@@ -62,5 +67,25 @@ mod tests {
         update(&mut stored, after_restart, time_of);
         add_rejections(&mut stored, "HL7 AR", 3, 20_000);
         assert_eq!((stored.rejecting, stored.rejections), (false, 5));
+    }
+
+    #[test]
+    fn a_probe_after_a_restart_does_not_answer_a_waiting_delivery() {
+        let waiting = Answers {
+            delivered_ms: 10_000,
+            waiting_since_ms: 20_000,
+            ..Answers::default()
+        };
+        let unaccepted_ms = [None, Some(0)].map(|delivered_age_ms| {
+            let seen = AnswerAges {
+                accepted_age_ms: Some(0),
+                delivered_age_ms,
+                ..AnswerAges::default()
+            };
+            let mut stored = waiting.clone();
+            update(&mut stored, seen, |age_ms| Some(90_000 - age_ms));
+            stored.unaccepted_ms
+        });
+        assert_eq!(unaccepted_ms, [20_000, 0]);
     }
 }

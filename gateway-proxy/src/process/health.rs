@@ -501,7 +501,7 @@ impl Cause {
             Self::StaleAddress => "NAME_SERVER_FAILED",
             Self::NoCore | Self::SomeCores => "CORE_UNREACHABLE",
             Self::NoRoute(_) => "ROUTE_NOT_APPLIED",
-            Self::NoAddress(_) => "ADDRESS_LOST",
+            Self::NoAddress(_) => common::route::ADDRESS_LOST,
             Self::Archive(Lack::Disk, _) => "ARCHIVE_STALLED",
             Self::Archive(Lack::Space, _) => "ARCHIVE_FULL",
             Self::Archive(Lack::DataKey, _) => "NO_DATA_KEY",

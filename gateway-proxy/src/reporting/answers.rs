@@ -22,6 +22,8 @@ pub(super) struct Answers {
     pause_began_at: Option<Instant>,
     /// Whether the latest flow came by a route of the cluster.
     pub(super) is_cluster_route: bool,
+    /// Whether a flow has ended, and none has had traffic since.
+    pub(super) is_closed: bool,
 }
 
 /// What one flow has seen between two sweeps.
@@ -102,6 +104,7 @@ impl Answers {
             unaccepted_age_ms: self.deliveries.unaccepted_at().map(age_ms),
             usual_pause_ms: self.usual_pause_ms(),
             cluster_route: self.is_cluster_route,
+            closed: self.is_closed,
         }
     }
 }

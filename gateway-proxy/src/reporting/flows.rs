@@ -201,8 +201,11 @@ impl Flows {
             if is_first && has_ended {
                 flow.link(events);
             }
-            if let Some(progress) = progress.filter(|_| flow.peer.is_device()) {
+            let has_news = progress.is_some() || (has_ended && flow.counted.flows > 0);
+            if has_news && flow.peer.is_device() {
+                let progress = progress.unwrap_or_default();
                 let mut conversation = flow.conversation.borrow_mut();
+                conversation.answers.is_closed = has_ended;
                 let was_provisional = conversation.answers.is_provisional();
                 for rejections in conversation.answers.add(progress, at).into_iter().flatten() {
                     tally(tallies, &conversation, rejections, events);

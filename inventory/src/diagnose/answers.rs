@@ -99,14 +99,18 @@ impl Exchange<'_> {
             age(answers.accepted_ms, self.now_ms),
         );
         let advice = format!(
-            "Check that the server's program works, and that it speaks {} at that address.",
+            "Check that the server's program works, and that it speaks {} at that address. If a \
+             gateway or the network has failed meanwhile, the request may not have reached it.",
             self.peer.protocol
         );
         Some(Diagnosis::bad(Cause::Unanswered, why, advice))
     }
 
     fn accepted(&self, answers: &v1::Answers) -> Option<Diagnosis> {
-        if self.changed_ms() > answers.accepted_ms || self.is_unaccepted(answers) {
+        if self.changed_ms() > answers.accepted_ms
+            || self.has_left_former_path(answers)
+            || self.is_unaccepted(answers)
+        {
             return None;
         }
         let mut seen = format!("{} answered positively", self.receiver());
@@ -135,6 +139,11 @@ impl Exchange<'_> {
         Some(diagnosis.with_note(&note, "Check that those messages were sent again."))
     }
 
+    /// Whether the connection that was answered is older than a change, and has ended.
+    fn has_left_former_path(&self, answers: &v1::Answers) -> bool {
+        answers.closed && self.changed_ms() > answers.opened_ms
+    }
+
     fn has_delivered(&self, answers: &v1::Answers) -> bool {
         self.elapsed(answers.delivered_ms)
             .is_some_and(|age| age <= self.lately())
@@ -156,7 +165,7 @@ impl Exchange<'_> {
                 ""
             };
             return Some(format!(
-                "Its last data, {} ago, got an answer that is not positive{example}.",
+                "Its last data, {} ago, got no answer, or one that is not positive{example}.",
                 rounded(age)
             ));
         }
@@ -224,7 +233,11 @@ impl Exchange<'_> {
                 ago(accepted_ms)
             ),
         };
-        let why = match self.unaccepted(answers) {
+        let former_path = self.has_left_former_path(answers).then(|| {
+            "That connection has ended, and none was made since its route or service was changed."
+                .to_owned()
+        });
+        let why = match former_path.or_else(|| self.unaccepted(answers)) {
             Some(delivery) => format!("not confirmed: {seen}. {missing}. {delivery}"),
             None => format!("not confirmed: {seen}. {missing}."),
         };

@@ -270,7 +270,7 @@ impl Diagnoser<'_> {
             let mut faults = core.faults.iter().filter(is_of_archive);
             Some((
                 core,
-                faults.find(|fault| has_gap || !is_about_other_keys(core, fault, id))?,
+                faults.find(|fault| !is_about_other_keys(core, fault, id))?,
             ))
         })?;
         let is_affected = has_gap || core.disabled_keys.contains(id);

@@ -2,6 +2,7 @@
 //! between two transmissions has not noticed their failure yet.
 
 use collector_api::refusal::CORE_UNREACHABLE;
+use common::route::ADDRESS_LOST;
 use kms_client::model::GatewayRole;
 
 use super::answers::Exchange;
@@ -30,7 +31,8 @@ impl Path<'_> {
         if !own.status.is_good() {
             return own;
         }
-        let Some((fault, advice)) = self.unreachable_core().or_else(|| self.later_refusal()) else {
+        let Some((fault, advice)) = self.fault_of_some_routes().or_else(|| self.later_refusal())
+        else {
             return self.with_later_rejection(own);
         };
         let why = format!("not confirmed: {fault}. Before that, {}.", own.status);
@@ -56,17 +58,20 @@ impl Path<'_> {
         ))
     }
 
-    /// The cluster knows that an edge reaches no core for some routes, not for which.
-    fn unreachable_core(&self) -> Option<(String, String)> {
-        let edge = self.edge?;
-        let mut faults = edge.gateway.condition.faults.iter();
-        let fault = faults.find(|fault| fault.reason == CORE_UNREACHABLE)?;
-        let (id, since) = (
-            &edge.gateway.id,
-            self.start(fault.lasts.as_millis() as u64)?,
-        );
+    /// The cluster knows that something which routes share has failed at an edge, not for which.
+    fn fault_of_some_routes(&self) -> Option<(String, String)> {
+        let edge = &self.edge?.gateway;
+        let (what, since) = edge.condition.faults.iter().find_map(|fault| {
+            let what = match &*fault.reason {
+                CORE_UNREACHABLE => "reaches no core gateway for",
+                ADDRESS_LOST => "has lost the address of",
+                _ => return None,
+            };
+            Some((what, self.start(fault.lasts.as_millis() as u64)?))
+        })?;
+        let id = &edge.id;
         Some((
-            format!("since {since}, {id} reaches no core gateway for some of its routes"),
+            format!("since {since}, {id} {what} some of its routes"),
             format!("Check what {id} says (ward gateway status, on its host)."),
         ))
     }

@@ -8,7 +8,6 @@ use common::status::Status;
 
 use super::diagnosis::{Cause, Diagnosis};
 use super::refusal;
-use crate::field::{Field, normal_mac};
 use crate::limits::DAY_MS;
 use crate::refusals::{Refusals, UnknownSources};
 use crate::row::Row;
@@ -45,8 +44,7 @@ impl<'a> UnknownSource<'a> {
     }
 
     fn at_listener(row: &Row, listener: &'a UnknownSources, since_ms: u64) -> Option<Self> {
-        let macs = [row.declared.get(Field::Mac), row.observed_value(Field::Mac)];
-        let macs: Vec<_> = macs.into_iter().filter_map(normal_mac).collect();
+        let macs = row.macs();
         let with_mac = |mac: &str, owner| Some((owner, listener.latest_by_mac.get(mac)?));
         let owner_of_rest = if macs.is_empty() {
             Owner::NotKnown

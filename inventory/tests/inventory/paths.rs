@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use collector_api::{event, refusal as reasons, v1};
-use inventory::{Gateway, State};
+use inventory::{Field, Gateway, State};
 use kms_client::model::GatewayFault;
 
 use crate::diagnoses::{site, state_and_diagnosis};
@@ -73,6 +73,7 @@ fn a_fault_of_the_edge_counts_as_far_as_it_can_concern_the_device() {
             "partly_served",
             State::Unconfirmed,
         ),
+        (true, "ADDRESS_LOST", "not_served", State::Unconfirmed),
         (true, "NO_CERTIFICATE", "not_served", State::Active),
     ] {
         let mut site = site();
@@ -151,6 +152,8 @@ fn a_disabled_key_concerns_only_its_device() {
         add_fault(&mut core, "NO_DATA_KEY", "not_archived");
         core.condition.faults[0].devices = affected;
         core.disabled_keys.insert(disabled.into());
+        // A gap with another cause shows nothing.
+        site.observed.devices[0].last_archive_gap_ms = if affected == 1 { NOW_MS } else { 0 };
         site.declared.gateways.push(core);
         check(&site, &[], state, text);
     }
@@ -166,4 +169,55 @@ fn a_connection_that_outlives_its_route_is_named() {
     check(&site, &[], State::Idle, "has reached its new route");
     site.declared.routes.clear();
     check(&site, &[], State::Failing, "may still be open");
+}
+
+#[test]
+fn a_connection_from_before_a_change_is_evidence_until_it_ends() {
+    let mut site = site();
+    site.declared.routes[0].1.changed_ms = NOW_MS - 60_000;
+    answers(&mut site).opened_ms = NOW_MS - 90_000;
+    check(&site, &[], State::Active, "not tried yet");
+    answers(&mut site).closed = true;
+    check(&site, &[], State::Unconfirmed, "That connection has ended");
+    answers(&mut site).opened_ms = NOW_MS - 5_000;
+    check(&site, &[], State::Active, "Nothing to do");
+}
+
+#[test]
+fn a_host_with_another_mac_address_is_named_and_hides_no_refusal() {
+    let mut site = Site::new();
+    site.enroll("ct-2", &[(Field::Mac, "00:a0:37:00:00:01")]);
+    site.route("ct-2");
+    site.see("ct-2", "CT");
+    for (mac, is_denied, state, text) in [
+        ("00:a0:37:00:00:02", false, State::Active, "another MAC"),
+        ("00:a0:37:00:00:02", true, State::Refused, "10.3.0.88"),
+        ("00:a0:37:00:00:01", false, State::Refused, "10.3.0.88"),
+        ("", false, State::Refused, "10.3.0.88"),
+    ] {
+        let mut event = refusal(2, "ct-2", reasons::SOURCE_NOT_PERMITTED);
+        event.refused.as_mut().unwrap().source_mac = mac.into();
+        site.observed.devices[0].last_refusal = Some(event.clone());
+        let mut events = vec![event];
+        events.extend(is_denied.then(|| refusal(1, "ct-2", reasons::DENIED)));
+        check(&site, &events, state, text);
+    }
+}
+
+#[test]
+fn a_refusal_of_a_server_ends_with_a_change_of_its_service() {
+    let event = refusal(1, "ct-2", reasons::UPSTREAM_REFUSED);
+    for (changed_ms, state, text) in [
+        (NOW_MS - 60_000, State::Refused, "refuses connections"),
+        (NOW_MS, State::Idle, "was changed at"),
+    ] {
+        let mut site = site();
+        site.observed.devices[0].last_refusal = Some(event.clone());
+        let service = serde_json::json!({"name": "lab", "protocol": "hl7", "upstream": "lab:2575"});
+        let mut status = site.declared.routes[0].1.clone();
+        status.changed_ms = changed_ms;
+        let service = serde_json::from_value(service).unwrap();
+        site.declared.services.push((service, status));
+        check(&site, std::slice::from_ref(&event), state, text);
+    }
 }

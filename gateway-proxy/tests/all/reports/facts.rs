@@ -38,8 +38,12 @@ fn both_gateways_report_their_side_of_a_conversation() {
     edge.until_counted([1, 2 * message.len(), ACK.len()]);
     let bulk = vec![0; 300_000];
     pass(&mut device, &mut server, &bulk);
-    drop((device, server));
     edge.until_counted([1, 2 * message.len() + bulk.len(), ACK.len()]);
+    let is_closed =
+        |activity: &[collector_api::v1::Activity]| Some(activity.last()?.answers.as_ref()?.closed);
+    assert!(!edge.until("its answers", |it| is_closed(&it.activity)));
+    drop((device, server));
+    edge.until("its end", |it| is_closed(&it.activity)?.then_some(()));
     edge.until("activity", |it| {
         assert_eq!(it.facts(fact::HL7_APPLICATION), ["MINDRAY"]);
         assert_eq!(it.facts(fact::HL7_EUI64), ["00A037009B077696"]);

@@ -67,7 +67,7 @@ pub(super) fn script(id: &GatewayId, rules: &RuleSet) -> String {
             "\
 #!/bin/sh
 # Gateway `{id}` needs no firewall rules: no route is `transparent`, and no service has
-# `keep_source`. Its earlier rules are removed.
+# `keep_source`. Those of the cluster count only within [bounds]. Its earlier rules are removed.
 set -eu
 nft -f - <<'END'
 table inet {table}
