@@ -180,6 +180,24 @@ mod tests {
     }
 
     #[test]
+    fn an_earlier_flow_of_the_same_sweep_ends_no_wait() {
+        let start = sys::clock::monotonic();
+        let later = start + Duration::from_millis(5);
+        let news = |is_waiting: bool| News {
+            was_accepted: !is_waiting,
+            was_answered: !is_waiting,
+            is_waiting,
+            rejections: None,
+        };
+        let mut results = Results::default();
+        results.add(news(true), later);
+        results.add(news(false), start);
+        assert_eq!(results.waiting_since, Some(later));
+        results.add(news(false), later);
+        assert_eq!(results.waiting_since, None);
+    }
+
+    #[test]
     fn probes_and_deliveries_do_not_hide_the_results_of_each_other() {
         let ages =
             ["appmp", "mpp", "mpa", "appp"].map(|history| after(history).0.unaccepted_age_ms);

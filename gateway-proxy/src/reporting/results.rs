@@ -36,7 +36,8 @@ impl Results {
         self.answered_at = self.answered_at.max(news.was_answered.then_some(at));
         // An answer without a result does not end a wait if the next request waits again.
         let is_settled = news.was_accepted || (news.was_answered && !news.is_waiting);
-        if is_settled {
+        // A sweep reads its flows in any order, and an earlier flow answers no later request.
+        if is_settled && self.waiting_since <= Some(at) {
             self.waiting_since = None;
         }
         if news.is_waiting && self.answered_at <= Some(at) {
