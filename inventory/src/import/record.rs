@@ -190,7 +190,7 @@ pub(super) fn is_placeholder(target: Target, text: &str) -> bool {
         tobefilledbyoem ohne keine fehlt entfaellt nichtvorhanden nichtlesbar unleserlich \
         true false wahr falsch";
     const OF_NAMES: &str = "none other generic various misc miscellaneous sonstige diverse \
-        seeabove seenote seenotes seecomment siehebemerkung ditto dito";
+        seeabove asabove ditto dito";
     let name = normal(text);
     if target == Target::Device {
         return name.is_empty();
@@ -199,8 +199,12 @@ pub(super) fn is_placeholder(target: Target, text: &str) -> bool {
     let is_filler = is_run('0') || is_run('x') || (name.len() > 5 && (is_run('9') || is_run('f')));
     let is_number = is_id(target) || target == Target::Field(Field::SoftwareVersion);
     let is_name = matches!(target, Target::Field(Field::Vendor | Field::Model));
+    // "Same as above", "see note"
+    let is_reference = text.split_once(' ').is_some_and(|(first, _)| {
+        !cell::has_digit(text) && rank("see same siehe wie", &normal(first)).is_some()
+    });
     cell::is_placeholder(text)
-        || (is_name && (is_run('0') || rank(OF_NAMES, &name).is_some()))
+        || (is_name && (is_reference || is_run('0') || rank(OF_NAMES, &name).is_some()))
         || (is_id(target) && is_filler && name.len() <= ID_BYTES_MAX)
         || (is_number && OF_NUMBERS.split(' ').any(|known| known == name))
 }
@@ -225,3 +229,19 @@ fn malformed(target: Target, cell: &str) -> Option<String> {
 
 /// Of a device's id.
 const ID_BYTES_MAX: usize = 64;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn references_and_what_programs_write_for_nothing_are_no_model() {
+        let is_empty = |text| is_placeholder(Target::Field(Field::Model), text);
+        for text in ["same as above", "See note", "siehe oben", "<NA>", "&nbsp;"] {
+            assert!(is_empty(text), "{text}");
+        }
+        for text in ["SEE 300", "Seer Light", "Samenta"] {
+            assert!(!is_empty(text), "{text}");
+        }
+    }
+}
