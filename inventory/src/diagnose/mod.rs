@@ -18,7 +18,7 @@ use crate::declared::{Gateway, NO_DATA_KEY};
 use crate::gateway_row::GatewayRow;
 use crate::limits::{ARCHIVE_GAP_RECENT_MS, PEER_CURRENT_MS, REPORT_AGE_MAX_MS};
 use crate::phrases::{self, age};
-use crate::refusals::Refusals;
+use crate::refusals::{Refusals, is_of_server};
 use crate::row::{Protection, Row, State};
 
 /// What a diagnosis needs besides the row.
@@ -476,6 +476,18 @@ fn never_seen(row: &Row) -> Diagnosis {
         );
     };
     let (listen, edge) = (&route.listen, &route.edge);
+    let last_refusal = row
+        .observed
+        .as_ref()
+        .and_then(|seen| seen.last_refusal.as_ref());
+    let refused = last_refusal.and_then(|event| event.refused.as_ref());
+    if refused.is_some_and(|refused| is_of_server(&refused.reason)) {
+        return Diagnosis::unknown(
+            Cause::NeverSeen,
+            "not known: its former server has refused it, and it has not connected since.",
+            "Let the device connect again.",
+        );
+    }
     let why = match row.peers.iter().find(|peer| peer.conversation.is_none()) {
         Some(peer) => format!(
             "never seen at {edge}: it connects to {}, past Ward.",

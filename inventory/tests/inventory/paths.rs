@@ -219,5 +219,12 @@ fn a_refusal_of_a_server_ends_with_a_change_of_its_service() {
         let service = serde_json::from_value(service).unwrap();
         site.declared.services.push((service, status));
         check(&site, std::slice::from_ref(&event), state, text);
+        site.observed.devices[0].conversations.clear();
+        let why = state_and_diagnosis(&site, &[]).1.why;
+        assert_eq!(
+            why.contains("its former server"),
+            state == State::Idle,
+            "{why}"
+        );
     }
 }
