@@ -1,7 +1,5 @@
 //! What a power cut, a full disk and a restart leave.
 
-use std::time::Duration;
-
 use common::reason::Reason;
 use envelope::id::FlowId;
 use envelope::segment::{GapCause, UNKNOWN_OFFSET};
@@ -10,7 +8,7 @@ use protocols::protocol::Protocol;
 use super::TestArchive;
 use super::fixture::{TestFlow, copy_dir, message, until};
 use crate::reader::{Direction, SegmentReader, Step};
-use crate::writer::{ArchiveWriter, StartError, recovery};
+use crate::writer::{ArchiveWriter, Lack, StartError, recovery};
 
 #[test]
 fn after_a_power_cut_everything_committed_is_there_and_open_flows_have_a_gap() {
@@ -343,8 +341,11 @@ fn a_full_disk_blocks_no_flow_and_archiving_resumes_after_it() {
     for number in 1..200 {
         flow.taps.to_service.record(&message(number));
     }
-    // Long enough for the archive's thread to run into it; the queue is full by now.
-    std::thread::park_timeout(Duration::from_millis(300));
+    let (segments, device) = (rig.running().segments(), "mon-1".parse().unwrap());
+    until("the archive's thread runs into it", || {
+        let lack = segments.backpressure().lack(&device);
+        lack.filter(|(lack, _)| *lack == Lack::Disk)
+    });
     for number in 200..400 {
         flow.taps.to_service.record(&message(number));
     }
