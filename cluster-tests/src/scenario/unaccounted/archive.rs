@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use archive::reader::{Archive, Direction, Filter, GapInfo, ObjectInfo};
+use archive::reader::{Archive, Direction, Filter, GapInfo, ObjectInfo, Query};
 use envelope::segment::GapCause;
 use futures::{StreamExt, stream};
 use kms_client::Client;
@@ -101,6 +101,17 @@ impl From<GapInfo> for Missing {
             to_ms: gap.to_ms,
         }
     }
+}
+
+/// How many messages of devices since `from_ms` the archive in `folder` has, while it is written.
+pub(super) fn messages_since(folder: &Path, from_ms: u64) -> usize {
+    let mut query = Query::default();
+    query.period = Some(from_ms..u64::MAX);
+    query.direction = Some(Direction::ToService);
+    let objects = Archive::open(folder).and_then(|archive| archive.query(query));
+    // Damage is found at the end, when nothing writes.
+    let objects = objects.into_iter().flatten().flatten();
+    objects.filter(|object| object.complete).count()
 }
 
 async fn open(archive: &Archive, client: &Client, object: ObjectInfo) -> Vec<u8> {

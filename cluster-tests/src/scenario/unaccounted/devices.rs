@@ -1,9 +1,8 @@
 //! Devices that send one message after the other, and record the result of each.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread::{self, JoinHandle};
+use std::sync::mpsc;
+use std::thread;
 
 use crate::peers::hl7::{Hl7Client, is_timeout, message};
 use crate::process::wait;
@@ -30,63 +29,70 @@ pub(super) enum SendOutcome {
     Nothing,
 }
 
-/// The devices while they send.
-pub(super) struct Devices {
-    sent: Arc<AtomicUsize>,
-    threads: Vec<JoinHandle<Vec<Sent>>>,
+/// A device, with all that it has sent.
+pub(super) struct Device {
+    name: String,
+    address: SocketAddr,
+    connection: Option<Hl7Client>,
+    pub(super) sent: Vec<Sent>,
 }
 
-impl Devices {
-    /// Each device sends its share of so many messages.
-    pub(super) fn start(entries: &[(String, SocketAddr)], messages: usize) -> Self {
-        let sent = Arc::new(AtomicUsize::new(0));
-        let threads = entries.iter().enumerate().map(|(index, entry)| {
-            let ((device, address), sent) = (entry.clone(), Arc::clone(&sent));
-            let count = messages / entries.len() + usize::from(index < messages % entries.len());
-            thread::spawn(move || send(&device, address, count, &sent))
-        });
+impl Device {
+    pub(super) fn new(name: String, address: SocketAddr) -> Self {
         Self {
-            threads: threads.collect(),
-            sent,
+            name,
+            address,
+            connection: None,
+            sent: Vec::new(),
         }
     }
 
-    /// How many messages were sent so far.
-    pub(super) fn sent(&self) -> usize {
-        self.sent.load(Ordering::Relaxed)
+    /// Closes its connection: the next message begins a new flow.
+    pub(super) fn disconnect(&mut self) {
+        self.connection = None;
     }
 
-    /// Waits until all are sent.
-    pub(super) fn finish(self) -> Vec<Sent> {
-        let threads = self.threads.into_iter();
-        threads
-            .flat_map(|thread| thread.join().expect("a device does not panic"))
-            .collect()
-    }
-}
-
-fn send(device: &str, address: SocketAddr, count: usize, sent: &AtomicUsize) -> Vec<Sent> {
-    let mut connection = None;
-    let message = |number| {
-        let id = format!("{device}-{number}");
+    fn send(&mut self) {
+        let id = format!("{}-{}", self.name, self.sent.len());
         let bytes = message(&id, "DOE^JANE");
-        let open = || Hl7Client::open(address).expect("the edge is there all the time");
-        let mut client = connection.take().unwrap_or_else(open);
-        sent.fetch_add(1, Ordering::Relaxed);
+        let open = || Hl7Client::open(self.address).expect("the edge is there all the time");
+        let mut client = self.connection.take().unwrap_or_else(open);
         let from_ms = sys::clock::wall_ms();
         let outcome = exchange(&mut client, &bytes, &id);
         if outcome == SendOutcome::Answer {
-            connection = Some(client);
+            self.connection = Some(client);
         }
-        Sent {
-            device: device.to_owned(),
+        self.sent.push(Sent {
+            device: self.name.clone(),
             bytes,
             from_ms,
             to_ms: sys::clock::wall_ms(),
             outcome,
+        });
+    }
+}
+
+/// All devices send `count` messages each, side by side. `meanwhile` runs as soon as the fastest
+/// has sent `moment` of them, so that none has finished long before.
+pub(super) fn send(devices: &mut [Device], count: usize, moment: usize, meanwhile: impl FnOnce()) {
+    let (reached, is_reached) = mpsc::channel();
+    thread::scope(|scope| {
+        for device in devices {
+            let reached = reached.clone();
+            scope.spawn(move || {
+                for number in 0..count {
+                    if number == moment {
+                        reached.send(()).expect("the receiver outlives the devices");
+                    }
+                    device.send();
+                }
+            });
         }
-    };
-    (0..count).map(message).collect()
+        drop(reached);
+        // An error says that the devices have finished before that moment.
+        let _ = is_reached.recv();
+        meanwhile();
+    });
 }
 
 fn exchange(client: &mut Hl7Client, bytes: &[u8], id: &str) -> SendOutcome {

@@ -8,6 +8,10 @@
 //!
 //! Half of the devices are archived in the mode `observe`, half in `durable`. After the last kill
 //! the records of the devices, the server and the archive are compared.
+//!
+//! An observed device does not wait for the archive, so a kill may put any number of its latest
+//! messages into a gap. To show that gaps do not excuse everything, rounds with a kill are mixed
+//! with rounds that end only when the archive has their messages. These are three fifths of all.
 
 mod archive;
 mod devices;
@@ -20,7 +24,7 @@ use fastrand::Rng;
 use kms_client::Client;
 
 use self::archive::{Archived, Kill};
-use self::devices::{Devices, SendOutcome, Sent};
+use self::devices::{Device, SendOutcome, Sent};
 use crate::peers::hl7::{AckServer, END};
 use crate::process::ports::free_address;
 use crate::process::wait;
@@ -30,7 +34,7 @@ use crate::site::settings::{self, RESULTS};
 /// How much is done.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
-    /// Messages of all devices.
+    /// Messages of all devices, at least: they are rounded up to whole rounds.
     pub messages: usize,
     /// Kills of the core among them.
     pub kills: usize,
@@ -81,40 +85,73 @@ pub fn run(ward: &Path, dir: &Path, size: Size) -> Report {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let server = AckServer::start();
     let mut site = Site::start(runtime.handle(), ward, dir);
-    let entries = gateways(&mut site, &server);
-    let devices = Devices::start(&entries, size.messages);
+    let mut devices = gateways(&mut site, &server);
+    let folder = site.home(CORE).join("archive");
     let mut random = Rng::with_seed(size.seed);
-    let part = size.messages / size.kills.max(1);
+    let pairs = size.kills.max(1);
+    let per_pair = size.messages.div_ceil(devices.len() * pairs);
+    let with_kill = per_pair * 2 / 5;
+    let mut rounds = [vec![true; size.kills], vec![false; pairs]].concat();
+    random.shuffle(&mut rounds);
     let mut kills = Vec::new();
-    for kill in 0..size.kills {
-        let moment = kill * part + random.usize(..part.max(1));
-        wait::until("messages are sent", || {
-            (devices.sent() >= moment).then_some(())
-        });
-        let at_ms = sys::clock::wall_ms();
-        site.kill(CORE);
-        site.restart(CORE);
-        let over_ms = sys::clock::wall_ms();
-        kills.push(Kill {
-            at_ms,
-            served_again_ms: over_ms,
-        });
+    for has_kill in rounds {
+        if has_kill {
+            kills.push(send_and_kill(
+                &mut site,
+                &mut devices,
+                with_kill,
+                &mut random,
+            ));
+        } else {
+            send_until_archived(&folder, &mut devices, per_pair - with_kill);
+        }
     }
-    let sent = devices.finish();
+    let sent: Vec<_> = devices.into_iter().flat_map(|device| device.sent).collect();
     site.stop_gateways();
     let client = {
         let _inside = runtime.enter();
         Client::open(site.operator()).expect("the operator's identity")
     };
-    let folder = site.home(CORE).join("archive");
     let mut archived = runtime.block_on(Archived::read(&folder, &client));
     site.cluster.stop();
     archived.explain(&kills, &sent);
     compare(size, &sent, &archived, &server.received())
 }
 
-/// Starts core and edge; answers where each device connects.
-fn gateways(site: &mut Site, server: &AckServer) -> Vec<(String, std::net::SocketAddr)> {
+/// A round in which each device sends `count` messages, and the core is killed among them.
+fn send_and_kill(site: &mut Site, devices: &mut [Device], count: usize, random: &mut Rng) -> Kill {
+    // So the kill meets flows that the archive knows, and new ones of which it may have no entry.
+    devices.iter_mut().step_by(2).for_each(Device::disconnect);
+    let mut at_ms = 0;
+    let mut served_again_ms = 0;
+    devices::send(devices, count, random.usize(..count.max(1)), || {
+        at_ms = sys::clock::wall_ms();
+        site.kill(CORE);
+        site.restart(CORE);
+        served_again_ms = sys::clock::wall_ms();
+    });
+    Kill {
+        at_ms,
+        served_again_ms,
+    }
+}
+
+/// A round without a kill, which ends when the archive has the messages that were answered.
+fn send_until_archived(folder: &Path, devices: &mut [Device], count: usize) {
+    let from_ms = sys::clock::wall_ms();
+    devices::send(devices, count, 0, || ());
+    let latest = devices
+        .iter()
+        .flat_map(|device| device.sent.iter().rev().take(count));
+    let answered = latest.filter(|message| message.outcome == SendOutcome::Answer);
+    let answered = answered.count();
+    wait::until("the archive has a round without a kill", || {
+        (archive::messages_since(folder, from_ms) >= answered).then_some(())
+    });
+}
+
+/// Starts core and edge, with a route for each device.
+fn gateways(site: &mut Site, server: &AckServer) -> Vec<Device> {
     let tunnel = free_address();
     let durable: String = DURABLE
         .iter()
@@ -129,15 +166,16 @@ fn gateways(site: &mut Site, server: &AckServer) -> Vec<(String, std::net::Socke
         RESULTS.service(server.address, &all),
     ];
     site.start_gateway(CORE, "core", &core.concat());
-    let entries = all.iter().map(|it| ((*it).to_owned(), free_address()));
-    let entries: Vec<_> = entries.collect();
+    let mut devices = Vec::new();
     let mut edge = String::new();
-    for (device, listen) in &entries {
+    for device in all {
+        let listen = free_address();
         site.enroll(device, "edge-1", None);
-        edge += &RESULTS.route(device, *listen, (tunnel, CORE));
+        edge += &RESULTS.route(device, listen, (tunnel, CORE));
+        devices.push(Device::new(device.to_owned(), listen));
     }
     site.start_gateway("edge-1", "edge", &edge);
-    entries
+    devices
 }
 
 fn compare(size: Size, sent: &[Sent], archived: &Archived, received: &[u8]) -> Report {
@@ -228,11 +266,9 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Size {
-            messages,
-            kills,
-            seed,
-        } = self.size;
+        let Size { kills, seed, .. } = self.size;
+        let counts = self.observed.0.values().chain(self.durable.0.values());
+        let messages: usize = counts.sum();
         writeln!(
             out,
             "seed {seed}: {messages} messages, {kills} kills of the core, {} gaps, {} others \
