@@ -216,6 +216,10 @@ pub const NO_FIREWALL_RULES: &str = "NO_FIREWALL_RULES";
 /// The reason in a gateway's health while its host lacks the address of a listener.
 pub const ADDRESS_LOST: &str = "ADDRESS_LOST";
 
+/// An edge's error for each route of such a listener. Nodes store only the text, so it never
+/// changes.
+pub const ADDRESS_MISSING: &str = "the host no longer has the address that this route listens on";
+
 /// The reason in a gateway's health while nothing checks rules that were loaded by hand.
 pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";
 

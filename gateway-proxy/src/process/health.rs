@@ -9,7 +9,7 @@ mod progress;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -18,10 +18,11 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use archive::writer::{Lack, SegmentFolder};
 use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
+use common::route::EntryName;
 use common::status::Status;
 use kms_client::model::{GatewayCondition, GatewayFault};
 
-use self::addresses::{Extent, ListenAddresses};
+use self::addresses::{Extent, ListenAddresses, Lost};
 pub(crate) use self::progress::Progress;
 use super::host_names::HostNames;
 use crate::admin::{Fault, TimeLeft};
@@ -45,8 +46,8 @@ struct Shared {
     /// The devices with a route of the cluster that cannot be applied here.
     unrouted: ArcSwap<HashSet<DeviceId>>,
     addresses: ArcSwap<ListenAddresses>,
-    /// The devices that need an address which the host lacked at the last check.
-    lost_addresses: ArcSwap<HashMap<DeviceId, Extent>>,
+    /// What needs an address which the host lacked at the last check.
+    lost_addresses: ArcSwap<Lost>,
     /// How an edge reaches its cores.
     edge_routes: ArcSwap<EdgeRoutes>,
     host_names: ArcSwap<HostNames>,
@@ -270,10 +271,15 @@ impl Health {
         if !self.0.devices.load().contains(device) {
             return Some(Cause::NoRoute(Extent::All));
         }
-        let lost = self.0.lost_addresses.load().get(device).copied();
+        let lost = self.0.lost_addresses.load().devices.get(device).copied();
         let is_unrouted = self.0.unrouted.load().contains(device);
         lost.map(Cause::NoAddress)
             .or(is_unrouted.then_some(Cause::NoRoute(Extent::Some)))
+    }
+
+    /// The routes of an edge whose listener has an address that the host lacks.
+    pub(crate) fn routes_without_address(&self) -> Vec<EntryName> {
+        self.0.lost_addresses.load().routes.clone()
     }
 
     /// How long the devices that are served can connect without another answer of the KMS.

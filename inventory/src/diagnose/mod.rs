@@ -7,7 +7,7 @@ mod reasons;
 mod refusal;
 mod unknown_source;
 
-use common::route::{NO_FIREWALL_RULES, lacks_firewall_rules};
+use common::route::{ADDRESS_MISSING, NO_FIREWALL_RULES, lacks_firewall_rules};
 use kms_client::model::ContainLevel;
 
 use self::answers::Exchange;
@@ -426,6 +426,8 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     let (service, message) = (&route.service, message.trim_end_matches('.'));
     let advice = if lacks_firewall_rules(message) {
         "On the gateway's host: systemctl enable --now ward-gateway-rules-follow."
+    } else if message == ADDRESS_MISSING {
+        "Give the gateway's host that address again, or change the route (ward route edit --help)."
     } else {
         "Change the route (ward route edit --help), or the gateway's settings."
     };

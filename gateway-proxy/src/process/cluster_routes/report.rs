@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use common::generation::Generation;
 use common::ids::DeviceId;
-use common::route::{EntryError, EntryName, RouteProgress, RouteReport};
+use common::route::{ADDRESS_MISSING, EntryError, EntryName, RouteProgress, RouteReport};
 use kms_client::Client;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -98,6 +98,17 @@ impl Outcome {
         checked
     }
 
+    /// With an error for each applied route among `lost`, whose listener nothing can reach.
+    fn with_address_errors(mut self, lost: &[EntryName]) -> Self {
+        let lost: BTreeSet<_> = lost.iter().collect();
+        let failed = self.applied.extract_if(.., |name| lost.contains(name));
+        self.errors.extend(failed.map(|entry| EntryError {
+            entry,
+            message: ADDRESS_MISSING.to_owned(),
+        }));
+        self
+    }
+
     /// `waited` is the time since the waiting routes have last changed.
     fn report(
         &self,
@@ -149,6 +160,7 @@ pub(in crate::process) async fn report_loop(
             }
             let report = outcome
                 .with_firewall_errors()
+                .with_address_errors(&health.routes_without_address())
                 .report(&given_up, since.elapsed());
             if let Some((generation, new, progress)) =
                 report.as_ref().filter(|_| report != accepted)
@@ -198,6 +210,27 @@ fn waiting_of<'a>(health: &Health, routes: impl IntoIterator<Item = &'a EntryNam
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_route_whose_address_is_lost_is_reported_as_failed() {
+        let [lost, kept, of_the_file] = ["lab", "pacs", "ris"].map(|service| EntryName::Route {
+            device: "mon-1".into(),
+            service: service.into(),
+        });
+        let outcome = Outcome {
+            revision: Some((Generation::FIRST, 1)),
+            applied: vec![lost.clone(), kept],
+            ..Outcome::default()
+        };
+        let checked = outcome.with_address_errors(&[lost.clone(), of_the_file]);
+        let (_, report, progress) = checked.report(&Waiting::new(), Duration::ZERO).unwrap();
+        let expected = EntryError {
+            entry: lost,
+            message: ADDRESS_MISSING.to_owned(),
+        };
+        assert_eq!(report.errors, [expected]);
+        assert_eq!(progress.waiting, []);
+    }
 
     #[test]
     fn a_route_that_waits_for_a_certificate_is_pending_before_it_fails() {

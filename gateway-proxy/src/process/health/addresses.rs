@@ -6,12 +6,25 @@ use std::io::ErrorKind;
 use std::net::{SocketAddr, UdpSocket};
 
 use common::ids::DeviceId;
+use common::route::EntryName;
 
 use crate::config::{Config, RoleConfig};
 
-/// For each device, the address of each of its routes with port 0; `None` where it needs none.
+/// The addresses of the listeners, with port 0.
 #[derive(Default)]
-pub(super) struct ListenAddresses(HashMap<DeviceId, Vec<Option<SocketAddr>>>);
+pub(super) struct ListenAddresses {
+    /// For each device, that of each of its routes; `None` where it needs none.
+    devices: HashMap<DeviceId, Vec<Option<SocketAddr>>>,
+    /// Of an edge's routes. A core's address is not listed: another core may carry its routes.
+    routes: Vec<(EntryName, SocketAddr)>,
+}
+
+/// What depends on an address that the host lacks.
+#[derive(Debug, Default)]
+pub(super) struct Lost {
+    pub(super) devices: HashMap<DeviceId, Extent>,
+    pub(super) routes: Vec<EntryName>,
+}
 
 /// How many of a device's routes have a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,7 +39,11 @@ impl ListenAddresses {
         match &config.role {
             RoleConfig::Edge(edge) => {
                 for route in &edge.routes {
-                    addresses.add(&route.device, (!route.transparent).then_some(route.listen));
+                    if route.transparent {
+                        addresses.add(&route.device, None);
+                    } else {
+                        addresses.add_route(&route.device, route.service.as_str(), route.listen);
+                    }
                 }
                 for route in &edge.reverse {
                     addresses.add(&route.device, None);
@@ -45,16 +62,16 @@ impl ListenAddresses {
     }
 
     /// Asks the kernel for each address by binding it. Nothing is sent.
-    pub(super) fn lost(&self) -> HashMap<DeviceId, Extent> {
+    pub(super) fn lost(&self) -> Lost {
         self.lost_where(|address| {
             UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
         })
     }
 
-    fn lost_where(&self, is_lost: impl Fn(SocketAddr) -> bool) -> HashMap<DeviceId, Extent> {
-        let mut lost: HashSet<_> = self.0.values().flatten().flatten().collect();
+    fn lost_where(&self, is_lost: impl Fn(SocketAddr) -> bool) -> Lost {
+        let mut lost: HashSet<_> = self.devices.values().flatten().flatten().collect();
         lost.retain(|address| is_lost(**address));
-        let devices = self.0.iter().filter_map(|(device, addresses)| {
+        let devices = self.devices.iter().filter_map(|(device, addresses)| {
             let own = addresses.iter().flatten();
             match own.filter(|address| lost.contains(address)).count() {
                 0 => None,
@@ -62,14 +79,30 @@ impl ListenAddresses {
                 _ => Some((device.clone(), Extent::Some)),
             }
         });
-        devices.collect()
+        let routes = self.routes.iter();
+        let routes = routes.filter(|(_, address)| lost.contains(address));
+        Lost {
+            devices: devices.collect(),
+            routes: routes.map(|(name, _)| name.clone()).collect(),
+        }
+    }
+
+    fn add_route(&mut self, device: &DeviceId, service: &str, mut address: SocketAddr) {
+        address.set_port(0);
+        self.add(device, Some(address));
+        let (device, service) = (device.to_string(), service.to_owned());
+        self.routes
+            .push((EntryName::Route { device, service }, address));
     }
 
     fn add(&mut self, device: &DeviceId, mut address: Option<SocketAddr>) {
         if let Some(address) = &mut address {
             address.set_port(0);
         }
-        self.0.entry(device.clone()).or_default().push(address);
+        self.devices
+            .entry(device.clone())
+            .or_default()
+            .push(address);
     }
 }
 
@@ -82,17 +115,23 @@ mod tests {
         let [one, both, other] = ["one", "both", "other"].map(|id| id.parse::<DeviceId>().unwrap());
         let [removed, there] = [2, 1].map(|host| SocketAddr::from(([127, 0, 0, host], 2575)));
         let mut addresses = ListenAddresses::default();
-        for (device, address) in [
-            (&one, removed),
-            (&both, removed),
-            (&both, there),
-            (&other, there),
+        for (device, service, address) in [
+            (&one, "lab", removed),
+            (&both, "lab", removed),
+            (&both, "pacs", there),
+            (&other, "lab", there),
         ] {
-            addresses.add(device, Some(address));
+            addresses.add_route(device, service, address);
         }
-        assert!(addresses.lost().is_empty());
+        assert!(addresses.lost().devices.is_empty());
+        let lost = addresses.lost_where(|address| address.ip() == removed.ip());
+        let to_lab = |device: &DeviceId| EntryName::Route {
+            device: device.to_string(),
+            service: "lab".to_owned(),
+        };
+        assert_eq!(lost.routes, [to_lab(&one), to_lab(&both)]);
         assert_eq!(
-            addresses.lost_where(|address| address.ip() == removed.ip()),
+            lost.devices,
             HashMap::from([(one, Extent::All), (both, Extent::Some)])
         );
     }
