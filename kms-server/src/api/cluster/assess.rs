@@ -10,7 +10,7 @@ use crate::limits::SELF_CHECK_AGE_MAX;
 /// Whether a gateway runs: it has a lease, and neither starts nor stops.
 pub(crate) fn gateway_runs(health: Option<&GatewayHealth>) -> Status {
     let Some(health) = health else {
-        return Status::unknown("it has had no lease since the nodes started");
+        return Status::unknown("no node that answers knows of a lease of it");
     };
     // A mere risk does not explain why it is not ready.
     if let Some(condition) = &health.condition

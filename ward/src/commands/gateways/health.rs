@@ -12,7 +12,7 @@ use kms_client::model::{ClusterReport, GatewayCondition, GatewayFault, GatewayHe
 /// The health of one gateway, as far as the nodes know.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum State<'a> {
-    /// No node has granted it a lease since the nodes started.
+    /// No node that answers has granted it a lease since that node started.
     Unknown,
     /// It has had no lease for so long.
     NoLease(Duration),
@@ -48,7 +48,7 @@ impl<'a> State<'a> {
 impl fmt::Display for State<'_> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unknown => out.write_str("no lease since the nodes started"),
+            Self::Unknown => out.write_str("no node that answers knows of a lease"),
             Self::NoLease(over) => write!(
                 out,
                 "no lease for {} s: it is off, or cannot reach the nodes",
@@ -178,7 +178,7 @@ mod tests {
                 .contains("at least 12 s")
         );
         assert_eq!(firewall_warning(&ready(3, &[])), None);
-        check(None, None, "no lease since the nodes started");
+        check(None, None, "no node that answers knows of a lease");
         check(Some(&report(false, 3, &[])), None, "starting or stopping");
         check(Some(&ready(3, &[])), Some(true), "healthy");
         check(
