@@ -339,10 +339,12 @@ fn unresponsive_leader(failure: AttemptFailure, leader: &str) -> AttemptFailure 
 }
 
 /// The failure of a call whose deadline has passed. The last attempt may have had too little time
-/// for an answer; the refusals of the round before explain more then.
+/// for an answer, or left none to ask the leader that it named; the refusals of the round before
+/// explain more then.
 fn at_deadline(previous: Option<AttemptFailure>, last: AttemptFailure) -> AttemptFailure {
+    let is_cut_short = is_timeout(&last.error) || matches!(last.remedy, RetryTarget::Leader(_));
     match previous {
-        Some(previous) if is_timeout(&last.error) => more_specific(last, previous),
+        Some(previous) if is_cut_short => more_specific(last, previous),
         Some(_) | None => last,
     }
 }
@@ -404,3 +406,17 @@ fn random_key() -> Result<[u8; 16], Error> {
 
 /// How often one call renews the certificate before it gives up.
 const RENEWALS_PER_CALL: usize = 2;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_redirection_at_the_deadline_does_not_hide_that_the_leader_is_gone() {
+        let gone = AttemptFailure::of(Reason::NoLeader, "gone", RetryTarget::Elsewhere);
+        let leader = RetryTarget::Leader("node-1:7400".to_owned());
+        let redirected = AttemptFailure::of(Reason::NotLeader, "ask node-1", leader);
+        let reported = at_deadline(Some(gone), redirected);
+        assert_eq!(reported.error.reason(), Reason::NoLeader);
+    }
+}
