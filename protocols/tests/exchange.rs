@@ -111,6 +111,23 @@ fn command(field: u16, status: u16) -> Vec<u8> {
 }
 
 #[test]
+fn an_hl7_batch_is_a_probe_only_if_all_its_messages_are_queries() {
+    for (kinds, expected) in [
+        (["QBP^Q22", "QRY^A19"], "probed"),
+        (["QBP^Q22", "ORU^R01"], "accepted"),
+        (["ORU^R01", "QBP^Q22"], "accepted"),
+    ] {
+        let messages = kinds.map(|kind| format!("MSH|^~\\&|A|B|C|D|20260101||{kind}|1|P|2.5\r"));
+        let batch = format!("\x0bBHS|^~\\&\r{}BTS\r\x1c\r", messages.concat());
+        check(
+            Protocol::Hl7,
+            &[batch.as_bytes(), &hl7("ACK", "\rMSA|AA|1\r")],
+            &format!("{}; {expected}", kinds.join("; ")),
+        );
+    }
+}
+
+#[test]
 fn dicom_is_accepted_only_by_a_status() {
     let (request, abort) = (pdu(1, &[0; 68]), pdu(7, &[0; 4]));
     let answer = |result| {

@@ -235,6 +235,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_value_of_a_check_box_is_no_version() {
+        let is_empty = |text| is_placeholder(Target::Field(Field::SoftwareVersion), text);
+        for text in ["true", "FALSE", "WAHR"] {
+            assert!(is_empty(text), "{text}");
+        }
+        assert!(!is_empty("TrueX 2"));
+    }
+
+    #[test]
     fn references_and_what_programs_write_for_nothing_are_no_model() {
         let is_empty = |text| is_placeholder(Target::Field(Field::Model), text);
         for text in ["same as above", "See note", "siehe oben", "<NA>", "&nbsp;"] {

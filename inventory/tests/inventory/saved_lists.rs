@@ -284,5 +284,6 @@ fn no_mutation_of_a_valid_list_loses_a_row_without_naming_it() {
             );
         }
     }
+    println!("{readable} of 1000 are readable");
     assert!(readable > 800, "{readable}");
 }

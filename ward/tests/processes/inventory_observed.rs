@@ -111,6 +111,7 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
     );
     assert!(String::from_utf8_lossy(&set.stderr).contains("same toolkit"));
     assert_prints(set, &["is Scanner; 2 devices: ct-1, ct-2"]);
+    assert_class_is_exact(&stack, &of_dcmtk);
     dcmtk("ct-3");
     fingerprint(&stack, "ct-3");
     let named = || column(&stack, "device list --search scanner", "device_id");
@@ -122,6 +123,17 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
     json_of(&stack, &format!("class delete {of_dcmtk}"));
     assert_eq!(named(), [""; 0]);
     assert_images_separate_models(&stack, scanner);
+}
+
+/// Without this mark, a class also names the devices that state a more exact model.
+#[cfg(feature = "demo")]
+#[tokio::main(flavor = "current_thread")]
+async fn assert_class_is_exact(stack: &Stack, fingerprint: &str) {
+    let client = kms_client::Client::open(stack.dir().join("operator")).unwrap();
+    let stored = client.document(kms_client::model::DocumentKind::Class, fingerprint);
+    let body = stored.await.unwrap().unwrap().body;
+    let class: inventory::Class = serde_json::from_slice(&body).unwrap();
+    assert!(class.is_exact);
 }
 
 #[cfg(feature = "demo")]
