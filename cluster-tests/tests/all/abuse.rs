@@ -1,5 +1,4 @@
-//! Abuse of a gateway's ports. A test program of its own: it would disturb tests that run beside
-//! it.
+//! Abuse of a gateway's ports.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Transfers of leadership: to a requested node or not at all, and before a leader stops.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use common::identity::{NodeId, Role};
@@ -30,6 +30,7 @@ fn at(node: NodeId) -> usize {
 /// Tasks that create keys one after the other, as fast as they are answered.
 struct Writers {
     stop: Arc<AtomicBool>,
+    written: Arc<AtomicUsize>,
     tasks: Vec<JoinHandle<Vec<String>>>,
 }
 
@@ -37,10 +38,12 @@ impl Writers {
     /// Each through a client of its own, with `deadline` for a write.
     fn start(cluster: &Cluster, count: usize, deadline: Duration) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
+        let written = Arc::new(AtomicUsize::new(0));
         let tasks = (0..count).map(|number| {
             let dir = cluster.dir.path().join("operator");
             let builder = Client::builder().dir(dir).deadline(deadline);
             let (client, stop) = (builder.open().unwrap(), stop.clone());
+            let written = written.clone();
             sys::task::spawn("writer", async move {
                 let mut made = Vec::new();
                 while !stop.load(Ordering::Relaxed) {
@@ -49,12 +52,27 @@ impl Writers {
                         panic!("{name}: {error}");
                     }
                     made.push(name);
+                    written.fetch_add(1, Ordering::Relaxed);
                 }
                 made
             })
         });
         let tasks = tasks.collect();
-        Self { stop, tasks }
+        Self {
+            stop,
+            written,
+            tasks,
+        }
+    }
+
+    /// Waits for so many further writes, or for a writer that has failed.
+    async fn write_more(&self, count: usize) {
+        let written = || self.written.load(Ordering::Relaxed);
+        let goal = written() + count;
+        testkit::wait::until_true("further writes", || {
+            written() >= goal || self.tasks.iter().any(JoinHandle::is_finished)
+        })
+        .await;
     }
 
     /// Stops them; answers the keys that were acknowledged. None may have failed.
@@ -83,6 +101,7 @@ async fn leadership_moves_back_and_forth_under_writes_that_never_fail() {
     let client = cluster.operator();
     let writers = Writers::start(&cluster, 4, Duration::from_secs(10));
     for round in 0..6 {
+        writers.write_more(4).await;
         let former = leader(&client).await;
         let to = NodeId(former.0 % 3 + 1);
         let requested = (round % 2 == 0).then_some(to);
@@ -274,6 +293,7 @@ async fn a_leader_that_stops_transfers_leadership_first_and_answers_accepted_req
         .expect("what was accepted is answered");
     let progress = answer.into_inner().progress.unwrap();
     assert_eq!(progress.pending[0].gateway_id, "edge");
+    writers.write_more(11).await;
     let made = writers.finish().await;
     assert!(made.len() > 10, "{} writes", made.len());
     all_there(&client, &made).await;

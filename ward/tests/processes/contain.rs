@@ -189,7 +189,8 @@ fn no_order_is_complete_without_firewall_rules(site: &Site) {
         &[],
     );
     let add = format!(
-        "route add pump-1 --service lis --listen {listen} --from 127.0.0.9 --profile on-path"
+        "route add pump-1 --service lis --listen {listen} --from 127.0.0.9 --profile on-path \
+         --wait=60"
     );
     check(&add, false, &["rules are not loaded, so pump-1 passes"]);
 

@@ -36,6 +36,7 @@ pub(crate) fn write_advisory(folder: &Path, id: &str, model: &str, cve: &str, sc
 /// F-1 concerns pump-1 and pump-2, F-2 mon-1; F-3 is a question about mon-2.
 fn hospital() -> Stack {
     let stack = Stack::up(&["--nodes", "1"]);
+    stack.wait_for_collector();
     for (id, model, version) in [
         ("pump-1", "Dosimax", "2.1"),
         ("pump-2", "Dosimax", "2,1"),
@@ -170,6 +171,7 @@ fn a_changed_version_reopens_its_acceptance_and_nothing_else() {
     let history = json_of(&stack, "finding history");
     stack.stop();
     stack.start();
+    stack.wait_for_collector();
     assert_eq!(states(&stack), expected);
     assert_eq!(json_of(&stack, "finding history"), history);
     json_of(&stack, "finding reopen F-2 --reason mistake");

@@ -96,6 +96,14 @@ impl Stack {
         assert!(ready.is_some(), "`ward up` is not ready");
     }
 
+    /// `ward up` is ready also without a collector that is slow to start.
+    pub(crate) fn wait_for_collector(&self) {
+        wait_for("the collector", || {
+            let feeds = self.ward(&["advisory", "feeds"]);
+            feeds.status.success().then_some(())
+        });
+    }
+
     /// Runs `ward up` to its end, which must come by itself.
     pub(crate) fn refused(&self) -> (ExitStatus, String) {
         let up = self.spawn_quietly();

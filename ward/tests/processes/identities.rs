@@ -10,6 +10,7 @@ use crate::typing::{assert_prints, assert_refused};
 #[test]
 fn a_person_has_the_roles_of_the_invitation_until_they_are_changed_or_revoked() {
     let stack = Stack::up(&["--nodes", "1"]);
+    stack.wait_for_collector();
     let invite = "token create --role operator --id";
     let output = run(&stack, &format!("{invite} bob"));
     assert_prints(output, &["administrator, who may do everything"]);

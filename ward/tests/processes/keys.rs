@@ -202,7 +202,7 @@ fn a_device_is_contained_released_and_revoked_for_good() {
     assert_eq!(made["offline_allowance_s"], 60);
 
     let contain = ["device", "contain", "pump-7", "--level", "isolate"];
-    let contained = stack.json(&[contain.as_slice(), &["--case", "INC-1", "--wait=2"]].concat());
+    let contained = stack.json(&[contain.as_slice(), &["--case", "INC-1", "--wait=60"]].concat());
     assert_eq!(contained["containment"]["level"], "isolate");
     assert_eq!(contained["containment"]["case_id"], "INC-1");
     let waits_for = contained["pending"].as_array().unwrap();

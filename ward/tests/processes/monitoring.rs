@@ -1,6 +1,7 @@
 //! Pages of metrics, alert rules and the dashboard, checked by Prometheus' own tool. That they
 //! name the same metrics is checked by `tidy`.
 
+use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Output, Stdio};
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::collector::page;
 use crate::harness::{Stack, free_address, skip, wait_for};
+use crate::readiness;
 use crate::servers::Server;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/monitoring");
@@ -44,12 +46,15 @@ fn every_page_of_a_running_stack_has_help_texts_and_passes_promtool() {
     device.write_all(b"ping").unwrap();
     device.read_exact(&mut [0; 4]).unwrap();
     drop(device);
+    // `ward up` does not print the address of a collector that is slow to start.
+    let collector = readiness::address(&stack, "collector/collector.toml", ["ops", "listen"]);
     // Node, core gateway, edge gateway and collector.
     let addresses = wait_for("the addresses of four pages", || {
         let messages = stack.messages();
         let parts = messages.split("metrics http://").skip(1);
         let addresses = parts.filter_map(|rest| rest.split_once('/')?.0.parse().ok());
-        Some(addresses.collect::<Vec<SocketAddr>>()).filter(|it| it.len() == 4)
+        let all: BTreeSet<SocketAddr> = addresses.chain([collector]).collect();
+        (all.len() == 4).then_some(all)
     });
     for address in addresses {
         let response = wait_for("a page", || page(address, "/metrics"));

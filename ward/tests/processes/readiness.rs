@@ -24,7 +24,7 @@ fn until_served(address: SocketAddr, path: &str, expected: &[&str]) {
     });
 }
 
-fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> SocketAddr {
+pub(crate) fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> SocketAddr {
     let text = std::fs::read_to_string(stack.dir().join(file)).unwrap();
     let settings: toml::Table = text.parse().unwrap();
     settings[table][key].as_str().unwrap().parse().unwrap()

@@ -83,6 +83,10 @@ fn what_was_archived_still_opens_after_the_old_version_is_disabled() {
         let newest = listed(&stack).pop()?;
         (newest["key_version"] == 2).then_some(())
     });
+    // The kill below loses what is not committed.
+    wait_for("every message and its answer in the archive", || {
+        (listed(&stack).len() == 2 * sent.len()).then_some(())
+    });
     let old = under(&stack, 1).unwrap();
     assert!(old > 0, "the old version is in use");
 

@@ -93,6 +93,9 @@ fn keys_are_rotated_once_a_period_also_when_the_leader_is_killed() {
     let off = stack.ward(&["key", "describe", "off-2"]);
     let off = String::from_utf8(off.stdout).unwrap();
     assert!(off.contains("waits until the key is enabled"), "{off}");
+    wait_for("six audit records", || {
+        (recorded(&stack) >= 6).then_some(())
+    });
     assert_eq!(recorded(&stack), 6);
 
     // The next period begins while there is no leader.

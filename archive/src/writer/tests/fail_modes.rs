@@ -44,10 +44,15 @@ fn small_rig() -> TestArchive {
 /// Whether bytes of the flow would be read now, in both directions alike.
 fn continues(flow: &mut TestFlow) -> bool {
     let mut context = Context::from_waker(Waker::noop());
-    let to_service = flow.taps.to_service.poll_ready(&mut context).is_ready();
-    let to_device = flow.taps.to_device.poll_ready(&mut context).is_ready();
-    assert_eq!(to_service, to_device);
-    to_service
+    until("a state that lasts for both directions", || {
+        let to_service = flow.taps.to_service.poll_ready(&mut context).is_ready();
+        let to_device = flow.taps.to_device.poll_ready(&mut context).is_ready();
+        let again = flow.taps.to_service.poll_ready(&mut context).is_ready();
+        (again == to_service).then(|| {
+            assert_eq!(to_service, to_device);
+            to_service
+        })
+    })
 }
 
 // Mutation: `ArchivedFlow::retry` gives up a blocked flow as it does any other, or only the flow
@@ -178,6 +183,7 @@ fn bytes_lost_to_a_hanging_disk_are_recorded_with_that_cause() {
     let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
     let hangs = rig.keys.hang();
     monitor.taps.to_service.record(&message(1));
+    rig.keys.wait_requested();
     until("the scanner to stand still", || {
         (!continues(&mut scanner)).then_some(())
     });

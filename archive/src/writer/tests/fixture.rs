@@ -155,6 +155,13 @@ impl TestKeys {
         self.requests.load(Ordering::SeqCst)
     }
 
+    /// Waits until the archive's thread has started, and has asked for its first data key.
+    pub(crate) fn wait_requested(&self) {
+        until("a data key is requested", || {
+            (self.requests() > 0).then_some(())
+        });
+    }
+
     /// Lets the archive's thread wait for its next data key as long as this lives, as it does for a
     /// disk that hangs.
     pub(crate) fn hang(&self) -> impl Drop {
@@ -377,7 +384,14 @@ pub(crate) fn copy_dir(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
-        std::fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
+        if let Err(error) = std::fs::copy(entry.path(), to.join(entry.file_name())) {
+            // The archive's thread may have renamed it since it was listed.
+            let is_temporary = entry.path().extension() == Some("tmp".as_ref());
+            assert!(
+                is_temporary && error.kind() == io::ErrorKind::NotFound,
+                "{error}"
+            );
+        }
     }
 }
 

@@ -72,6 +72,8 @@ fn flows_do_not_wait_long_for_a_stalled_archive() {
     let (rig, runtime) = (rig(), runtime());
     let mut scanner = rig.open_of("ct-1", Protocol::Tcp);
     let hangs = rig.keys.hang();
+    scanner.taps.to_service.record(&[7; 5_000]);
+    rig.keys.wait_requested();
     flood(&runtime, &mut scanner);
     assert!(is_read(&runtime, &mut scanner, PACE_TIMEOUT + SOON * 10));
     let mut next = rig.open_of("ct-1", Protocol::Tcp);

@@ -125,6 +125,11 @@ pub(super) fn start(
 }
 
 impl Attackers {
+    /// How many connections were made so far.
+    pub(super) fn made(&self) -> usize {
+        self.made.load(Ordering::Relaxed)
+    }
+
     /// Ends it, and every connection with it; how many were made.
     pub(super) fn stop(mut self, runtime: &Runtime) -> usize {
         runtime.block_on(self.tasks.shutdown());

@@ -173,6 +173,11 @@ impl Setup {
         let newcomer = newcomer.join().expect("the device does not panic");
         // On a slow machine it lasts until there is enough to judge by.
         let is_short = attack == Some(Attack::Descriptors);
+        if let Some(attackers) = &attackers {
+            wait::within(wait::DEADLINE, || {
+                (attackers.made() > CONNECTIONS_MIN).then_some(())
+            });
+        }
         self.probe.wait_answered(SERVED_MIN, is_short);
         let ended = sys::clock::monotonic();
         let connections = attackers.map_or(0, |attackers| attackers.stop(&self.runtime));
@@ -238,7 +243,10 @@ impl Phase {
         // Without descriptors no new connection can be accepted; existing ones work.
         let is_short = self.attack == Some(Attack::Descriptors);
         assert!(!is_short || self.not_accepted > 0, "no shortage: {self}");
-        assert!(self.attack.is_none() || self.connections > 100, "{self}");
+        assert!(
+            self.attack.is_none() || self.connections > CONNECTIONS_MIN,
+            "{self}"
+        );
         let served = [Some(&self.persistent), (!is_short).then_some(&self.new)];
         for fared in served.into_iter().flatten() {
             assert_eq!(fared.failed, 0, "a message has no answer: {self}");
@@ -313,3 +321,5 @@ const SERVED_MIN: usize = 20;
 const NEWCOMER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Until then all is as before, also on a machine that has other work.
 const RECOVERY_MAX: Duration = Duration::from_secs(20);
+/// With no more connections than these, an attack shows nothing.
+const CONNECTIONS_MIN: usize = 100;

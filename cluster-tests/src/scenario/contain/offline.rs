@@ -55,10 +55,15 @@ struct Order {
 pub(super) fn run(setup: &mut Setup) -> Vec<Offline> {
     setup.stream_short();
     let mut first = cut_and_order(setup, &FIRST, 0);
+    let is_core_late = first.pending.contains("core-1");
     wait::until("the order waits for the gateway that is cut off", || {
         let done = first.poll(setup) || first.pending.iter().eq(FIRST.iter());
         done.then_some(())
     });
+    if is_core_late {
+        // Its flows must be silent from its acknowledgement on.
+        first.answered = sys::clock::monotonic();
+    }
     let second = cut_and_order(setup, &ALL, 1);
     let mut orders = [first, second];
     setup.until_complete(&mut orders, Order::poll);

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::setup::{Device, POLL_TIME, Setup};
+use crate::process::wait;
 use crate::site::DATA_THREADS;
 
 /// What became of one device's order.
@@ -81,12 +82,20 @@ struct Order {
 
 fn order(setup: &Setup, device: usize) -> Order {
     let ordered = sys::clock::monotonic();
-    let report = setup.isolate(&setup.short[device].id);
-    let pending = report.pending.into_iter().map(|gateway| gateway.gateway_id);
+    let id = &setup.short[device].id;
+    let mut first = Some(setup.isolate(id));
+    // The first answer does not wait for a slow gateway.
+    let pending = wait::until("the core that runs has acknowledged the order", || {
+        let report = first
+            .take()
+            .unwrap_or_else(|| setup.progress(id, POLL_TIME));
+        let pending = report.pending.into_iter().map(|gateway| gateway.gateway_id);
+        Some(pending.collect::<BTreeSet<_>>()).filter(|pending| !pending.contains("core-1"))
+    });
     Order {
         device,
         ordered,
-        pending: pending.collect(),
+        pending,
         complete: None,
     }
 }

@@ -66,7 +66,10 @@ pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Repo
     let mut nemesis = Nemesis::new(size);
     let jumped = nemesis.jump_clocks(&runtime, &cluster);
     let mut recovers = true;
-    while recovers && recorder.count() < size.calls {
+    // A random fault may have no effect, such as a crash at a point that is not reached.
+    let needs_fault =
+        |nemesis: &Nemesis| nemesis.has_done_nothing() && begun.elapsed() < 3 * wait::DEADLINE;
+    while recovers && (recorder.count() < size.calls || needs_fault(&nemesis)) {
         nemesis.round(&mut cluster);
         // After each fault the cluster must serve again.
         recovers = wait_served(&mut nemesis, &mut cluster, &recorder);

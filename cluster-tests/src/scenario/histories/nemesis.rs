@@ -157,6 +157,11 @@ impl Nemesis {
         nodes
     }
 
+    /// Whether faults were asked for, and none has taken effect yet.
+    pub(super) fn has_done_nothing(&self) -> bool {
+        !self.kinds.is_empty() && self.done.values().all(|count| *count == 0)
+    }
+
     /// Does it; answers whether it was done.
     fn inject(&mut self, cluster: &mut Cluster, fault: ClusterFault, node: usize) -> bool {
         let others: Vec<usize> = cluster.numbers().filter(|other| *other != node).collect();
