@@ -279,7 +279,11 @@ impl Health {
 
     /// The routes of an edge whose listener has an address that the host lacks.
     pub(crate) fn routes_without_address(&self) -> Vec<EntryName> {
-        self.0.lost_addresses.load().routes.clone()
+        if self.0.lost_addresses.load().routes.is_empty() {
+            return Vec::new();
+        }
+        // Checked again: a route that was just corrected must not be reported as failed.
+        self.0.addresses.load().lost().routes
     }
 
     /// How long the devices that are served can connect without another answer of the KMS.

@@ -100,7 +100,11 @@ impl Outcome {
 
     /// With an error for each applied route among `lost`, whose listener nothing can reach.
     fn with_address_errors(mut self, lost: &[EntryName]) -> Self {
-        let lost: BTreeSet<_> = lost.iter().collect();
+        let mut lost: BTreeSet<_> = lost.iter().collect();
+        // Why a change of the route has failed says more.
+        for error in &self.errors {
+            lost.remove(&error.entry);
+        }
         let failed = self.applied.extract_if(.., |name| lost.contains(name));
         self.errors.extend(failed.map(|entry| EntryError {
             entry,
@@ -213,22 +217,28 @@ mod tests {
 
     #[test]
     fn a_route_whose_address_is_lost_is_reported_as_failed() {
-        let [lost, kept, of_the_file] = ["lab", "pacs", "ris"].map(|service| EntryName::Route {
+        let route = |service: &str| EntryName::Route {
             device: "mon-1".into(),
             service: service.into(),
-        });
+        };
+        let [lost, kept, changed, of_the_file] = ["a", "b", "c", "d"].map(route);
+        let of_change = EntryError {
+            entry: changed.clone(),
+            message: "the port is taken".to_owned(),
+        };
         let outcome = Outcome {
             revision: Some((Generation::FIRST, 1)),
-            applied: vec![lost.clone(), kept],
+            applied: vec![lost.clone(), kept, changed.clone()],
+            errors: vec![of_change.clone()],
             ..Outcome::default()
         };
-        let checked = outcome.with_address_errors(&[lost.clone(), of_the_file]);
+        let checked = outcome.with_address_errors(&[lost.clone(), changed, of_the_file]);
         let (_, report, progress) = checked.report(&Waiting::new(), Duration::ZERO).unwrap();
         let expected = EntryError {
             entry: lost,
             message: ADDRESS_MISSING.to_owned(),
         };
-        assert_eq!(report.errors, [expected]);
+        assert_eq!(report.errors, [expected, of_change]);
         assert_eq!(progress.waiting, []);
     }
 
