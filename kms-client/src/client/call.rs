@@ -412,11 +412,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_redirection_at_the_deadline_does_not_hide_that_the_leader_is_gone() {
-        let gone = AttemptFailure::of(Reason::NoLeader, "gone", RetryTarget::Elsewhere);
+    fn a_redirection_at_the_deadline_does_not_hide_a_missing_leader() {
+        let no_leader = AttemptFailure::of(Reason::NoLeader, "no answer", RetryTarget::Elsewhere);
         let leader = RetryTarget::Leader("node-1:7400".to_owned());
         let redirected = AttemptFailure::of(Reason::NotLeader, "ask node-1", leader);
-        let reported = at_deadline(Some(gone), redirected);
+        let reported = at_deadline(Some(no_leader), redirected);
         assert_eq!(reported.error.reason(), Reason::NoLeader);
     }
 }

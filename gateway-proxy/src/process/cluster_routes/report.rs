@@ -221,14 +221,14 @@ mod tests {
             device: "mon-1".into(),
             service: service.into(),
         };
-        let [lost, kept, changed, of_the_file] = ["a", "b", "c", "d"].map(route);
+        let [lost, present, changed, of_the_file] = ["a", "b", "c", "d"].map(route);
         let of_change = EntryError {
             entry: changed.clone(),
             message: "the port is taken".to_owned(),
         };
         let outcome = Outcome {
             revision: Some((Generation::FIRST, 1)),
-            applied: vec![lost.clone(), kept, changed.clone()],
+            applied: vec![lost.clone(), present, changed.clone()],
             errors: vec![of_change.clone()],
             ..Outcome::default()
         };
