@@ -203,7 +203,7 @@ impl AdminState {
             faults: now.faults,
             readiness: Some(now.readiness),
             time_left: now.time_left,
-            cluster_routes: self.routes.borrow().state(),
+            cluster_routes: self.routes.borrow().state(&self.health),
             reporting: self.reporting.load().as_ref().map(|it| it.status()),
         }
     }

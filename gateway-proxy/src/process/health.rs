@@ -147,9 +147,9 @@ impl Health {
     /// The devices depend on the host names and addresses of this configuration now.
     pub(crate) fn set_host_names(&self, config: &Config) {
         self.0.host_names.store(Arc::new(HostNames::of(config)));
-        self.0
-            .addresses
-            .store(Arc::new(ListenAddresses::of(config)));
+        let addresses = ListenAddresses::of(config);
+        self.0.lost_addresses.store(Arc::new(addresses.lost()));
+        self.0.addresses.store(Arc::new(addresses));
     }
 
     /// The devices depend on the firewall rules of this configuration now.
@@ -282,7 +282,7 @@ impl Health {
         if self.0.lost_addresses.load().routes.is_empty() {
             return Vec::new();
         }
-        // Checked again: a route that was just corrected must not be reported as failed.
+        // Checked again: a route whose address has just returned must not be reported as failed.
         self.0.addresses.load().lost().routes
     }
 

@@ -41,8 +41,9 @@ type Waiting = BTreeMap<EntryName, &'static str>;
 
 impl Outcome {
     /// For `ward gateway status`.
-    pub(in crate::process) fn state(&self) -> RoutesState {
-        let checked = self.with_firewall_errors();
+    pub(in crate::process) fn state(&self, health: &Health) -> RoutesState {
+        let lost = health.routes_without_address();
+        let checked = self.with_firewall_errors().with_address_errors(&lost);
         let is_service = |name: &&EntryName| matches!(name, EntryName::Service(_));
         let services = checked.applied.iter().filter(is_service).count();
         RoutesState {

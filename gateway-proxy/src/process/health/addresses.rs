@@ -63,8 +63,9 @@ impl ListenAddresses {
 
     /// Asks the kernel for each address by binding it. Nothing is sent.
     pub(super) fn lost(&self) -> Lost {
-        self.lost_where(|address| {
-            UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+        self.lost_where(|address| match UdpSocket::bind(address) {
+            Ok(socket) => is_bound_to_missing_address(&socket),
+            Err(error) => error.kind() == ErrorKind::AddrNotAvailable,
         })
     }
 
@@ -106,9 +107,34 @@ impl ListenAddresses {
     }
 }
 
+/// With `ip_nonlocal_bind`, any address can be bound. Linux still has no route from an IPv4 address
+/// that the host lacks.
+fn is_bound_to_missing_address(socket: &UdpSocket) -> bool {
+    let own = socket.local_addr().ok().filter(SocketAddr::is_ipv4);
+    let error = own.and_then(|own| socket.connect(own).err());
+    error.is_some_and(|error| error.kind() == ErrorKind::NetworkUnreachable)
+}
+
 #[cfg(test)]
 mod tests {
+    use socket2::{Domain, Socket, Type};
+
     use super::*;
+
+    #[test]
+    fn an_address_is_missing_although_it_can_be_bound() {
+        for (ip, is_missing) in [
+            ([203, 0, 113, 77], true),
+            ([127, 0, 0, 2], false),
+            ([0, 0, 0, 0], false),
+        ] {
+            let socket = Socket::new(Domain::IPV4, Type::DGRAM, None).unwrap();
+            socket.set_freebind_v4(true).unwrap();
+            socket.bind(&SocketAddr::from((ip, 0)).into()).unwrap();
+            let found = is_bound_to_missing_address(&socket.into());
+            assert_eq!(found, is_missing, "{ip:?}");
+        }
+    }
 
     #[test]
     fn a_lost_address_concerns_the_routes_that_listen_on_it() {
