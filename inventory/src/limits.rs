@@ -70,6 +70,9 @@ pub const ATTENTION_DEVICES_MAX: usize = 10;
 /// Attempts of a change while others change the same record.
 pub const ATTEMPTS_MAX: u32 = 10;
 
+/// A change of a route reaches an edge that runs within this time.
+pub const ROUTE_ROLLOUT_MS: u64 = 5_000;
+
 /// An edge and a core report the same refusal within this time.
 pub const SAME_REFUSAL_MS: u64 = 2 * 60 * 1_000;
 

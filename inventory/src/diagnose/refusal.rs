@@ -8,7 +8,7 @@ use common::route::FROM_ANY;
 
 use super::diagnosis::{Cause, Diagnosis};
 use super::reasons::{REASONS, UNKNOWN};
-use crate::limits::{DAY_MS, SAME_REFUSAL_MS};
+use crate::limits::{DAY_MS, ROUTE_ROLLOUT_MS, SAME_REFUSAL_MS};
 use crate::phrases;
 use crate::row::{Row, RowRoute};
 
@@ -48,10 +48,24 @@ fn refused_message<'a>(row: &Row, events: &'a [v1::Event], now_ms: u64) -> Optio
     let applies = |event: &&v1::Event| {
         event.refused.as_ref().is_some_and(|refused| {
             let is_recent = event.time_ms > rules_since_ms(row, refused, now_ms);
-            refused.reason == refusal::MESSAGE_REFUSED && is_recent
+            refused.reason == refusal::MESSAGE_REFUSED
+                && is_recent
+                && !is_of_former_rules(row, refused, event.time_ms)
         })
     };
     events.iter().filter(applies).max_by_key(|event| event.id)
+}
+
+/// An edge refuses by the former rules until a change has reached it. A refusal right after the
+/// change is taken for one of those once the server has accepted a later message.
+fn is_of_former_rules(row: &Row, refused: &v1::Refused, time_ms: u64) -> bool {
+    let Some(route) = route_of(row, refused) else {
+        return false;
+    };
+    let peers = row.peers.iter().filter(|peer| peer.name == route.service);
+    let mut answers = peers.filter_map(|peer| peer.conversation.as_ref()?.answers.as_ref());
+    time_ms <= route.changed_ms + ROUTE_ROLLOUT_MS
+        && answers.any(|answers| answers.accepted_ms > time_ms)
 }
 
 /// Since when refused messages count: the last change of the route, and at most for a day.

@@ -120,6 +120,25 @@ fn refused_messages_count_despite_later_traffic_until_the_route_changes() {
 }
 
 #[test]
+fn a_message_refused_before_the_edge_had_the_change_counts_until_one_is_accepted() {
+    let mut event = refusal(1, "ct-2", reasons::MESSAGE_REFUSED);
+    event.time_ms = NOW_MS - 2_000;
+    for (changed_before_ms, accepted_ms, expected) in [
+        (100, NOW_MS, Cause::None),
+        (100, NOW_MS - 3_000, Cause::Refused),
+        (6_000, NOW_MS, Cause::Refused),
+    ] {
+        let mut site = site();
+        site.declared.routes[0].1.changed_ms = event.time_ms - changed_before_ms;
+        let mut traffic = conversation("lab", 1, NOW_MS);
+        traffic.answers.as_mut().unwrap().accepted_ms = accepted_ms;
+        site.observed.devices[0].conversations[0] = traffic;
+        let found = diagnose(&site, std::slice::from_ref(&event));
+        assert_eq!(found.cause, expected, "{found:?}");
+    }
+}
+
+#[test]
 fn a_refusal_at_a_shared_listener_is_only_probably_that_of_a_device() {
     let events = [refusal(1, "", reasons::SOURCE_NOT_PERMITTED)];
     let mut site = site();
