@@ -11,7 +11,7 @@ check:
 # Format, and let clippy mend what it can.
 fix:
     cargo fmt --all
-    cargo fmt --manifest-path envelope/fuzz/Cargo.toml
+    cargo fmt --manifest-path libs/envelope/fuzz/Cargo.toml
     cargo fmt --manifest-path gateway-proxy/fuzz/Cargo.toml
     cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 
@@ -49,7 +49,7 @@ sizes:
 
 # The frozen vectors in a second implementation (needs python3-cryptography).
 vectors:
-    python3 envelope/python/check_vectors.py
+    python3 libs/envelope/python/check_vectors.py
 
 # The suites of Project Wycheproof, with their counts.
 wycheproof:
@@ -57,7 +57,7 @@ wycheproof:
 
 # The hybrid key exchange between gateways (feature `pq`) against aws-lc's (needs a C compiler).
 interop:
-    cargo test --manifest-path common/interop/Cargo.toml
+    cargo test --manifest-path libs/common/interop/Cargo.toml
 
 # Sealing and opening speed against ring's own.
 bench-envelope:
@@ -71,9 +71,9 @@ bench-archive:
 fuzz seconds="60":
     .ci/fuzz {{ seconds }}
 
-# Fuzz one, a target of envelope/fuzz or, with crate=gateway-proxy, of gateway-proxy/fuzz, with the
+# Fuzz one, a target of libs/envelope/fuzz or, with crate=gateway-proxy, of gateway-proxy/fuzz, with the
 # address sanitizer (needs nightly and cargo-fuzz).
-fuzz-one target seconds="60" crate="envelope":
+fuzz-one target seconds="60" crate="libs/envelope":
     cd {{ crate }} && cargo +nightly fuzz run {{ target }} -- -max_total_time={{ seconds }}
 
 # The tables and the plot of docs/performance.md, with the program of the packages (over an hour).

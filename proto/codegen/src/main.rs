@@ -16,7 +16,7 @@ type Generate = fn(&Path, &Path) -> Result<(), Box<dyn Error>>;
 /// The crates that hold a contract.
 const CONTRACTS: [(&str, Generate); 2] = [
     ("proto", kms_contract::generate),
-    ("collector-api", collector_contract::generate),
+    ("proto/collector-api", collector_contract::generate),
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

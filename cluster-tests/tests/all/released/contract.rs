@@ -12,7 +12,7 @@ fn the_contract_has_all_that_was_released() {
 
 #[test]
 fn the_collectors_contract_has_all_that_was_released() {
-    let descriptors = include_bytes!("../../../../collector-api/generated/descriptors.bin");
+    let descriptors = include_bytes!("../../../../proto/collector-api/generated/descriptors.bin");
     crate::released::assert_has_lines("collector-contract.txt", &contract(descriptors));
 }
 

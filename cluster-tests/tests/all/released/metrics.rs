@@ -12,14 +12,14 @@ fn every_released_metric_is_still_written() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut now = String::new();
     for folder in [
-        "archive/src",
+        "libs/archive/src",
         "collector/src",
-        "common/src",
+        "libs/common/src",
         "gateway-proxy/src",
         "kms-server/src",
         "kms-client/src",
-        "protocols/src",
-        "sys/src",
+        "libs/protocols/src",
+        "libs/sys/src",
     ] {
         for source in files::below(&root.join(folder)) {
             let source = fs::read_to_string(source).expect("a source file");

@@ -47,7 +47,7 @@ pub fn check(files: &[File]) -> Vec<Finding> {
     let unlisted = modules.filter(|(path, _)| !MODULES.contains(&path[0].as_str()));
     let unlisted = unlisted.map(|(_, module)| {
         let message = "put it into the crate that needs it; what several need is listed in \
-                       tidy/src/shared_crate.rs";
+                       tools/tidy/src/shared_crate.rs";
         Finding::new(&module.file, 1, message)
     });
     let sources = files.iter().filter(|file| file.is_rust());
@@ -67,13 +67,13 @@ mod tests {
 
     #[test]
     fn common_has_no_other_modules() {
-        let library = File::new("common/src/lib.rs", "pub mod error;\npub mod tables;");
-        let error = File::new("common/src/error.rs", "");
-        let tables = File::new("common/src/tables/mod.rs", "mod rows;");
-        let rows = File::new("common/src/tables/rows.rs", "");
+        let library = File::new("libs/common/src/lib.rs", "pub mod error;\npub mod tables;");
+        let error = File::new("libs/common/src/error.rs", "");
+        let tables = File::new("libs/common/src/tables/mod.rs", "mod rows;");
+        let rows = File::new("libs/common/src/tables/rows.rs", "");
         let found = check(&[library, error, tables, rows]);
         assert_eq!(found.len(), 1, "{found:?}");
-        assert_eq!(found[0].path, "common/src/tables/mod.rs");
+        assert_eq!(found[0].path, "libs/common/src/tables/mod.rs");
     }
 
     #[test]

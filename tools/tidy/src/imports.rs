@@ -169,13 +169,13 @@ const RESERVED: [Reserved; 10] = [
     Reserved {
         names: &["aws_lc_rs"],
         // The other side of a handshake, in a workspace of its own.
-        homes: &["common/interop/"],
+        homes: &["libs/common/interop/"],
         why: "banned, see deny.toml",
     },
     Reserved {
         names: &["object_store", "reqwest"],
         homes: &[
-            "archive/src/reader/s3/",
+            "libs/archive/src/reader/s3/",
             "collector/src/feeds/",
             "web-console/src/oidc/",
         ],
@@ -211,11 +211,11 @@ struct Reserved {
 
 /// Product code that computes and does nothing else; and what it may use all the same.
 const PURE: [(&str, &[&str]); 4] = [
-    ("advisories/src/", &[]),
+    ("libs/advisories/src/", &[]),
     // Each encryption begins with a new salt.
-    ("envelope/src/", &["ring::rand"]),
+    ("libs/envelope/src/", &["ring::rand"]),
     ("kms-server/src/state/", &[]),
-    ("protocols/src/", &[]),
+    ("libs/protocols/src/", &[]),
 ];
 
 /// What does more than to compute: files, sockets, threads, clocks, randomness.
@@ -259,7 +259,7 @@ fn manifest(file: &File) -> Vec<Finding> {
         return Vec::new();
     }
     let Some(allowed) = may_know(file.folder()) else {
-        let message = "add the crate to MAY_KNOW in tidy/src/imports.rs, with what it may know";
+        let message = "add the crate to MAY_KNOW in tools/tidy/src/imports.rs, with what it may know";
         return vec![Finding::new(&file.path, 1, message)];
     };
     let mut findings = Vec::new();
@@ -391,7 +391,7 @@ mod tests {
     #[test]
     fn use_lines_point_one_way() {
         assert_eq!(
-            check_one("envelope/src/lib.rs", "use kms_client::Client;"),
+            check_one("libs/envelope/src/lib.rs", "use kms_client::Client;"),
             1
         );
         assert_eq!(
@@ -426,7 +426,7 @@ mod tests {
 
     #[test]
     fn what_is_reserved_stays_at_home() {
-        assert_eq!(check_one("envelope/src/aead.rs", "use ring::aead::Aad;"), 0);
+        assert_eq!(check_one("libs/envelope/src/aead.rs", "use ring::aead::Aad;"), 0);
         assert_eq!(
             check_one("kms-server/src/crypto/a.rs", "use ring::aead::Aad;"),
             1
@@ -440,13 +440,13 @@ mod tests {
             check_one("kms-server/src/api/a.rs", "crate::sled::open(p)"),
             0
         );
-        assert_eq!(check_one("envelope/src/a.rs", "use std::fs;"), 1);
-        assert_eq!(check_one("envelope/tests/a/main.rs", "use std::fs;"), 0);
+        assert_eq!(check_one("libs/envelope/src/a.rs", "use std::fs;"), 1);
+        assert_eq!(check_one("libs/envelope/tests/a/main.rs", "use std::fs;"), 0);
     }
 
     #[test]
     fn grouped_imports_are_read() {
-        assert_eq!(check_one("envelope/src/a.rs", "use std::{fmt, fs};"), 1);
+        assert_eq!(check_one("libs/envelope/src/a.rs", "use std::{fmt, fs};"), 1);
         assert_eq!(
             check_one("kms-server/src/api/a.rs", "use {std::fmt, sled::Db};"),
             1
@@ -464,12 +464,12 @@ mod tests {
             "fn f() { ring::rand::SystemRandom::new(); }",
         ] {
             assert_eq!(check_one(state, line), 1, "{line}");
-            assert_eq!(check_one("protocols/src/hl7/mod.rs", line), 1, "{line}");
+            assert_eq!(check_one("libs/protocols/src/hl7/mod.rs", line), 1, "{line}");
             assert_eq!(check_one("kms-server/src/node/a.rs", line), 0, "{line}");
         }
         assert_eq!(check_one(state, "use std::time::Duration;"), 0);
         assert_eq!(
-            check_one("envelope/src/a.rs", "use ring::rand::SystemRandom;"),
+            check_one("libs/envelope/src/a.rs", "use ring::rand::SystemRandom;"),
             0
         );
         let tested = "#[cfg(test)]\nmod tests { use std::fs::read; }";
@@ -486,7 +486,7 @@ mod tests {
         assert_eq!(check_one("kms-server/src/raft/a.rs", raft), 0);
         assert_eq!(check_one("kms-server/src/state/a.rs", raft), 1);
         let store = "use object_store::path::Path;";
-        assert_eq!(check_one("archive/src/reader/s3/mod.rs", store), 0);
-        assert_eq!(check_one("archive/src/writer/mod.rs", store), 1);
+        assert_eq!(check_one("libs/archive/src/reader/s3/mod.rs", store), 0);
+        assert_eq!(check_one("libs/archive/src/writer/mod.rs", store), 1);
     }
 }

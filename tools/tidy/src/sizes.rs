@@ -15,7 +15,7 @@ pub const FILE_LINES_P95: usize = 400;
 /// Most lines of 95 in 100 functions.
 pub const FUNCTION_LINES_P95: usize = 40;
 /// Where the exceptions are listed.
-pub const RATCHET: &str = "tidy/ratchet.txt";
+pub const RATCHET: &str = "tools/tidy/ratchet.txt";
 
 /// The size of a file or function.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

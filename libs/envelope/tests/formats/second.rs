@@ -1,4 +1,4 @@
-//! Both ways between this implementation and the one in Python, `envelope/python/ward_formats.py`:
+//! Both ways between this implementation and the one in Python, `libs/envelope/python/ward_formats.py`:
 //! what one seals, the other opens, and what was changed neither does.
 
 use std::io::Write;

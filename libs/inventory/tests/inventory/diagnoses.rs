@@ -60,7 +60,7 @@ fn a_wrong_source_is_counted_and_compared_with_the_route() {
 
 #[test]
 fn every_reason_of_a_gateway_has_sentences_of_its_own() {
-    let source = include_str!("../../../collector-api/src/refusal.rs");
+    let source = include_str!("../../../../proto/collector-api/src/refusal.rs");
     let constants = source.lines().filter(|line| line.starts_with("pub const"));
     let reasons: Vec<_> = constants.filter_map(|it| it.split('"').nth(1)).collect();
     assert!(reasons.len() >= 19);

@@ -7,7 +7,7 @@ use crate::Finding;
 use crate::tree::File;
 
 /// Where the list is.
-pub const LIST: &str = "tidy/words.txt";
+pub const LIST: &str = "tools/tidy/words.txt";
 
 /// Finds modules, types, functions, constants, fields, variables and import aliases that are named
 /// by a listed word. Functions of tests are sentences, and left out.

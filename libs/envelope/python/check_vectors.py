@@ -2,7 +2,7 @@
 """Checks the second implementation, ward_formats.py, against the frozen vectors, and its object
 body against the Cobblestone-256 of the package cryptography, available since version 50.
 
-Run it from anywhere: python3 envelope/python/check_vectors.py
+Run it from anywhere: python3 libs/envelope/python/check_vectors.py
 """
 
 import base64

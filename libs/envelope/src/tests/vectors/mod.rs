@@ -1,4 +1,4 @@
-//! The frozen vectors in `envelope/vectors`, by which the formats are held for ever.
+//! The frozen vectors in `libs/envelope/vectors`, by which the formats are held for ever.
 //!
 //! Each format has a file. Its test makes the file's content again from fixed keys and salts and
 //! demands the very same text; then it reads the file and opens the bytes in it, and writes again

@@ -141,7 +141,7 @@ mod tests {
     fn each_disagreement_is_found() {
         let files = [
             File::new(
-                "archive/src/a.rs",
+                "libs/archive/src/a.rs",
                 "gauge!(\"ward_a\");\ngauge!(\"ward_b\");",
             ),
             File::new(TEXTS[1].0, "ward_a Text.\nward_c Text."),
