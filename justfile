@@ -57,7 +57,7 @@ wycheproof:
 
 # The hybrid key exchange between gateways (feature `pq`) against aws-lc's (needs a C compiler).
 interop:
-    cargo test --manifest-path libs/common/interop/Cargo.toml
+    cargo test --manifest-path libs/net/interop/Cargo.toml
 
 # Sealing and opening speed against ring's own.
 bench-envelope:

@@ -9,8 +9,8 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use common::route::EntryError;
 use common::status::rounded;
+use routes::EntryError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

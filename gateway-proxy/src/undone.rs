@@ -8,8 +8,8 @@ use std::sync::{Mutex, PoisonError};
 
 use common::generation::Generation;
 use common::ids::DeviceId;
-use common::route::EntryName;
 use kms_client::model::ContainLevel;
+use routes::EntryName;
 use serde_json::json;
 
 use crate::admission::ContainmentState;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use common::error::Error;
-use common::identity::NodeId;
-pub use common::join::{Joined, Member, NodeAddresses};
-use common::tls;
 use envelope::token::JoinToken;
+use net::identity::NodeId;
+pub use net::join::{Joined, Member, NodeAddresses};
+use net::tls;
 use rustls_pki_types::CertificateDer;
 use ward_proto::v1;
 

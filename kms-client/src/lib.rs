@@ -77,9 +77,10 @@ pub mod stream;
 
 pub use client::{BackupStream, Batch, Client, ClientBuilder, KeyStream, Watch};
 pub use common::error::{Error, Result};
-#[cfg(feature = "flow-policy")]
-pub use common::flow_policy;
-pub use common::{error, identity, reason, tls};
+pub use common::{error, reason};
 pub use envelope::context::EncryptionContext;
 pub use envelope::token::JoinToken;
+pub use net::{identity, tls};
+#[cfg(feature = "flow-policy")]
+pub use routes::flow_policy;
 pub use sys::alloc::WipingAllocator;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-pub use common::identity::{ENDPOINTS_MAX, IDENTITY_FILE_BYTES_MAX};
+pub use net::identity::{ENDPOINTS_MAX, IDENTITY_FILE_BYTES_MAX};
 
 /// How long a call may take in all, unless the builder says otherwise.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);

@@ -1,7 +1,7 @@
 //! Converts routes and services between their messages and the types of `common`, for nodes and
 //! clients alike.
 
-use common::route::{ChangingRoute, EntryError, EntryName, Route, RouteProgress, Service};
+use routes::{ChangingRoute, EntryError, EntryName, Route, RouteProgress, Service};
 
 use crate::v1;
 

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use common::address::{AddressError, HostPort};
+use net::address::{AddressError, HostPort};
 
 /// Parses `host:port`, and refuses typing errors that would otherwise show only when the address is
 /// used. Settings files accept whatever the resolver may know.

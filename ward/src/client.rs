@@ -4,8 +4,8 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use common::identity::IdentityDir;
 use kms_client::Client;
+use net::identity::IdentityDir;
 
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};

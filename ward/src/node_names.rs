@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use common::identity::NodeId;
+use net::identity::NodeId;
 
 use crate::cluster_file::ClusterFile;
 use crate::error::{Failure, Reason};

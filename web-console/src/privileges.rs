@@ -4,10 +4,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use common::decision::DecisionOutcome;
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::{AccessQuery, Resource};
+use net::identity::Role;
 use serde::Serialize;
 
 use crate::limits::PRIVILEGES_INTERVAL;

@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 
-use common::tls::server_name;
+use net::tls::server_name;
 use rustls::{ClientConfig, ClientConnection};
 
 use crate::process::wait::DEADLINE;

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use common::tls::server_name;
+use net::tls::server_name;
 use rustls::ClientConfig;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::net::TcpStream;

@@ -14,9 +14,9 @@ pub mod paths;
 use std::path::Path;
 use std::time::Duration;
 
-use common::identity::{Identity, IdentityDir, Role, spki_sha256};
-use common::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use kms_client::Client;
+use net::identity::{Identity, IdentityDir, Role, spki_sha256};
+use net::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use rustls::ClientConfig;
 use tokio::runtime::Handle;
 

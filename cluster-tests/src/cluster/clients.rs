@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use common::identity::{Endpoint, NodeId};
 use kms_client::Client;
+use net::identity::{Endpoint, NodeId};
 
 use super::{Cluster, NodeProxy};
 use crate::process::wait;

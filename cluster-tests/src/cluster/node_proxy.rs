@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use common::identity::{Endpoint, NodeId};
 use kms_client::Client;
+use net::identity::{Endpoint, NodeId};
 use tokio::runtime::Handle;
 
 /// See the module.

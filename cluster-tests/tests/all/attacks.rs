@@ -10,8 +10,8 @@ use cluster_tests::peers::raw_http;
 use cluster_tests::process::descriptors;
 use cluster_tests::process::tool::path_text;
 use cluster_tests::process::wait;
-use common::identity::IdentityDir;
 use http::Method;
+use net::identity::IdentityDir;
 use testkit::skip;
 use tokio::runtime::Handle;
 

@@ -20,9 +20,9 @@ use cluster_tests::network::namespaces::Network;
 use cluster_tests::process::programs::script;
 use cluster_tests::process::readiness::Ready;
 use cluster_tests::process::wait;
-use common::identity::{Endpoint, IdentityDir, NodeId, Role, SpiffeId};
-use common::testing::Authority;
 use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
+use net::identity::{Endpoint, IdentityDir, NodeId, Role, SpiffeId};
+use net::testing::Authority;
 use testkit::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");

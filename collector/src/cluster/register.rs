@@ -1,13 +1,13 @@
 //! Registers a collector in the cluster; an operator does this.
 
-use common::address::HostPort;
 use common::document::DocumentKind;
 use common::error::Error;
-use common::identity::SpiffeId;
 use common::ids::is_id;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::CollectorEndpoint;
+use net::address::HostPort;
+use net::identity::SpiffeId;
 use serde::Serialize;
 
 /// A collector that is registered.

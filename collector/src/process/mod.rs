@@ -7,9 +7,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::Client;
+use net::identity::Role;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;

@@ -6,8 +6,8 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
-use common::page_server::{LimitedListener, with_help};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use net::page_server::{LimitedListener, with_help};
 use tokio::net::TcpListener;
 
 use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX};

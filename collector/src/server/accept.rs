@@ -5,11 +5,11 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use common::address::network_prefix;
-use common::identity::{Identity, Role, SpiffeId};
-use common::limiter::KeyedLimiter;
-use common::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
 use kms_client::Client;
+use net::address::network_prefix;
+use net::identity::{Identity, Role, SpiffeId};
+use net::limiter::KeyedLimiter;
+use net::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;

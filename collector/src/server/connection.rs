@@ -5,8 +5,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use common::identity::SpiffeId;
-use common::limiter::KeyedPermit;
+use net::identity::SpiffeId;
+use net::limiter::KeyedPermit;
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;

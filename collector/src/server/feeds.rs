@@ -3,8 +3,8 @@
 use collector_api::v1::feed_service_server::FeedService;
 use collector_api::{to_status, v1};
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
+use net::identity::Role;
 use tonic::Request;
 
 use super::audited::Audited;

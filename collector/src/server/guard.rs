@@ -5,11 +5,11 @@ use std::task::{Context, Poll};
 
 use collector_api::to_status;
 use common::error::Error;
-use common::identity::{Role, SpiffeId};
-use common::limiter::{KeyedLimiter, KeyedPermit};
 use common::reason::Reason;
 use futures::future::BoxFuture;
 use kms_client::model::CollectorAction;
+use net::identity::{Role, SpiffeId};
+use net::limiter::{KeyedLimiter, KeyedPermit};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::{Layer, Service};

@@ -7,8 +7,8 @@ use collector_api::v1::query_service_server::QueryService;
 use collector_api::v1::report_service_server::ReportService;
 use collector_api::{to_status, v1};
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
+use net::identity::Role;
 use tonic::{Request, Response, Status};
 
 use super::audited::Audited;

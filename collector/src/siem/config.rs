@@ -4,8 +4,8 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use common::address::HostPort;
 use common::ids::is_id;
+use net::address::HostPort;
 use rustls::pki_types::ServerName;
 use serde::{Deserialize, Serialize};
 

@@ -9,10 +9,10 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use common::generation::Generation;
-use common::identity::{FormerIncarnations, Lineage};
 use common::ids::{DeviceId, ServiceName};
 use futures::task::AtomicWaker;
 use kms_client::model::ContainLevel;
+use net::identity::{FormerIncarnations, Lineage};
 use tokio::sync::Notify;
 
 use super::DenyReason;

@@ -24,12 +24,12 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use common::error::Error;
 use common::generation::Generation;
-use common::identity::FormerIncarnations;
 use common::ids::{DeviceId, ServiceName};
 pub use device::{ContainmentState, DeviceAccess, FlowGuard};
 use kms_client::model::ContainLevel;
 pub use lease::{ForwardingLease, PendingLease};
 pub use limits::{FlowLimits, FlowPermit};
+use net::identity::FormerIncarnations;
 pub use orders::OrderId;
 use protocols::protocol::Protocol;
 pub use saved::{SavedState, SavedStateFile};

@@ -8,10 +8,10 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use common::decision::DecisionOutcome;
 use common::error::Error;
-use common::flow_policy::{Flow, FlowPolicies};
-use common::flow_policy_end;
 use common::ids::{DeviceId, ServiceName};
 use protocols::protocol::Protocol;
+use routes::flow_policy::{Flow, FlowPolicies};
+use routes::flow_policy_end;
 
 use crate::limits::DECISIONS_MAX;
 

@@ -12,9 +12,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::generation::Generation;
-use common::identity::Incarnation;
 use common::ids::DeviceId;
 use kms_client::model::ContainLevel;
+use net::identity::Incarnation;
 use serde::{Deserialize, Serialize};
 
 use super::lease::nanoseconds;

@@ -5,9 +5,9 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::ops::RangeInclusive;
 
-use common::address::HostPort;
-use common::identity::Endpoint;
 use ipnet::IpNet;
+use net::address::HostPort;
+use net::identity::Endpoint;
 
 use super::file::{BoundsSection, Role};
 use super::{ConfigError, meaningless, parse_network};
@@ -271,7 +271,7 @@ mod tests {
     #[test]
     fn some_addresses_are_refused_whatever_the_bounds_say() {
         let mut own = OwnAddress::of_node(&Endpoint {
-            node_id: common::identity::NodeId(1),
+            node_id: net::identity::NodeId(1),
             api: "192.0.2.1:7100".into(),
             join: Some("kms.example:7102".into()),
         });

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use common::route::{self, FROM_ANY};
+use ::routes::{self, FROM_ANY};
 use protocols::protocol::Protocol;
 
 use super::cores::Cores;

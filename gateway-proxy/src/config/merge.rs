@@ -19,8 +19,8 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use common::address::HostPort;
-use common::route::{self, EntryName, RouteTable};
+use net::address::HostPort;
+use routes::{self, EntryName, RouteTable};
 use serde::{Deserialize, Serialize};
 
 use super::{Bounds, Config, RoleConfig, ServerTls, TlsProfile};

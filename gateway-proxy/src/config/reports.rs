@@ -3,8 +3,8 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use common::address::HostPort;
 use common::ids::GatewayId;
+use net::address::HostPort;
 
 use super::{ConfigError, address, file, meaningless, parse};
 

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use common::address::HostPort;
+use net::address::HostPort;
 use serde::{Deserialize, Serialize};
 
 use super::merge::{Entries, Host, merge};

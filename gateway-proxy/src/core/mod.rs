@@ -13,9 +13,9 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use archive::tap::TapFactory;
-use common::identity::{CertificateInfo, Lineage, Role};
 use common::ids::DeviceId;
-use common::limiter::KeyedLimiter;
+use net::identity::{CertificateInfo, Lineage, Role};
+use net::limiter::KeyedLimiter;
 pub use reverse::listen;
 use rustls::ServerConfig;
 use services::ServiceMap;

@@ -9,8 +9,8 @@
 use std::sync::Arc;
 
 use archive::tap::FlowInfo;
-use common::identity::CertificateInfo;
 use common::ids::{FlowId, ServiceName};
+use net::identity::CertificateInfo;
 use sys::log::Line;
 use tokio::time::Instant;
 use tokio_util::task::task_tracker::TaskTrackerToken;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::tap::FlowInfo;
-use common::address::network_prefix;
-use common::identity::CertificateInfo;
 use common::ids::{DeviceId, FlowId};
-use common::limiter::{KeyedLimiter, KeyedPermit};
+use net::address::network_prefix;
+use net::identity::CertificateInfo;
+use net::limiter::{KeyedLimiter, KeyedPermit};
 use protocols::protocol::Protocol;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 

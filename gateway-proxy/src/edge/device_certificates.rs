@@ -14,14 +14,14 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::generation::Generation;
-use common::identity::{CertificateInfo, Identity, IdentityDir, Lineage};
 use common::ids::{DeviceId, GatewayId};
 use common::reason::Reason;
-use common::tls::{ALPN_TUNNEL, ExpectedPeer, client_config};
 use futures::future::join_all;
 use futures::{StreamExt, stream};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, IssuedCertificate};
+use net::identity::{CertificateInfo, Identity, IdentityDir, Lineage};
+use net::tls::{ALPN_TUNNEL, ExpectedPeer, client_config};
 use rustls::ClientConfig;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::Semaphore;

@@ -13,7 +13,7 @@ use crate::socket;
 use crate::socket::fd_pressure;
 use crate::tunnel::Tunnel;
 use crate::tunnel::handshake::{self, HandshakeError};
-use common::address::HostPort;
+use net::address::HostPort;
 
 /// Why there is no tunnel.
 #[derive(Debug, thiserror::Error)]

@@ -27,7 +27,7 @@ use crate::memory::MemoryReservation;
 use crate::socket::linger::{StallLimit, acknowledged, stalled};
 use crate::socket::{self, LocalConnection, LocalOptions, LocalStream, ReadMode};
 use crate::tunnel::frame::FlowNumber;
-use common::address::HostPort;
+use net::address::HostPort;
 
 /// One direction: what was read of one local connection and is still to be written to the other.
 struct CopyDirection {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::tap::NullTap;
-use common::identity::CertificateInfo;
+use net::identity::CertificateInfo;
 use tokio::time::Instant;
 
 use super::core_health::Ping;

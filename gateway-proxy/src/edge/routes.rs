@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use common::ids::DeviceId;
-use common::tls::ExpectedPeer;
+use net::tls::ExpectedPeer;
 
 use super::core_health::CoreHealth;
 use super::device_certificates::DeviceCertificates;
@@ -120,7 +120,7 @@ impl EdgeRoutes {
 
 #[cfg(test)]
 mod tests {
-    use common::identity::Role;
+    use net::identity::Role;
 
     use super::*;
     use crate::config::{Config, RoleConfig};
@@ -163,13 +163,13 @@ service = "back"
 
     #[test]
     fn a_device_whose_certificate_the_core_refuses_as_expired_is_not_served() {
-        use common::identity::{IdentityDir, SpiffeId};
+        use net::identity::{IdentityDir, SpiffeId};
 
         use crate::edge::UnservedReason;
 
         let (state, authority) = (
             tempfile::tempdir().unwrap(),
-            common::testing::Authority::new("ward.test"),
+            net::testing::Authority::new("ward.test"),
         );
         let dir = IdentityDir::new(state.path().join("devices/ct-1"));
         let id = SpiffeId::new("ward.test", Role::Device, "ct-1").unwrap();

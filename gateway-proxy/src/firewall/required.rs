@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use common::ids::DeviceId;
-use common::route::{EntryName, RULES_NOT_LOADED};
 use common::status::Status;
+use routes::{EntryName, RULES_NOT_LOADED};
 
 use super::loaded::{LoadedRules, has_routing, read_json};
 use super::rules::{Rule, RuleSet};
@@ -246,6 +246,6 @@ mod tests {
             std::fs::write(LoadedRules::path(dir.path()), json).unwrap();
             assert_eq!(required.check().not_loaded(), [&name]);
         }
-        assert!(common::route::lacks_firewall_rules(&required.cause(&name)));
+        assert!(routes::lacks_firewall_rules(&required.cause(&name)));
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use crate::flow::{FlowEnd, FlowResult};
-use common::address::HostPort;
+use net::address::HostPort;
 
 /// A flow that is forwarded, as the admin socket shows it.
 #[derive(Clone, Debug, Deserialize, Serialize)]

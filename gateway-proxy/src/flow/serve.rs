@@ -27,7 +27,7 @@ use crate::socket::{self, LocalConnection, LocalOptions, ReadMode, tls};
 use crate::telemetry;
 use crate::tunnel::frame::{ControlFrame, FlowNumber, Open};
 use crate::tunnel::{Tunnel, TunnelError};
-use common::address::HostPort;
+use net::address::HostPort;
 
 /// A flow that the peer of a tunnel has opened.
 pub(crate) struct OpenedFlow {

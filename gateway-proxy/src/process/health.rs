@@ -18,9 +18,9 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use archive::writer::{Lack, SegmentFolder};
 use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
-use common::route::EntryName;
 use common::status::Status;
 use kms_client::model::{GatewayCondition, GatewayFault};
+use routes::EntryName;
 
 use self::addresses::{Extent, ListenAddresses, Lost};
 pub(crate) use self::progress::Progress;
@@ -502,8 +502,8 @@ impl Cause {
     fn reason(self) -> &'static str {
         match self {
             Self::Revoked => "DENIED",
-            Self::Firewall(RulesFault::Unconfirmed) => common::route::FIREWALL_UNCONFIRMED,
-            Self::Firewall(_) => common::route::NO_FIREWALL_RULES,
+            Self::Firewall(RulesFault::Unconfirmed) => routes::FIREWALL_UNCONFIRMED,
+            Self::Firewall(_) => routes::NO_FIREWALL_RULES,
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
             Self::NoCertificate => "NO_CERTIFICATE",
@@ -511,7 +511,7 @@ impl Cause {
             Self::StaleAddress => "NAME_SERVER_FAILED",
             Self::NoCore | Self::SomeCores => "CORE_UNREACHABLE",
             Self::NoRoute(_) => "ROUTE_NOT_APPLIED",
-            Self::NoAddress(_) => common::route::ADDRESS_LOST,
+            Self::NoAddress(_) => routes::ADDRESS_LOST,
             Self::Archive(Lack::Disk, _) => "ARCHIVE_STALLED",
             Self::Archive(Lack::Space, _) => "ARCHIVE_FULL",
             Self::Archive(Lack::DataKey, _) => "NO_DATA_KEY",

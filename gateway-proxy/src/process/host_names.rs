@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, HashSet};
 use std::net::IpAddr;
 
-use common::address::HostPort;
 use common::ids::DeviceId;
 use futures::{StreamExt, stream};
+use net::address::HostPort;
 use sys::connect::{known_host, resolve};
 
 use crate::config::{Config, RoleConfig};

@@ -8,8 +8,8 @@ use std::sync::OnceLock;
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
-use common::page_server::{LimitedListener, with_help, with_released_names};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use net::page_server::{LimitedListener, with_help, with_released_names};
 use sys::task::AbortOnDrop;
 use tokio::net::TcpStream;
 

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use collector_api::fact;
 use collector_api::v1::{self, record::Event};
-use common::address::HostPort;
+use net::address::HostPort;
 use protocols::names::{Name, NameKind, PasswordMechanism};
 
 use super::answers::Answers;

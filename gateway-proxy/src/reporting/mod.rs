@@ -37,7 +37,7 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread::{Builder, Thread};
 
 use collector_api::CollectorClient;
-use common::identity::Identity;
+use net::identity::Identity;
 pub(crate) use observation::{
     CertificateUse, ConversationKey, FlowCounters, LocalPeer, ObservedFlow, Refusal,
 };

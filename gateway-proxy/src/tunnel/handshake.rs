@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use common::identity::CertificateInfo;
+use net::identity::CertificateInfo;
 use rustls::{ClientConfig, ServerConfig};
 use tokio::net::TcpStream;
 

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::{fmt, io};
 
-use common::identity::{CertificateInfo, Lineage};
 use common::ids::{FlowId, ServiceName};
+use net::identity::{CertificateInfo, Lineage};
 use tokio::net::TcpStream;
 
 use self::frame::{ControlFrame, FlowNumber, FrameError, Open, Resume, ResumeKey};

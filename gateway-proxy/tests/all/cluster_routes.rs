@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
 
-use common::route::{Route, Service};
 use gateway_proxy::admin::{Request, RoutesState, Status};
 use gateway_proxy::config::{Entries, RouteEntry, SavedRoutes};
+use routes::{Route, Service};
 
 use crate::house::{Gateway, House, get, start};
 use crate::pair::{is_closed, pass, until};

@@ -8,8 +8,6 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use archive::tap::{NullTap, TapFactory};
-use common::identity::{Identity, Lineage, Role};
-use common::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, client_config, server_config};
 use gateway_proxy::admission::{ContainmentState, DeviceTable};
 use gateway_proxy::config::file::ProxyVersion;
 use gateway_proxy::config::{
@@ -27,6 +25,8 @@ use gateway_proxy::socket::listener::Listener;
 use gateway_proxy::socket::tls::device::DeviceTlsAcceptor;
 use gateway_proxy::socket::tls::session::TUNNEL_PROTOCOLS;
 use gateway_proxy::timeouts::Timeouts;
+use net::identity::{Identity, Lineage, Role};
+use net::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, client_config, server_config};
 use protocols::rules::Rules;
 use socket2::SockRef;
 

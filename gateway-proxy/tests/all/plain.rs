@@ -6,10 +6,10 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::identity::{Identity, Role};
-use common::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, server_config};
 use gateway_proxy::admission::ContainmentState;
 use kms_client::model::ContainLevel;
+use net::identity::{Identity, Role};
+use net::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, server_config};
 use rustls::{ServerConnection, StreamOwned};
 
 use crate::authority::{Authority, TRUST_DOMAIN};

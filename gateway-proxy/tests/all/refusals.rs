@@ -6,15 +6,15 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 
-use common::crypto_provider::provider;
-use common::identity::Role;
 use common::ids::FlowId;
-use common::tls::{ALPN_H2, ExpectedPeer, client_config, server_name};
 use gateway_proxy::limits::HANDSHAKES_MAX;
 use gateway_proxy::socket::ReadMode;
 use gateway_proxy::tunnel::frame::{self, ControlFrame, FlowNumber, Open, ResumeKey};
 use gateway_proxy::tunnel::receive::OpenResponse;
 use gateway_proxy::tunnel::{Tunnel, handshake};
+use net::crypto_provider::provider;
+use net::identity::Role;
+use net::tls::{ALPN_H2, ExpectedPeer, client_config, server_name};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use socket2::{Domain, Socket, Type};
 

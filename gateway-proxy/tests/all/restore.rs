@@ -4,11 +4,11 @@
 use std::net::TcpStream;
 
 use common::generation::Generation;
-use common::identity::IdentityDir;
 use gateway_proxy::admin::{self, AdminResponse, Request, Status};
 use gateway_proxy::admission::{SavedState, SavedStateFile};
 use kms_client::client::testing::{Call, MockNode, MockState};
 use kms_client::model::ContainLevel;
+use net::identity::IdentityDir;
 use tokio::runtime::Runtime;
 
 use crate::contain::receives_reset;

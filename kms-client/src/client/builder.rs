@@ -6,8 +6,8 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::{Endpoint, Identity, IdentityDir, NodeId};
 use common::reason::Reason;
+use net::identity::{Endpoint, Identity, IdentityDir, NodeId};
 
 use super::generation::{EndedIncarnations, SeenGeneration};
 use super::nodes::Nodes;

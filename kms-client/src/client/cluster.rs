@@ -1,8 +1,8 @@
 //! The cluster: its status, its members, its leader.
 
 use common::error::Error;
-use common::identity::NodeId;
 use common::reason::Reason;
+use net::identity::NodeId;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 

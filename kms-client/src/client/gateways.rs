@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::generation::Generation;
-use common::identity::Incarnation;
+use net::identity::Incarnation;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 

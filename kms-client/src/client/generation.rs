@@ -6,8 +6,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use common::error::Error;
 use common::generation::{GENERATION_METADATA, Generation};
-use common::identity::{FormerIncarnations, IdentityDir, Incarnation};
 use common::reason::{REASON_METADATA, Reason};
+use net::identity::{FormerIncarnations, IdentityDir, Incarnation};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tonic::metadata::MetadataValue;

@@ -4,9 +4,9 @@ use std::io;
 use std::sync::Arc;
 
 use common::error::Error;
-use common::identity::{Identity, NodeId, Role};
 use common::reason::Reason;
-use common::tls::{self, ExpectedPeer};
+use net::identity::{Identity, NodeId, Role};
+use net::tls::{self, ExpectedPeer};
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 

@@ -2,7 +2,7 @@
 //! verbs.
 
 use common::error::Error;
-use common::identity::Role;
+use net::identity::Role;
 use ward_proto::admin::v1 as admin;
 
 use super::Client;

@@ -9,12 +9,12 @@ use std::time::Instant;
 
 use bytes::{Buf, BufMut, Bytes};
 use common::error::Error;
-use common::identity::endpoints::ENDPOINTS_MAX;
-use common::identity::{Endpoint, Identity, NodeId, Role};
 use common::reason::Reason;
-use common::tls::{self, CoalescingStream, ExpectedPeer};
 use futures::future::BoxFuture;
 use hyper_util::rt::TokioIo;
+use net::identity::endpoints::ENDPOINTS_MAX;
+use net::identity::{Endpoint, Identity, NodeId, Role};
+use net::tls::{self, CoalescingStream, ExpectedPeer};
 use prost::Message;
 use rustls::ClientConfig;
 use tokio::net::TcpStream;

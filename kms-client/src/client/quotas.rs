@@ -1,7 +1,7 @@
 //! Quotas: put, list, delete. All are operator verbs.
 
 use common::error::Error;
-use common::identity::Role;
+use net::identity::Role;
 use ward_proto::admin::v1 as admin;
 
 use super::Client;

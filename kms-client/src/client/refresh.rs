@@ -3,8 +3,8 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use common::identity::endpoints::ENDPOINTS_MAX;
-use common::identity::{Endpoint, Identity, IdentityDir};
+use net::identity::endpoints::ENDPOINTS_MAX;
+use net::identity::{Endpoint, Identity, IdentityDir};
 use rustls_pki_types::CertificateDer;
 use sys::task::AbortOnDrop;
 use tokio::task::spawn_blocking;

@@ -6,8 +6,8 @@ use std::sync::{Arc, PoisonError};
 use std::time::Instant;
 
 use common::error::Error;
-use common::identity::{Identity, IdentityDir};
 use common::reason::Reason;
+use net::identity::{Identity, IdentityDir};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use common::error::Error;
-use common::route::{
+use routes::{
     EntryError, EntryName, MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX, RouteProgress, RouteUpdate,
 };
 use ward_proto::admin::v1 as admin;

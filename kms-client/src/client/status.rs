@@ -4,10 +4,10 @@ use std::error::Error as _;
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::CertificateInfo;
 use common::reason::{
     IDENTITY_METADATA, LEADER_METADATA, REASON_METADATA, RETRY_AFTER_METADATA, Reason,
 };
+use net::identity::CertificateInfo;
 use tonic::{Code, Status};
 
 use super::tls_error::{CertificateProblem, LastTlsError};

@@ -6,8 +6,8 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 
-use common::identity::CertificateInfo;
 use common::reason::Reason;
+use net::identity::CertificateInfo;
 use rustls::{AlertDescription, CertificateError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -300,9 +300,9 @@ mod tests {
     #[test]
     fn the_first_tls_error_stays_and_others_do_not_count() {
         let cell = LastTlsError::default();
-        let authority = common::testing::Authority::new("ward.test");
+        let authority = net::testing::Authority::new("ward.test");
         let own = authority
-            .identity(common::identity::Role::App, "a")
+            .identity(net::identity::Role::App, "a")
             .facts()
             .clone();
         cell.record(&io::Error::from(io::ErrorKind::BrokenPipe));

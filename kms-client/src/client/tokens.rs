@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::{NodeId, Role};
 use envelope::token::JoinToken;
+use net::identity::{NodeId, Role};
 use ward_proto::admin::v1 as admin;
 
 use super::Client;

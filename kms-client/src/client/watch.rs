@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::generation::Generation;
-use common::identity::Identity;
 use common::reason::Reason;
 use futures::future::BoxFuture;
+use net::identity::Identity;
 use sys::log::{Line, Repeats};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tonic::{Status, Streaming};

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::generation::Generation;
-use common::identity::NodeId;
 use common::reason::Reason;
 use common::status::Status;
 use envelope::id::ClusterId;
+use net::identity::NodeId;
 use ward_proto::v1;
 
 use super::backup::backup_status_from_wire;

@@ -1,7 +1,7 @@
 //! A device's former containment orders, and the routes on which no order reaches it.
 
 use common::error::Error;
-use common::route::BYPASSED_WAIT;
+use routes::BYPASSED_WAIT;
 use ward_proto::admin::v1 as admin;
 
 use super::device::containment_from_wire;

@@ -2,8 +2,8 @@
 
 use common::decision::{Decision, DecisionOutcome};
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
+use net::identity::Role;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1::ContextPair;
 

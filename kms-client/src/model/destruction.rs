@@ -1,8 +1,8 @@
 //! The destruction of a key or of one of its versions.
 
 use common::error::Error;
-use common::identity::NodeId;
 use envelope::id::{KeyId, KeyVersion};
+use net::identity::NodeId;
 use ward_proto::admin::v1 as admin;
 
 use super::{id_from_wire, malformed_answer, nodes_from_wire, time_from_wire};

@@ -1,9 +1,9 @@
 //! Identities, certificates and join tokens, as the cluster hands them out.
 
 use common::error::Error;
-use common::identity::Role;
 use common::operator_role::OperatorRole;
 use envelope::token::JoinToken;
+use net::identity::Role;
 use rustls_pki_types::CertificateDer;
 use ward_proto::admin::v1 as admin;
 

@@ -61,13 +61,8 @@ pub use common::case_id::case_label;
 pub use common::decision::{Decision, DecisionOutcome};
 pub use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
 use common::error::Error;
-use common::identity::NodeId;
 pub use common::operator_role::OperatorRole;
 use common::reason::Reason;
-pub use common::route::{
-    ChangingRoute, EntryError, EntryName, Route, RouteProgress, RouteReport, RouteTable,
-    RouteUpdate, Service,
-};
 pub use common::secret::{CharacterClass, PasswordRules, SECRET_BYTES_MAX};
 pub use common::signature::{KeyType, PublicKey, Signature};
 pub(crate) use containment_detail::detail_from_wire;
@@ -101,6 +96,7 @@ pub(crate) use key::{
     alias_from_wire, key_from_wire, key_ref, labels_to_wire, type_from_wire, type_to_wire,
     version_to_wire,
 };
+use net::identity::NodeId;
 pub use policy::Policy;
 pub use quota::{Quota, QuotaClass, QuotaLimit, Quotas};
 pub use rewrap::{
@@ -110,6 +106,10 @@ pub(crate) use rewrap::{archive_from_wire, key_census_from_wire, rewrap_from_wir
 pub(crate) use route::route_from_wire;
 pub use route::{
     EntryStatus, GatewayRoutes, RouteChanges, RouteList, RoutesChanged, RoutesChecked,
+};
+pub use routes::{
+    ChangingRoute, EntryError, EntryName, Route, RouteProgress, RouteReport, RouteTable,
+    RouteUpdate, Service,
 };
 pub use seal::{
     KeyRingStatus, NewSeal, PendingSeal, ProvedSeal, RotationStage, Seal, SealKind, Seals,

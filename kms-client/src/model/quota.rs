@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::Role;
+use net::identity::Role;
 use ward_proto::admin::v1 as admin;
 
 use super::malformed_answer;

@@ -1,8 +1,8 @@
 //! Changes of routes and services, and their state at the gateways.
 
 use common::error::Error;
-use common::route::{EntryError, EntryName, Route, Service};
 use common::status::Status;
+use routes::{EntryError, EntryName, Route, Service};
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
@@ -77,7 +77,7 @@ pub struct GatewayRoutes {
     pub role: GatewayRole,
     /// The revision that it has applied; `None` if it never reported.
     pub revision: Option<u64>,
-    /// As in [`RouteReport`](common::route::RouteReport).
+    /// As in [`RouteReport`](routes::RouteReport).
     pub bounds: Vec<String>,
 }
 

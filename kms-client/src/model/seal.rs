@@ -1,7 +1,7 @@
 //! Seals, and the key ring that they protect.
 
 use common::error::Error;
-use common::identity::NodeId;
+use net::identity::NodeId;
 use ward_proto::admin::v1 as admin;
 use zeroize::Zeroizing;
 

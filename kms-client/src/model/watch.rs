@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::Incarnation;
 use envelope::id::{KeyId, KeyVersion};
+use net::identity::Incarnation;
 use ward_proto::v1;
 
 use super::device::{

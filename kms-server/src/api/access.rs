@@ -1,8 +1,8 @@
 //! The verbs of AccessService: decisions for the collector and the console.
 
-use common::identity::CertificateInfo;
 use common::reason::Reason;
 use futures::future::join_all;
+use net::identity::CertificateInfo;
 use rustls_pki_types::CertificateDer;
 use ward_proto::v1::{
     ListOwnPrivilegesRequest, ListOwnPrivilegesResponse, ListRefusedIdentitiesRequest,

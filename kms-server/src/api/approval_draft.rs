@@ -1,8 +1,8 @@
 //! The request that a second operator is asked to approve.
 
-use common::identity::SpiffeId;
 use common::reason::Reason;
 use envelope::approval::{approval_id, request_sha256};
+use net::identity::SpiffeId;
 use prost::Message;
 
 use crate::api::caller::Caller;

@@ -1,6 +1,6 @@
 //! Who makes a request: the middleware identifies it, every handler reads it.
 
-use common::identity::SpiffeId;
+use net::identity::SpiffeId;
 
 use crate::state::{Role, SpkiHash};
 
@@ -17,19 +17,19 @@ pub(crate) struct Caller {
     pub(crate) expired: bool,
 }
 
-impl From<common::identity::Role> for Role {
-    fn from(role: common::identity::Role) -> Self {
+impl From<net::identity::Role> for Role {
+    fn from(role: net::identity::Role) -> Self {
         match role {
-            common::identity::Role::Node => Self::Node,
-            common::identity::Role::Gateway => Self::Gateway,
-            common::identity::Role::Device => Self::Device,
-            common::identity::Role::App => Self::App,
-            common::identity::Role::Operator => Self::Operator,
+            net::identity::Role::Node => Self::Node,
+            net::identity::Role::Gateway => Self::Gateway,
+            net::identity::Role::Device => Self::Device,
+            net::identity::Role::App => Self::App,
+            net::identity::Role::Operator => Self::Operator,
         }
     }
 }
 
-impl From<Role> for common::identity::Role {
+impl From<Role> for net::identity::Role {
     fn from(role: Role) -> Self {
         match role {
             Role::Node => Self::Node,

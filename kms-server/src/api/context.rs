@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use common::generation::Generation;
-use common::identity::Identity;
 use common::reason::Reason;
 use envelope::id::ClusterId;
 use futures::future::BoxFuture;
+use net::identity::Identity;
 use tokio_util::sync::CancellationToken;
 use ward_proto::v1::Ailment;
 
@@ -34,7 +34,7 @@ use crate::raft::peer::LeaderFitness;
 use crate::raft::{Applied, Replica, ReplicaRole};
 use crate::state::commands::Command;
 use crate::state::{Addresses, Index, NodeId, Proposal, RevokedGateway};
-use common::limiter::KeyedLimiter;
+use net::limiter::KeyedLimiter;
 
 /// Executes a forwarded write here, and answers at which index.
 pub(crate) type Execute = for<'a> fn(

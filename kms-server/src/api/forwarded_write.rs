@@ -78,7 +78,7 @@ impl ForwardedCaller {
     /// # Errors
     /// INVALID_ARGUMENT for a malformed SPIFFE URI.
     pub(crate) fn verified(&self) -> Result<Caller, ApiError> {
-        let id: common::identity::SpiffeId = self
+        let id: net::identity::SpiffeId = self
             .uri
             .parse()
             .map_err(|_| ApiError::invalid("a caller is named by its SPIFFE URI"))?;

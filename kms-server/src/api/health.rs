@@ -21,7 +21,7 @@ use crate::api::request::{RequestContext, check_caller};
 use crate::api::verbs::{ServedBy, service_served_by};
 use crate::api::wire_error;
 use crate::limits::{HEALTH_BARRIER_MAX, HEALTH_INTERVAL};
-use common::limiter::KeyedPermit;
+use net::limiter::KeyedPermit;
 
 type Statuses = Pin<Box<dyn Stream<Item = Result<HealthCheckResponse, Status>> + Send>>;
 

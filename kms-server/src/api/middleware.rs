@@ -15,11 +15,11 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use common::generation::{GENERATION_METADATA, Generation};
-use common::identity::CertificateInfo;
 use common::reason::{IdentityRefusal, REASON_METADATA, Reason};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use http::{HeaderMap, Request, Response};
+use net::identity::CertificateInfo;
 use tokio::time::Instant;
 use tonic::Status;
 use tonic::body::Body;
@@ -400,7 +400,7 @@ impl Service<Request<Body>> for CheckedServices {
 
 #[cfg(test)]
 mod tests {
-    use common::identity::{Role, SpiffeId};
+    use net::identity::{Role, SpiffeId};
 
     use super::*;
 

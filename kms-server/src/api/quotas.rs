@@ -111,7 +111,7 @@ fn check_holder(id: &str) -> Result<(), ApiError> {
 
 /// Reads a role. Apply checks whether it can have quotas.
 fn role(name: &str) -> Result<Role, ApiError> {
-    let role: Result<common::identity::Role, _> = name.parse();
+    let role: Result<net::identity::Role, _> = name.parse();
     let message = "a role is one of app and operator";
     role.map(Role::from).map_err(|_| ApiError::invalid(message))
 }

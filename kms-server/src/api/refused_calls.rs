@@ -9,8 +9,8 @@ use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use common::identity::{Role, SpiffeId};
 use common::reason::{IdentityRefusal, Reason};
+use net::identity::{Role, SpiffeId};
 use ward_proto::v1::RefusedIdentity;
 
 use crate::audit::{AuditRecord, Outcome};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use common::route::{EntryName, Route, Service};
 use prost::Message;
+use routes::{EntryName, Route, Service};
 use ward_proto::v1;
 
 use crate::api::error::ApiError;

@@ -7,7 +7,7 @@
 //! The leader checks this before it puts a key into the state; an auditor, who has the
 //! authority's public key or its digest from elsewhere, checks it again.
 
-use common::identity::{CertificateInfo, Identity, Role};
+use net::identity::{CertificateInfo, Identity, Role};
 use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use rustls_pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
@@ -92,7 +92,7 @@ impl BoundKey {
 /// this is no certificate.
 #[must_use]
 pub fn authority_sha256(certificate: &[u8]) -> Option<[u8; 32]> {
-    common::identity::spki_sha256(&CertificateDer::from(certificate)).ok()
+    net::identity::spki_sha256(&CertificateDer::from(certificate)).ok()
 }
 
 fn parse(der: &[u8]) -> Result<X509Certificate<'_>, BindingError> {

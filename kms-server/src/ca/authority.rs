@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use common::identity::{Incarnation, Role, SpiffeId};
 use envelope::secret::SecretBytes;
 use envelope::signature::{self, Algorithm};
+use net::identity::{Incarnation, Role, SpiffeId};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyUsagePurpose, PublicKeyData, SanType, SerialNumber,

@@ -1,6 +1,6 @@
 //! How long certificates are valid.
 
-use common::identity::Role;
+use net::identity::Role;
 
 /// The authority itself. A new one overlaps with the old: the state holds several certificates.
 pub(super) const AUTHORITY_MS: u64 = 20 * 365 * DAY_MS;

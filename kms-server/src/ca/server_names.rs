@@ -4,7 +4,7 @@
 
 use std::net::IpAddr;
 
-use common::identity::SpiffeId;
+use net::identity::SpiffeId;
 use rcgen::SanType;
 use rustls_pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
@@ -83,7 +83,7 @@ fn is_dns_name(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use common::identity::Role;
+    use net::identity::Role;
 
     use super::*;
 

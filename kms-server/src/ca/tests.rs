@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use common::identity::{CertificateInfo, Role, SpiffeId};
 use envelope::id::ClusterId;
 use envelope::secret::SecretBytes;
+use net::identity::{CertificateInfo, Role, SpiffeId};
 use rcgen::{CertificateParams, KeyPair, SignatureAlgorithm};
 use rustls_pki_types::UnixTime;
 use webpki::{EndEntityCert, KeyUsage};

@@ -30,7 +30,7 @@ fn by_requests(vector: &Vector<'_>) -> bool {
 
 /// Verifies as certificates and handshakes are verified.
 fn by_tls(vector: &Vector<'_>, kind: (AlgorithmIdentifier, AlgorithmIdentifier)) -> bool {
-    let algorithms = common::crypto_provider::provider().signature_verification_algorithms;
+    let algorithms = net::crypto_provider::provider().signature_verification_algorithms;
     let is_kind = |algorithm: &&&dyn SignatureVerificationAlgorithm| {
         (algorithm.public_key_alg_id(), algorithm.signature_alg_id()) == kind
     };

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub use backup::BackupSchedule;
-pub use common::address::{AddressError, HostPort};
 pub use file::{
     AdvertiseSection, BackupSection, ConfigFile, FileSealSection, ListenSection, LogSection,
     MembershipSection, PeerSection, SealSection,
 };
+pub use net::address::{AddressError, HostPort};
 use thiserror::Error;
 
 use crate::containment::LEASE;

@@ -19,9 +19,9 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use common::address::network_prefix;
-use common::tls::ALPN_H2;
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use net::address::network_prefix;
+use net::tls::ALPN_H2;
 use rustls::ServerConfig;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::net::{TcpListener, TcpStream};
@@ -34,7 +34,7 @@ use crate::limits::{
     HANDSHAKES_PER_ADDRESS_MAX, HANDSHAKES_PER_SECOND,
 };
 use crate::listener::connection::Connection;
-use common::limiter::{KeyedLimiter, KeyedPermit};
+use net::limiter::{KeyedLimiter, KeyedPermit};
 
 /// The connections that gRPC serves.
 pub(crate) type Incoming = ReceiverStream<io::Result<Connection>>;

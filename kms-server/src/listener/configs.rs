@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use common::identity::{Identity, Role};
-use common::tls::{
+use net::identity::{Identity, Role};
+use net::tls::{
     ALPN_H2, ExpectedPeer, ExpiryCheck, client_verifier, join_server_config, server_config,
     server_config_with,
 };

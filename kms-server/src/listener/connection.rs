@@ -6,14 +6,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use common::identity::CertificateInfo;
-use common::tls::{CoalescingStream, peer_facts};
+use net::identity::CertificateInfo;
+use net::tls::{CoalescingStream, peer_facts};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
-use common::limiter::KeyedPermit;
+use net::limiter::KeyedPermit;
 
 /// A connection after its handshake. It counts against the listener's limit until it is dropped.
 pub(crate) struct Connection {

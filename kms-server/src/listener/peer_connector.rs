@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
-use common::identity::Identity;
-use common::tls::{ALPN_H2, TrustedKeys, pinned_client_config, server_name};
+use net::identity::Identity;
+use net::tls::{ALPN_H2, TrustedKeys, pinned_client_config, server_name};
 use tokio_rustls::TlsConnector;
 
 use crate::limits::HANDSHAKE_TIMEOUT;

@@ -8,7 +8,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use common::identity::{CertificateInfo, Role, SpiffeId};
+use net::identity::{CertificateInfo, Role, SpiffeId};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use common::identity::{Identity, IdentityDir};
+use net::identity::{Identity, IdentityDir};
 use tokio_util::sync::CancellationToken;
 
 use crate::api::context::NodeContext;
@@ -39,7 +39,7 @@ use crate::quota::Quotas;
 use crate::raft::{Member, OpenError, Replica, ReplicaConfig};
 use crate::seal::EraseKeys;
 use crate::state::{FORMAT_VERSION, Index, NodeId};
-use common::limiter::KeyedLimiter;
+use net::limiter::KeyedLimiter;
 
 /// A node whose parts are connected.
 pub(super) struct NodeParts {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::dates::is_future;
-use common::identity::{Identity, IdentityDir};
+use net::identity::{Identity, IdentityDir};
 use rustls_pki_types::CertificateDer;
 
 use crate::api::caller::Caller;

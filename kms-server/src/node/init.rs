@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use common::identity::{IdentityDir, Role, SpiffeId};
 use envelope::id::ClusterId;
+use net::identity::{IdentityDir, Role, SpiffeId};
 use rustls_pki_types::CertificateDer;
 
 use crate::ca::{Authority, CertificateRequest, Issued, Marks, ServerNames};
@@ -93,7 +93,7 @@ fn again(
         path: layout.root().to_owned(),
     };
     let der = std::fs::read(layout.first_operator()).map_err(|_| taken())?;
-    let spki = common::identity::spki_sha256(&CertificateDer::from(der.as_slice()));
+    let spki = net::identity::spki_sha256(&CertificateDer::from(der.as_slice()));
     if spki.map_err(|_| taken())? != request.spki_sha256() {
         return Err(taken());
     }

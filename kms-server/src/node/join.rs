@@ -1,9 +1,9 @@
 //! Enters an existing cluster: exchanges a join token for a node's identity.
 
 use common::error::Error;
-use common::identity::IdentityDir;
-use common::join::{Member, NodeAddresses};
 use common::reason::Reason;
+use net::identity::IdentityDir;
+use net::join::{Member, NodeAddresses};
 
 use crate::config::Config;
 use crate::node::NodeError;
@@ -35,7 +35,7 @@ pub struct Joined {
 /// When the directory belongs to a cluster already, the token is refused, or no member answers.
 pub async fn join(
     config: Config,
-    exchange: impl AsyncFnOnce(&[u8], &NodeAddresses) -> Result<common::join::Joined, Error>,
+    exchange: impl AsyncFnOnce(&[u8], &NodeAddresses) -> Result<net::join::Joined, Error>,
 ) -> Result<Joined, NodeError> {
     let layout = Layout::new(&config.data_dir);
     if IdentityFile::load(layout.root())?.is_some() {

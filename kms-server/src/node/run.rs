@@ -8,8 +8,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::identity::IdentityDir;
 use futures::future::LocalBoxFuture;
+use net::identity::IdentityDir;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::context::NodeContext;

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use common::error::Error;
-use common::identity::IdentityDir;
 use common::reason::{REASON_METADATA, Reason};
+use net::identity::IdentityDir;
 use ward_proto::peer::v1::SubmitShareRequest;
 
 use crate::api::error::ApiError;

@@ -1,7 +1,7 @@
 //! How many policies a cluster stores: each node decrypts them all at its start and at each change.
 //! Each kind has limits of its own, so that routine grants block no order in an emergency.
 
-use common::flow_policy::PLAIN_ORDER_PREFIX;
+use routes::flow_policy::PLAIN_ORDER_PREFIX;
 
 use super::PolicyText;
 

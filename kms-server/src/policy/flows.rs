@@ -2,7 +2,7 @@
 //! themselves; no operation of the API needs the decision (ADR 0038).
 
 use cedar_policy::{ActionConstraint, Effect, EntityUid, Policy, PrincipalConstraint};
-use common::flow_policy::{CONNECT, CONNECT_PLAIN, permits_plaintext};
+use routes::flow_policy::{CONNECT, CONNECT_PLAIN, permits_plaintext};
 
 use super::PolicyError;
 

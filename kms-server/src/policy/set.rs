@@ -89,7 +89,7 @@ impl PolicySet {
         let mut texts = self.flows[..self.flows.len() - added].to_vec();
         for file in &self.files {
             texts.extend(file.flows.iter().map(|text| match ends_ms.get(&file.name) {
-                Some(ends_ms) => common::flow_policy_end::add(text, *ends_ms),
+                Some(ends_ms) => routes::flow_policy_end::add(text, *ends_ms),
                 None => text.clone(),
             }));
         }

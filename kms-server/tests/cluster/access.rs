@@ -1,10 +1,10 @@
 //! What the cluster decides for the collector and the console, through real clients.
 
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::CollectorAction::{ImportObservations, ReadObservations, ReportEvents};
 use kms_client::model::{CollectorAction, OperatorRole};
+use net::identity::Role;
 
 use crate::audit::records;
 use crate::harness::{Cluster, eventually};

@@ -2,9 +2,9 @@
 //! key too.
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::Client;
+use net::identity::Role;
 use tonic::Request;
 use ward_proto::admin::v1::key_admin_service_client::KeyAdminServiceClient;
 use ward_proto::admin::v1::{DeleteAliasRequest, PutAliasRequest};

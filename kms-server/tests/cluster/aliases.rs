@@ -1,10 +1,10 @@
 //! Labels and aliases: found by them, moved by compare-and-swap, and nothing cached is left over.
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::model::{DataKeyKind, Labels, NewKey};
+use net::identity::Role;
 
 use crate::harness::Cluster;
 

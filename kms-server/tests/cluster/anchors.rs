@@ -1,12 +1,12 @@
 //! The ledger of an archive: what a gateway reports, and what auditors can read.
 
 use archive::kms::LedgerBatch;
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::id::ArchiveId;
 use envelope::segment::{LEDGER_ENTRY_BYTES, LedgerChain};
 use kms_client::Client;
 use kms_client::model::GatewayRole;
+use net::identity::Role;
 
 use crate::harness::Cluster;
 

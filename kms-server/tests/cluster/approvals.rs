@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::{IdentityDir, NodeId, Role};
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
 use kms_client::model::{
     Approval, ApprovalRequest, ContainLevel, ContainOrder, Labels, NewDevice, NodeRole, NodeStatus,
 };
+use net::identity::{IdentityDir, NodeId, Role};
 use ward_proto::admin::v1 as admin;
 use ward_proto::admin::v1::approval_admin_service_client::ApprovalAdminServiceClient;
 

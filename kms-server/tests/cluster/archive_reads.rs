@@ -1,12 +1,12 @@
 //! What readers of archives declare, and what policies and the audit log make of it.
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
 use kms_client::archive::{ArchiveReader, DataKeySource};
 use kms_client::model::{ArchiveRead, DataKey, DataKeyKind, Purpose};
+use net::identity::Role;
 
 use crate::audit::records;
 use crate::containment::enroll;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
+use net::identity::Role;
 use serde_json::Value;
 use tonic::Request;
 use ward_proto::admin::v1::CreateKeyRequest;

@@ -1,11 +1,11 @@
 //! Batches: each item is authorized, executed, recorded and answered separately.
 
-use common::identity::Role;
 use common::reason::Reason;
 use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use kms_client::Batch;
 use kms_client::model::{BatchResult, DataKeyKind, NewKey};
+use net::identity::Role;
 
 use crate::audit::records;
 use crate::harness::Cluster;

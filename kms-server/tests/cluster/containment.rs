@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use common::identity::{IdentityDir, Role};
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
@@ -14,6 +13,7 @@ use kms_client::model::{
     ContainLevel, ContainOrder, ContainmentReport, DataKeyKind, DeviceChange, DeviceState,
     GatewayRole, Inventory, NewDevice, WatchEvent, WatchEventKind,
 };
+use net::identity::{IdentityDir, Role};
 
 use crate::harness::{Cluster, TIMEOUT, eventually};
 

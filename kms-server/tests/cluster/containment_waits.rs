@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, NodeRole};
+use net::identity::Role;
 
 use crate::containment::{contain, enroll, pending};
 use crate::harness::{Cluster, RunningNode, eventually};

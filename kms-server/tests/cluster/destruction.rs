@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use common::identity::{NodeId, Role};
 use common::reason::Reason;
 use envelope::id::KeyVersion;
 use kms_client::Client;
 use kms_client::model::{Destruction, DestructionStage};
 use kms_server::ca::Statement;
+use net::identity::{NodeId, Role};
 
 use crate::harness::{Cluster, RunningNode, eventually};
 use crate::recovery::*;

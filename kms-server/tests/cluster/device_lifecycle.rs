@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::model::{ContainLevel, Inventory, NewDevice, OperatorRole, WatchEventKind};
+use net::identity::Role;
 
 use crate::containment::contain;
 use crate::recovery::reason;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
 use kms_client::model::DataKeyKind;
+use net::identity::Role;
 
 use crate::audit::records;
 use crate::harness::{Cluster, eventually};

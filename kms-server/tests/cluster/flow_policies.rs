@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::decision::DecisionOutcome;
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::model::{AccessQuery, Resource, WatchEventKind};
+use net::identity::Role;
 
 use crate::harness::{Cluster, TIMEOUT};
 

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use common::identity::{Endpoint, IdentityDir, NodeId, Role};
-use common::join::NodeAddresses;
 use envelope::token::JoinToken;
 use kms_client::Client;
 use kms_client::model::{NodeRole, NodeStatus};
 use kms_server::config::{ConfigFile, FileSealSection, ListenSection, SealSection};
 use kms_server::{Config, InitOptions, NodeError, Operator};
+use net::identity::{Endpoint, IdentityDir, NodeId, Role};
+use net::join::NodeAddresses;
 use rustls_pki_types::CertificateDer;
 use sys::port::ReservedPort;
 use tempfile::TempDir;

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use envelope::secret::SecretBytes;
 use envelope::signature::{self, Algorithm};
 use kms_client::model::ImportParameters;
+use net::identity::Role;
 
 use crate::harness::{Cluster, eventually};
 

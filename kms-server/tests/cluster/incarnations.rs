@@ -2,10 +2,10 @@
 //! it.
 
 use common::error::Error;
-use common::identity::{IdentityDir, Incarnation, Lineage, Role};
 use common::reason::{IdentityRefusal, Reason};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice, WatchEventKind};
+use net::identity::{IdentityDir, Incarnation, Lineage, Role};
 
 use crate::harness::{Cluster, TTL};
 

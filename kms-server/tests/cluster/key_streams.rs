@@ -1,11 +1,11 @@
 //! Uses of keys on one stream.
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::model::{BatchResult, DataKeyKind};
 use kms_client::{Batch, KeyStream};
+use net::identity::Role;
 
 use crate::harness::{Cluster, RunningNode};
 

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::{IdentityDir, Role};
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::model::{BatchResult, DataKeyKind, GatewayRole, NewDevice, QuotaClass, QuotaLimit};
 use kms_client::{Batch, Client};
+use net::identity::{IdentityDir, Role};
 
 use crate::harness::{Cluster, get};
 

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use common::identity::{IdentityDir, spki_sha256};
-use common::tls::{join_client_config, server_name};
 use http::{Method, Request, StatusCode};
 use http_body_util::Full;
 use hyper::client::conn::http2::{SendRequest, handshake};
 use hyper_util::rt::{TokioExecutor, TokioIo};
+use net::identity::{IdentityDir, spki_sha256};
+use net::tls::{join_client_config, server_name};
 use prost::Message;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use common::error::Error;
 use common::generation::Generation;
-use common::identity::{Endpoint, IdentityDir, NodeId};
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
@@ -13,6 +12,7 @@ use kms_server::backup::Backup;
 use kms_server::config::{BackupSection, ConfigFile};
 use kms_server::seal::{FileSeal, SealSecret, Share, ShareSet};
 use kms_server::{Config, NodeError, Operator, RestoreOptions, Restored};
+use net::identity::{Endpoint, IdentityDir, NodeId};
 use tempfile::TempDir;
 use zeroize::Zeroizing;
 

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use common::identity::{IdentityDir, Role};
 use common::reason::Reason;
-use common::testing::Authority;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
 use kms_client::model::{GatewayRole, NewDevice};
+use net::identity::{IdentityDir, Role};
+use net::testing::Authority;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
@@ -163,7 +163,7 @@ async fn a_taken_port_is_named_and_so_is_a_directory_in_use() {
 // CVE-2026-39388: a certificate that renews another identity.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_renews_another_identity() {
-    use common::tls::{ALPN_H2, ExpectedPeer, client_config};
+    use net::tls::{ALPN_H2, ExpectedPeer, client_config};
     use ward_proto::v1::IssueCertificateRequest;
     use ward_proto::v1::certificate_service_client::CertificateServiceClient;
 
@@ -188,7 +188,7 @@ async fn nobody_renews_another_identity() {
     };
     // Whatever a request brings, a certificate names who asks for it.
     let made = generate("").await.unwrap().into_inner();
-    let facts = common::tls::peer_facts(Some(&[made.certificate_der.to_vec().into()]));
+    let facts = net::tls::peer_facts(Some(&[made.certificate_der.to_vec().into()]));
     let named = facts.unwrap().id.to_string();
     assert_eq!(named, "spiffe://ward.test/app/reader");
     let refused = generate("mon-1").await.err().unwrap();

@@ -1,11 +1,11 @@
 //! The orders that gateways report to a restored cluster.
 
 use common::generation::Generation;
-use common::identity::{Incarnation, Role};
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::ContainLevel::{self, Isolate, None as Free, Observe, Restrict, Revoke};
 use kms_client::model::{ContainOrder, GatewayRole, NewDevice};
+use net::identity::{Incarnation, Role};
 
 use crate::harness::Cluster;
 use crate::recovery::*;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use common::identity::{IdentityDir, Role};
 use common::reason::Reason;
 use kms_client::Client;
 use kms_server::Config;
+use net::identity::{IdentityDir, Role};
 
 use crate::harness::{Cluster, RunningNode, TTL, config_file, eventually, join_node};
 use crate::recovery::*;

@@ -1,7 +1,6 @@
 //! Rewrapping: what a gateway reports, what an operator sees of it, and how data keys move.
 
 use archive::kms::{ArchiveReport, CensusRange, RewrapItem, RewrapProgress};
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
@@ -9,6 +8,7 @@ use kms_client::Client;
 use kms_client::model::{
     DataKeyKind, GatewayRole, NewDevice, NodeRole, NodeStatus, Rewrap, RewrapState, WrappedDataKey,
 };
+use net::identity::Role;
 
 use crate::harness::{Cluster, eventually};
 use crate::recovery::{saved, schedule};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::OperatorRole::{self, Administrator, Auditor, Security, Viewer};
+use net::identity::Role;
 
 use crate::harness::Cluster;
 use crate::recovery::{opens, reason, secret_under};

@@ -1,14 +1,14 @@
 //! Routes and services in the cluster, through real clients.
 
-use common::identity::Role;
 use common::reason::Reason;
-use common::route::RouteProgress;
 use futures::future::join_all;
 use kms_client::Client;
 use kms_client::model::{
     ContainLevel, EntryError, EntryName, EntryStatus, GatewayRole, OperatorRole, Route,
     RouteChanges, RouteReport, Service,
 };
+use net::identity::Role;
+use routes::RouteProgress;
 
 use crate::approvals::approve_only;
 use crate::audit::records;

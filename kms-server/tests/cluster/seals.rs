@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::model::{NewDevice, NewSeal, RotationStage};
 use kms_server::Config;
 use kms_server::node::submit_share;
 use kms_server::seal::{FileSeal, Share};
+use net::identity::Role;
 
 use crate::harness::{Cluster, RunningNode, eventually, seal};
 use crate::recovery::*;

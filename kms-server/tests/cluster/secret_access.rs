@@ -1,8 +1,8 @@
 //! Who may read and change secrets, and what audit logs and approvers learn.
 
-use common::identity::Role;
 use common::reason::Reason;
 use kms_client::model::{DocumentKind, OperatorRole};
+use net::identity::Role;
 
 use crate::approvals::approve_only;
 use crate::audit::records;

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use common::identity::{IdentityDir, Role, SpiffeId};
 use kms_server::ca::CertificateRequest;
+use net::identity::{IdentityDir, Role, SpiffeId};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_pki_types::ServerName;
 use tokio::net::TcpStream;

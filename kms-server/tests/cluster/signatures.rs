@@ -2,7 +2,6 @@
 //! public keys with which others verify.
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use common::signature::KeyType;
 use envelope::context::EncryptionContext;
@@ -10,6 +9,7 @@ use envelope::id::KeyVersion;
 use envelope::signature::{Algorithm, verify};
 use kms_client::Client;
 use kms_client::model::{DataKeyKind, NewKey};
+use net::identity::Role;
 
 use crate::harness::Cluster;
 

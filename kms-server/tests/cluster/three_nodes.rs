@@ -1,9 +1,9 @@
 //! Three nodes: what one acknowledged is valid on all, and one may fail.
 
-use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::model::{DataKeyKind, GatewayRole, Inventory, NewDevice, NodeRole};
+use net::identity::Role;
 use ward_proto::v1::WatchRequest;
 use ward_proto::v1::watch_event::Event;
 use ward_proto::v1::watch_service_client::WatchServiceClient;
@@ -86,7 +86,7 @@ async fn a_follower_takes_up_joins_announcements_and_certificates_for_the_leader
         edge.announce_gateway(GatewayRole::Edge, None)
             .await
             .unwrap();
-        let key = common::identity::IdentityDir::new(cluster.dir.path().join("mon-1"));
+        let key = net::identity::IdentityDir::new(cluster.dir.path().join("mon-1"));
         let csr = key.create_csr().unwrap();
         let issued = edge.issue_certificate(&csr, Some("mon-1")).await.unwrap();
         key.store_certificate(&issued.certificate, &issued.ca)

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use common::identity::{NodeId, Role};
 use common::reason::Reason;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use kms_client::Client;
+use net::identity::{NodeId, Role};
 use tokio::task::JoinHandle;
 use ward_proto::admin::v1::cluster_admin_service_client::ClusterAdminServiceClient;
 use ward_proto::admin::v1::device_admin_service_client::DeviceAdminServiceClient;

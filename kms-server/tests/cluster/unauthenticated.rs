@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::identity::{IdentityDir, Role, spki_sha256};
 use common::reason::Reason;
-use common::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config, server_name};
 use hyper_util::rt::TokioIo;
+use net::identity::{IdentityDir, Role, spki_sha256};
+use net::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config, server_name};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint, Uri};

@@ -1,13 +1,13 @@
 //! Single versions of keys: what is disabled or too old is refused by every node at once.
 
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use envelope::id::KeyVersion;
 use kms_client::Client;
 use kms_client::model::{DataKeyKind, KeyState, NewKey};
+use net::identity::Role;
 
 use crate::harness::Cluster;
 

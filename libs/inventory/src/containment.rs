@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use common::case_id::RETIRED;
-use common::route::{FIREWALL_UNCONFIRMED, RULES_NOT_LOADED};
 use common::status::rounded;
 use kms_client::model::{
     BypassedRoute, ContainLevel, Containment, EntryStatus, GatewayCondition, Route,
 };
+use routes::{FIREWALL_UNCONFIRMED, RULES_NOT_LOADED};
 use serde::Serialize;
 
 use crate::phrases::first_of;

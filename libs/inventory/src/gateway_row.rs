@@ -1,8 +1,8 @@
 //! One gateway of a snapshot.
 
 use collector_api::{refusal, v1};
-use common::route::NO_FIREWALL_RULES;
 use kms_client::model::GatewayFault;
+use routes::NO_FIREWALL_RULES;
 use serde::Serialize;
 
 use crate::declared::Gateway;

@@ -4,10 +4,10 @@ use std::io;
 use std::sync::Arc;
 
 use common::error::Error;
-use common::identity::{Identity, Role};
 use common::reason::Reason;
-use common::tls::{self, ExpectedPeer};
 use hyper_util::rt::TokioIo;
+use net::identity::{Identity, Role};
+use net::tls::{self, ExpectedPeer};
 use prost::Message;
 use tokio::net::TcpStream;
 use tokio::time::timeout;

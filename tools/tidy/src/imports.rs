@@ -169,7 +169,7 @@ const RESERVED: [Reserved; 10] = [
     Reserved {
         names: &["aws_lc_rs"],
         // The other side of a handshake, in a workspace of its own.
-        homes: &["libs/common/interop/"],
+        homes: &["libs/net/interop/"],
         why: "banned, see deny.toml",
     },
     Reserved {
@@ -259,7 +259,8 @@ fn manifest(file: &File) -> Vec<Finding> {
         return Vec::new();
     }
     let Some(allowed) = may_know(file.folder()) else {
-        let message = "add the crate to MAY_KNOW in tools/tidy/src/imports.rs, with what it may know";
+        let message =
+            "add the crate to MAY_KNOW in tools/tidy/src/imports.rs, with what it may know";
         return vec![Finding::new(&file.path, 1, message)];
     };
     let mut findings = Vec::new();
@@ -426,7 +427,10 @@ mod tests {
 
     #[test]
     fn what_is_reserved_stays_at_home() {
-        assert_eq!(check_one("libs/envelope/src/aead.rs", "use ring::aead::Aad;"), 0);
+        assert_eq!(
+            check_one("libs/envelope/src/aead.rs", "use ring::aead::Aad;"),
+            0
+        );
         assert_eq!(
             check_one("kms-server/src/crypto/a.rs", "use ring::aead::Aad;"),
             1
@@ -441,12 +445,18 @@ mod tests {
             0
         );
         assert_eq!(check_one("libs/envelope/src/a.rs", "use std::fs;"), 1);
-        assert_eq!(check_one("libs/envelope/tests/a/main.rs", "use std::fs;"), 0);
+        assert_eq!(
+            check_one("libs/envelope/tests/a/main.rs", "use std::fs;"),
+            0
+        );
     }
 
     #[test]
     fn grouped_imports_are_read() {
-        assert_eq!(check_one("libs/envelope/src/a.rs", "use std::{fmt, fs};"), 1);
+        assert_eq!(
+            check_one("libs/envelope/src/a.rs", "use std::{fmt, fs};"),
+            1
+        );
         assert_eq!(
             check_one("kms-server/src/api/a.rs", "use {std::fmt, sled::Db};"),
             1
@@ -464,7 +474,11 @@ mod tests {
             "fn f() { ring::rand::SystemRandom::new(); }",
         ] {
             assert_eq!(check_one(state, line), 1, "{line}");
-            assert_eq!(check_one("libs/protocols/src/hl7/mod.rs", line), 1, "{line}");
+            assert_eq!(
+                check_one("libs/protocols/src/hl7/mod.rs", line),
+                1,
+                "{line}"
+            );
             assert_eq!(check_one("kms-server/src/node/a.rs", line), 0, "{line}");
         }
         assert_eq!(check_one(state, "use std::time::Duration;"), 0);

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
-use common::identity::{Endpoint, Identity, IdentityDir, NodeId};
 use kms_client::client::identify_node;
+use net::identity::{Endpoint, Identity, IdentityDir, NodeId};
 use serde::Serialize;
 
 use super::checks::doctor::{is_collector, is_gateway};

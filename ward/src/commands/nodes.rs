@@ -1,8 +1,8 @@
 //! `ward node`: runs one KMS node, as the program `kms-server` does, or removes one.
 
 use clap::{Args, Subcommand};
-use common::identity::NodeId;
 use kms_server::NodeError;
+use net::identity::NodeId;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;

@@ -4,8 +4,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use common::identity::Role;
 use kms_client::model::{Quota, QuotaLimit, Quotas};
+use net::identity::Role;
 use serde::Serialize;
 
 use super::policies::warn;

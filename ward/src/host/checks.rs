@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Duration;
 
-use common::identity::IdentityDir;
+use net::identity::IdentityDir;
 
 use crate::report::Report;
 use crate::text::time;

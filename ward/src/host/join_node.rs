@@ -2,10 +2,10 @@
 //! what it got. Used by `ward enroll` and `ward up`.
 
 use common::error::Error;
-use common::join::NodeAddresses;
 use common::reason::Reason;
 use envelope::token::JoinToken;
 use kms_server::{Config, Joined, NodeError};
+use net::join::NodeAddresses;
 
 /// Joins the node of `config` through the join listener of any member.
 ///

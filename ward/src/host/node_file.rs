@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::net::IpAddr;
 
-use common::join::Member;
+use net::join::Member;
 
 use super::quoted;
 
@@ -145,9 +145,9 @@ pub(crate) fn host_port(host: &str, port: u16) -> String {
 
 #[cfg(test)]
 mod tests {
-    use common::identity::NodeId;
-    use common::join::NodeAddresses;
     use kms_server::config::{Config, ConfigFile};
+    use net::identity::NodeId;
+    use net::join::NodeAddresses;
 
     use super::*;
 

@@ -7,8 +7,8 @@ mod device;
 use std::fmt;
 use std::str::FromStr;
 
-use common::address::HostPort;
 pub(crate) use device::DeviceName;
+use net::address::HostPort;
 use protocols::protocol::{Protocol, UnknownProtocol};
 
 /// One route: the device connects to `listen`, the service behind the core is `upstream`.

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use collector::DestinationConfig;
 use common::backoff::Backoff;
-use common::identity::{IdentityDir, Role};
 use kms_client::Client;
 use kms_client::model::CollectorEndpoint;
+use net::identity::{IdentityDir, Role};
 use sys::task::AbortOnDrop;
 use tokio::time::{sleep, timeout};
 

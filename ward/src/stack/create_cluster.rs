@@ -1,7 +1,7 @@
 //! Makes a new cluster: genesis on disk, before any process runs.
 
-use common::identity::IdentityDir;
 use kms_server::{InitOptions, Operator};
+use net::identity::IdentityDir;
 
 use super::plan::Plan;
 use super::settings;

@@ -3,10 +3,10 @@
 //! Each step stores its join token before it uses it, and looks for a stored one first: a start
 //! that was killed half-way continues where it stopped, with the same keys and the same node ids.
 
-use common::identity::{IdentityDir, NodeId, Role};
 use common::reason::{IDENTITY_ENDED, Reason as KmsReason};
 use kms_client::model::{Inventory, NewDevice};
 use kms_client::{Client, JoinToken, join};
+use net::identity::{IdentityDir, NodeId, Role};
 use zeroize::Zeroizing;
 
 use super::plan::Plan;

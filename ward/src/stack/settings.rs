@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use common::identity::{Endpoint, IdentityDir, NodeId};
 use gateway_proxy::config::file as gateway;
 use kms_server::config::{ConfigFile, FileSealSection, ListenSection, PeerSection, SealSection};
+use net::identity::{Endpoint, IdentityDir, NodeId};
 use protocols::protocol::Protocol;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -6,9 +6,9 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
-use common::identity::{CertificateInfo, IdentityDir};
 use common::reason::Reason;
 use kms_client::Client;
+use net::identity::{CertificateInfo, IdentityDir};
 use rustix::process::{Signal, kill_process};
 use serde_json::Value;
 

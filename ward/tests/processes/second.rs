@@ -97,7 +97,8 @@ fn whole(stack: &Stack, object: &Value) -> (String, Vec<u8>) {
 fn read_by_python(export: &Path, keys: &Value) -> (bool, Vec<Value>) {
     let (file, out) = (export.join("keys.json"), export.join("out"));
     std::fs::write(&file, keys.to_string()).unwrap();
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../libs/envelope/python/ward_formats.py");
+    let script =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../libs/envelope/python/ward_formats.py");
     let output = python()
         .unwrap()
         .arg(script)

@@ -5,11 +5,11 @@ use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use common::route::NO_FIREWALL_RULES;
 use inventory::containment::{OrderLine, address_notes, bypass_notes, firewall_note, order_lines};
 use inventory::{Declared, Row, State};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainmentDetail, PendingGateway};
+use routes::NO_FIREWALL_RULES;
 use serde::Serialize;
 use sys::clock::boottime;
 use tokio::time::timeout;

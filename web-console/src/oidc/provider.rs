@@ -4,8 +4,8 @@ use std::path::Path;
 
 use common::error::{Error, with_causes};
 use common::reason::Reason;
-use common::tls::pem_file;
 use http::header::{ACCEPT, CONTENT_TYPE};
+use net::tls::pem_file;
 use reqwest::RequestBuilder;
 use rustls::{ClientConfig, RootCertStore};
 use serde::Deserialize;
@@ -118,7 +118,7 @@ fn http_client(ca: Option<&Path>) -> Result<reqwest::Client, Error> {
         None => rustls_native_certs::load_native_certs().certs,
     });
     let failed = || Error::new(Reason::Internal, "cannot make a client for the provider");
-    let tls = ClientConfig::builder_with_provider(common::crypto_provider::provider())
+    let tls = ClientConfig::builder_with_provider(net::crypto_provider::provider())
         .with_safe_default_protocol_versions()
         .map_err(|error| failed().with_source(error))?
         .with_root_certificates(roots)

@@ -9,11 +9,11 @@ use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
 
-use common::address::network_prefix;
-use common::limiter::KeyedLimiter;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use net::address::network_prefix;
+use net::limiter::KeyedLimiter;
 pub(crate) use tls::Tls;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};

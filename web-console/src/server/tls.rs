@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use common::error::Error;
 use common::reason::Reason;
-use common::tls::pem_file;
+use net::tls::pem_file;
 use rustls::ServerConfig;
 use tokio_rustls::TlsAcceptor;
 
@@ -50,7 +50,7 @@ fn read(certificate: &Path, key: &Path) -> Result<Arc<ServerConfig>, Error> {
         pem_file::certificates(certificate)?,
         pem_file::private_key(key)?,
     );
-    let config = ServerConfig::builder_with_provider(common::crypto_provider::provider())
+    let config = ServerConfig::builder_with_provider(net::crypto_provider::provider())
         .with_safe_default_protocol_versions()
         .and_then(|it| {
             it.with_no_client_auth()

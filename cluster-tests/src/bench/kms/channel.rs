@@ -4,9 +4,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use common::tls::CoalescingStream;
 use http::uri::PathAndQuery;
 use hyper_util::rt::TokioIo;
+use net::tls::CoalescingStream;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;

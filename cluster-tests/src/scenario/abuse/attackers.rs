@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use common::identity::{IdentityDir, spki_sha256};
-use common::tls::{ALPN_TUNNEL, join_client_config, server_name};
+use net::identity::{IdentityDir, spki_sha256};
+use net::tls::{ALPN_TUNNEL, join_client_config, server_name};
 use rustix::process::Pid;
 use rustls::ClientConfig;
 use testkit::skip;

@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use common::identity::{IdentityDir, Role};
 use envelope::context::EncryptionContext;
 use envelope::secret::SecretKey;
 use kms_client::model::DataKeyKind;
 use kms_client::{Client, JoinToken};
+use net::identity::{IdentityDir, Role};
 
 use super::{ExpectedExit, Setup};
 use crate::network::capture::contains;

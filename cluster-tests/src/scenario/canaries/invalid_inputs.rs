@@ -1,10 +1,10 @@
 //! Canaries in invalid inputs: calls, connections, frames and command lines.
 
 use bytes::Bytes;
-use common::identity::{IdentityDir, Role, spki_sha256};
-use common::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use http::{HeaderValue, Method, Request};
 use http_body_util::Full;
+use net::identity::{IdentityDir, Role, spki_sha256};
+use net::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 
 use super::{ExpectedExit, Setup, inputs};
 use crate::peers::{dicom, raw_http};

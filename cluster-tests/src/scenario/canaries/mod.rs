@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use common::identity::{Endpoint, IdentityDir};
 use kms_client::Client;
+use net::identity::{Endpoint, IdentityDir};
 
 use self::log_copier::LogCopier;
 use self::search::{Canaries, Kind};

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use common::decision::DecisionOutcome;
 use common::error::Error;
-use common::identity::{IdentityDir, Role};
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::join::join;
 use kms_client::model::{AccessQuery, CreatedJoinToken, NodeProblem, Resource};
+use net::identity::{IdentityDir, Role};
 use tokio::runtime::Runtime;
 
 use crate::cluster::Cluster;

@@ -5,8 +5,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use collector_api::fact;
 use collector_api::v1::{ConversationId, Fact};
-use common::route::Route;
 use kms_client::model::{Inventory, NewDevice};
+use routes::Route;
 
 use super::catalogue::{FIRST_MODELS, MODELS, Model, SERVICES, SHARES, Service};
 

@@ -8,9 +8,9 @@ use collector_api::limits::REPORT_BYTES_MAX;
 use collector_api::v1::record::Event;
 use collector_api::v1::{Activity, Record, ReportRequest};
 use common::error::Error;
-use common::identity::{IdentityDir, Role};
 use kms_client::Client;
 use kms_client::model::GatewayRole;
+use net::identity::{IdentityDir, Role};
 use prost::Message;
 use ring::digest::{SHA256, digest};
 

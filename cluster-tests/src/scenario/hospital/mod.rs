@@ -13,11 +13,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use collector_api::CollectorClient;
-use common::route::{CHANGE_ENTRIES_MAX, ROUTES_MAX, RouteReport, Service};
 pub use devices::Case;
 use futures::{StreamExt, stream};
 use kms_client::Client;
 use kms_client::model::{GatewayCondition, GatewayRole, RouteChanges};
+use routes::{CHANGE_ENTRIES_MAX, ROUTES_MAX, RouteReport, Service};
 use sys::task::AbortOnDrop;
 
 use self::catalogue::{CORES, SERVICES};

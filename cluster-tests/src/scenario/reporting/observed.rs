@@ -5,7 +5,7 @@ use std::fs;
 use std::sync::Arc;
 
 use collector_api::{CollectorClient, v1};
-use common::identity::IdentityDir;
+use net::identity::IdentityDir;
 use tokio::runtime::Runtime;
 
 use crate::process::wait;

@@ -5,9 +5,9 @@ use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 
 use common::reason::Reason;
-use common::route::{EntryName, Route, Service};
 use kms_client::Client;
 use kms_client::model::RouteChanges;
+use routes::{EntryName, Route, Service};
 
 use super::hospital::{Hospital, TUNNEL, address_of, at, ip, route, service};
 use super::traffic::answered;

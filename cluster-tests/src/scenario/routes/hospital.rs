@@ -5,9 +5,9 @@ use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use common::route::{Route, Service as ClusterService};
 use kms_client::Client;
 use kms_client::model::{RouteChanges, RouteList};
+use routes::{Route, Service as ClusterService};
 use tokio::runtime::Runtime;
 
 use crate::network::namespaces::Network;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 pub use bounds::Attempt;
 use common::reason::Reason;
-use common::route::Route;
+use routes::Route;
 
 use self::hospital::{EDGES, Hospital, at, route};
 use self::traffic::{HL7, Servers, Speaker, answered};

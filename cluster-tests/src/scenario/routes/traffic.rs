@@ -7,8 +7,8 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use common::route::Route;
 use kms_client::model::RouteChanges;
+use routes::Route;
 use socket2::{Domain, Socket, Type};
 
 use super::hospital::{EDGES, Hospital, address_of, at, route, service};

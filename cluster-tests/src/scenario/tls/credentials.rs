@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use common::identity::IdentityDir;
+use net::identity::IdentityDir;
 use rustls::SignatureScheme;
 use rustls::client::ResolvesClientCert;
 use rustls::crypto::ring::sign::any_supported_type;

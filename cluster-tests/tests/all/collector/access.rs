@@ -3,10 +3,10 @@
 use cluster_tests::process::service::signal;
 use cluster_tests::scenario::hospital::gateway::{connect, enroll};
 use collector_api::{fact, v1};
-use common::identity::Role;
 use common::reason::Reason;
-use common::route::Service;
 use kms_client::model::RouteChanges;
+use net::identity::Role;
+use routes::Service;
 use rustix::process::Signal;
 
 use crate::collector::site::{

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use cluster_tests::process::files;
-use common::page_server::with_released_names;
+use net::page_server::with_released_names;
 
 #[test]
 fn every_released_metric_is_still_written() {

@@ -47,7 +47,7 @@ impl Http {
         let root = Url::parse(&address.url).map_err(|_| failed("address"))?;
         let own = address.ca_certificates.iter();
         let own = own.filter_map(|it| Some(STANDARD.decode(it).ok()?.into()));
-        let tls = ClientConfig::builder_with_provider(common::crypto_provider::provider())
+        let tls = ClientConfig::builder_with_provider(net::crypto_provider::provider())
             .with_safe_default_protocol_versions()
             .map_err(|_| failed("TLS"))?;
         let tls = if address.ca_certificates.is_empty() {

@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use common::backoff::Backoff;
 use common::error::Error;
-use common::identity::{Endpoint, Identity, NodeId};
 use common::reason::Reason;
 use futures::future::join_all;
 use kms_client::Client;
+use net::identity::{Endpoint, Identity, NodeId};
 use tokio::time::{sleep, timeout};
 
 use super::read::{LogFile, last_line};

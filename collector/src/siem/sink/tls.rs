@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
-use common::tls::certified_key;
-use common::tls::pem_file::{certificates, private_key};
+use net::tls::certified_key;
+use net::tls::pem_file::{certificates, private_key};
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::sign::SingleCertAndKey;
@@ -24,7 +24,7 @@ pub(super) fn connector(config: &SyslogConfig) -> Result<TlsConnector, Error> {
         let message = "there is no usable authority: name the receiver's with `ca_file`";
         Error::new(Reason::InvalidArgument, message)
     })?;
-    let builder = ClientConfig::builder_with_provider(common::crypto_provider::provider())
+    let builder = ClientConfig::builder_with_provider(net::crypto_provider::provider())
         .with_safe_default_protocol_versions()
         .expect("the provider has cipher suites for the default versions")
         .dangerous()

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use common::tls::PinnedCertificate;
+use net::tls::PinnedCertificate;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -27,7 +27,7 @@ impl ServerVerifier {
     ) -> Option<Self> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(named.clone().unwrap_or_else(system));
-        let provider = common::crypto_provider::provider();
+        let provider = net::crypto_provider::provider();
         let webpki = WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build();
         Some(Self {
             webpki: webpki.ok()?,
@@ -103,8 +103,8 @@ mod tests {
     use std::path::Path;
     use std::process::Command;
 
-    use common::crypto_provider::provider;
-    use common::tls::certified_key;
+    use net::crypto_provider::provider;
+    use net::tls::certified_key;
     use rustls::pki_types::PrivateKeyDer;
     use rustls::pki_types::pem::PemObject;
     use rustls::sign::{CertifiedKey, SingleCertAndKey};

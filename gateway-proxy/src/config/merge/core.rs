@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use common::address::HostPort;
 use common::ids::DeviceId;
-use common::route::{self, EntryName, RouteGraph};
+use net::address::HostPort;
+use routes::{self, EntryName, RouteGraph};
 
 use super::{Entries, Host, Refusal, service_version};
 use crate::config::{Bounds, ClusterSettings, CoreConfig, Service, cluster};

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use common::identity::CertificateInfo;
+use net::identity::CertificateInfo;
 
 use crate::limits::CERTIFICATE_RETRY_MAX;
 

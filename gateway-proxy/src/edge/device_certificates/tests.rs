@@ -2,8 +2,8 @@
 
 use std::cell::Cell;
 
-use common::identity::{Role, SpiffeId};
-use common::testing::Authority;
+use net::identity::{Role, SpiffeId};
+use net::testing::Authority;
 
 use super::*;
 

@@ -2,9 +2,9 @@
 
 use std::net::Ipv4Addr;
 
-use common::identity::Role;
-use common::testing::Authority;
-use common::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, client_config, server_config};
+use net::identity::Role;
+use net::testing::Authority;
+use net::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, client_config, server_config};
 use tokio::net::TcpListener;
 
 use super::*;

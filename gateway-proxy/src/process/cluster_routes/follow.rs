@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use common::generation::Generation;
 use common::ids::DeviceId;
 use common::reason::Reason;
-use common::route::{Route, RouteUpdate};
 use kms_client::Client;
+use routes::{Route, RouteUpdate};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 

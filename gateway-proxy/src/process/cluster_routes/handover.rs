@@ -11,8 +11,8 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use common::route::{ChangingRoute, EntryName, FROM_ANY, Route, RouteTable};
 use ipnet::IpNet;
+use routes::{ChangingRoute, EntryName, FROM_ANY, Route, RouteTable};
 
 use crate::config::{Config, CoresState, Entries, Handover, RoleConfig, RouteEntry, SavedRoutes};
 use crate::limits::ROUTE_HANDOVER_GRACE;

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use common::address::HostPort;
 use common::error::with_causes;
+use net::address::HostPort;
 
 use super::lookups::FoundAddresses;
 use crate::config::merge::Host;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use common::address::HostPort;
-use common::route::Service;
 use futures::future::join_all;
+use net::address::HostPort;
+use routes::Service;
 use sys::task::AbortOnDrop;
 use tokio::time::timeout;
 

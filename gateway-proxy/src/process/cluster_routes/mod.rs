@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::generation::Generation;
-use common::route::{EntryError, EntryName, RouteProgress, RouteUpdate};
+use routes::{EntryError, EntryName, RouteProgress, RouteUpdate};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::watch;
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use common::route::{EntryName, ROUTES_MAX};
+use routes::{EntryName, ROUTES_MAX};
 
 use crate::admission::DeviceTable;
 use crate::config::Entries;

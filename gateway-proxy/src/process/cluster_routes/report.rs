@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use common::generation::Generation;
 use common::ids::DeviceId;
-use common::route::{ADDRESS_MISSING, EntryError, EntryName, RouteProgress, RouteReport};
 use kms_client::Client;
+use routes::{ADDRESS_MISSING, EntryError, EntryName, RouteProgress, RouteReport};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 

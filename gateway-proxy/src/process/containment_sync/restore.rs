@@ -9,9 +9,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
 use common::generation::Generation;
-use common::identity::Role;
 use common::ids::DeviceId;
 use kms_client::model::{ContainLevel, ContainOrder};
+use net::identity::Role;
 use tokio::time::sleep;
 
 use super::{SyncTasks, apply_policies, run_blocking};

@@ -2,9 +2,9 @@
 //! by a reload, and for the cluster's routes.
 
 use common::error::Error;
-use common::identity::{FormerIncarnations, Identity, Role as SpiffeRole};
 use common::reason::Reason;
-use common::tls::ExpectedPeer;
+use net::identity::{FormerIncarnations, Identity, Role as SpiffeRole};
+use net::tls::ExpectedPeer;
 
 use super::{ControlPlane, DataPlane};
 use crate::config::{Config, RoleConfig};

@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use std::net::{SocketAddr, UdpSocket};
 
 use common::ids::DeviceId;
-use common::route::EntryName;
+use routes::EntryName;
 
 use crate::config::{Config, RoleConfig};
 

@@ -150,7 +150,7 @@ fn presented(config: &ServerConfig, mut hello: &[u8]) -> Option<Arc<CertifiedKey
 
 /// Whether there is a certificate and a key exchange for this client.
 fn suits(own: &CertifiedKey, hello: &ClientHello<'_>) -> bool {
-    let provider = common::crypto_provider::provider();
+    let provider = net::crypto_provider::provider();
     let kind = own.key.algorithm();
     let has_suite = provider.cipher_suites.iter().any(|suite| {
         hello.cipher_suites().contains(&suite.suite()) && suite.usable_for_signature_algorithm(kind)
@@ -224,7 +224,7 @@ impl CertificateSource for Arc<TlsProfile> {
         let own = self.certificates.iter().map(certified);
         let own = own.map(|own| own.map(Arc::new));
         let own = Certificates(own.collect::<Result<_, _>>()?);
-        let provider = common::crypto_provider::provider();
+        let provider = net::crypto_provider::provider();
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()?;
         let builder = match &self.client_ca {

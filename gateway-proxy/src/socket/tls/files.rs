@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use arc_swap::ArcSwapOption;
-use common::tls::pem_file;
+use net::tls::pem_file;
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, RootCertStore};
 use rustls_pki_types::CertificateDer;
@@ -241,7 +241,7 @@ pub(super) fn authorities(path: &Path) -> Result<RootCertStore, FilesError> {
 pub fn certified(files: &CertificateFiles) -> Result<CertifiedKey, FilesError> {
     let chain = certificates(&files.chain)?;
     let key = pem_file::private_key(&files.key)?;
-    common::tls::certified_key(chain, key).map_err(|source| FilesError::WrongKey {
+    net::tls::certified_key(chain, key).map_err(|source| FilesError::WrongKey {
         chain: files.chain.clone(),
         key: files.key.clone(),
         source,

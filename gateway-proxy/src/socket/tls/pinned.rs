@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use common::tls::PinnedCertificate;
+use net::tls::PinnedCertificate;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::{CertificateError, DigitallySignedStruct, SignatureScheme};

@@ -45,7 +45,7 @@ impl CertificateSource for ServerTls {
     }
 
     fn make(&self) -> Result<ClientConfig, FilesError> {
-        let provider = common::crypto_provider::provider();
+        let provider = net::crypto_provider::provider();
         let algorithms = provider.signature_verification_algorithms;
         let versions = match self.only_tls13 {
             true => vec![&TLS13],

@@ -11,8 +11,8 @@
 use std::ops::DerefMut;
 use std::sync::Arc;
 
-use common::identity::{CertificateInfo, Lineage};
-use common::tls::{ALPN_TUNNEL, peer_facts, peer_lineage, server_name};
+use net::identity::{CertificateInfo, Lineage};
+use net::tls::{ALPN_TUNNEL, peer_facts, peer_lineage, server_name};
 use rustls::client::{ClientConnectionData, UnbufferedClientConnection};
 use rustls::server::{ServerConnectionData, UnbufferedServerConnection};
 use rustls::unbuffered::{

@@ -4,8 +4,8 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use common::tls::server_name;
 use gateway_proxy::limits::TLS_FILES_CHECK_INTERVAL;
+use net::tls::server_name;
 use rustls::ClientConnection;
 
 use super::pki::{Hospital, VERSIONS, now};

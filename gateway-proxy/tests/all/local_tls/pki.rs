@@ -119,7 +119,7 @@ impl Hospital {
         versions: &[&'static SupportedProtocolVersion],
         own: Option<&CertificateFiles>,
     ) -> Device {
-        let builder = ClientConfig::builder_with_provider(common::crypto_provider::provider())
+        let builder = ClientConfig::builder_with_provider(net::crypto_provider::provider())
             .with_protocol_versions(versions)
             .unwrap()
             .with_root_certificates(self.roots());
@@ -143,7 +143,7 @@ impl Hospital {
         versions: &[&'static SupportedProtocolVersion],
         verifies_clients: bool,
     ) -> Server {
-        let provider = common::crypto_provider::provider();
+        let provider = net::crypto_provider::provider();
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(versions)
             .unwrap();

@@ -10,8 +10,8 @@ use std::error::Error;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use common::generation::Generation;
-use common::identity::{Endpoint, Identity, Incarnation, NodeId, Role};
-use common::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
+use net::identity::{Endpoint, Identity, Incarnation, NodeId, Role};
+use net::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
 use sys::task::AbortOnDrop;
 use tokio::net::TcpListener;
 

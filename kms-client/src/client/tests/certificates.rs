@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::{Identity, IdentityDir, Role};
 use common::reason::Reason;
-use common::testing::{Authority, Validity};
-use common::tls::ExpiryCheck;
+use net::identity::{Identity, IdentityDir, Role};
+use net::testing::{Authority, Validity};
+use net::tls::ExpiryCheck;
 use tokio::time::timeout;
 
 use super::node::{Node, refusal as refusal_with};

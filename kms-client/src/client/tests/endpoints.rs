@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use common::identity::{IdentityDir, NodeId, Role};
+use net::identity::{IdentityDir, NodeId, Role};
 use ward_proto::v1;
 
 use super::{Cluster, dead_address, endpoint, until};

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use common::generation::Generation;
-use common::identity::{Endpoint, Incarnation, NodeId, Role};
 use common::reason::Reason;
-use common::testing::Authority;
+use net::identity::{Endpoint, Incarnation, NodeId, Role};
+use net::testing::Authority;
 
 use super::endpoints::{folder, set_status};
 use super::node::Node;

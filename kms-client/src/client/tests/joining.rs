@@ -1,13 +1,13 @@
 //! Joining: the token's cluster and no other.
 
-use common::identity::{IdentityDir, NodeId, Role, spki_sha256};
-use common::join::NodeAddresses;
 use common::reason::Reason;
-use common::testing::Authority;
-use common::tls::join_server_config;
 use envelope::id::ClusterId;
 use envelope::secret::SecretKey;
 use envelope::token::JoinToken;
+use net::identity::{IdentityDir, NodeId, Role, spki_sha256};
+use net::join::NodeAddresses;
+use net::testing::Authority;
+use net::tls::join_server_config;
 
 use super::node::{Behaviour, Node};
 use crate::client::Client;

@@ -11,8 +11,8 @@ mod services;
 mod transfer;
 mod watching;
 
-use common::identity::{Endpoint, NodeId, Role};
-use common::testing::Authority;
+use net::identity::{Endpoint, NodeId, Role};
+use net::testing::Authority;
 use testkit::wait::until_true as until;
 
 use self::node::{Behaviour, Node};

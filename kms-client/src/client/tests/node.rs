@@ -3,10 +3,10 @@
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use common::identity::{Endpoint, Identity, Role};
 use common::reason::{LEADER_METADATA, REASON_METADATA, Reason};
-use common::testing::Authority;
-use common::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
+use net::identity::{Endpoint, Identity, Role};
+use net::testing::Authority;
+use net::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
 use rustls::ServerConfig;
 use sys::task::AbortOnDrop;
 use tokio::net::TcpListener;

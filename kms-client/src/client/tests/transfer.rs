@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use common::identity::NodeId;
 use common::reason::Reason;
+use net::identity::NodeId;
 use ward_proto::v1;
 
 use super::{Behaviour, Cluster, until};

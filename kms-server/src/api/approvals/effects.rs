@@ -19,7 +19,7 @@ pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<Strin
 
 fn of_invitation(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
     let request = CreateJoinTokenRequest::decode(request).ok()?;
-    let role: common::identity::Role = request.role.parse().ok()?;
+    let role: net::identity::Role = request.role.parse().ok()?;
     Some(Invitation::of(node, role.into(), &request).ok()?.effects())
 }
 

@@ -39,7 +39,7 @@ use crate::api::{convert, devices, policy_refresh};
 use crate::limits::WATCH_HEARTBEAT;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::{Change, Event, Role};
-use common::limiter::{KeyedPermit, LimitReached};
+use net::limiter::{KeyedPermit, LimitReached};
 
 /// The stream of Watch.
 type WatchStream = Pin<Box<dyn Stream<Item = Result<WatchEvent, Status>> + Send>>;
@@ -321,7 +321,7 @@ fn resync() -> Message {
 }
 
 fn former(role: Role, id: &str, through: u32) -> FormerIncarnation {
-    let role: common::identity::Role = role.into();
+    let role: net::identity::Role = role.into();
     FormerIncarnation {
         identity: format!("{role}/{id}"),
         through,

@@ -26,7 +26,7 @@ use crate::api::error::ApiError;
 use crate::api::request::{RequestContext, count_response};
 use crate::api::{convert, refusals};
 use crate::limits::{REQUEST_BYTES_MAX, REQUEST_DEADLINE, USES_PER_STREAM_MAX};
-use common::limiter::LimitReached;
+use net::limiter::LimitReached;
 
 #[tonic::async_trait]
 impl BatchService for Api {

@@ -1,7 +1,7 @@
 //! The transparent routes on which a device passes its edge, as the edges report them. No
 //! containment order reaches those connections (ADR 0030).
 
-use common::route::{BYPASSED_WAIT, lacks_firewall_rules};
+use routes::{BYPASSED_WAIT, lacks_firewall_rules};
 use ward_proto::admin::v1::BypassedRoute;
 
 use crate::containment::Pending;

@@ -1,8 +1,8 @@
 //! CreateJoinToken: makes a token with which a program joins. The cluster stores only its hash.
 
-use common::identity::{Role, SpiffeId, spki_sha256};
 use envelope::secret::SecretKey;
 use envelope::token::JoinToken;
+use net::identity::{Role, SpiffeId, spki_sha256};
 use rustls_pki_types::CertificateDer;
 use ward_proto::admin::v1::{CreateJoinTokenRequest, CreateJoinTokenResponse};
 use zeroize::Zeroizing;

@@ -3,8 +3,8 @@
 //! Any node accepts the request. The leader signs, after the state has recorded the public key.
 
 use bytes::Bytes;
-use common::identity::{Role, SpiffeId};
 use common::reason::Reason;
+use net::identity::{Role, SpiffeId};
 use ward_proto::v1::{IssueCertificateRequest, IssueCertificateResponse};
 
 use super::{authority, marks};

@@ -6,9 +6,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use common::identity::{Role, SpiffeId};
 use common::reason::Reason;
 use envelope::token::JoinToken;
+use net::identity::{Role, SpiffeId};
 use tonic::{Request, Response, Status};
 use ward_proto::v1::join_service_server::JoinService;
 use ward_proto::v1::{Endpoint, JoinRequest, JoinResponse};

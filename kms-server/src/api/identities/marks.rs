@@ -1,7 +1,7 @@
 //! What a certificate has beside the identity, from the state: the host names of a node, the
 //! incarnation of a gateway or device.
 
-use common::identity::{Incarnation, SpiffeId};
+use net::identity::{Incarnation, SpiffeId};
 
 use crate::api::caller::Caller;
 use crate::api::context::NodeContext;
@@ -79,7 +79,7 @@ fn holder(index: &Index, device: &SpiffeId, caller: &Caller) -> Option<Incarnati
         Role::Node | Role::App | Role::Operator => return None,
     };
     Some(Incarnation {
-        role: common::identity::Role::Gateway,
+        role: net::identity::Role::Gateway,
         id,
         number,
     })

@@ -1,9 +1,9 @@
 //! ExplainDecision: how a request would be decided, and by which policies. It changes nothing.
 
 use common::decision::DecisionOutcome;
-use common::flow_policy::{CONNECT, CONNECT_PLAIN, Flow, FlowPolicies};
-use common::identity::Role;
 use envelope::context::EncryptionContext;
+use net::identity::Role;
+use routes::flow_policy::{CONNECT, CONNECT_PLAIN, Flow, FlowPolicies};
 use ward_proto::admin::v1::explain_decision_request::Resource as Named;
 use ward_proto::admin::v1::{
     Decision, ExplainDecisionRequest, ExplainDecisionResponse, PolicyDraft,

@@ -1,7 +1,7 @@
 //! Plaintext orders: a policy that permits flows of a device without TLS. It takes two operators,
 //! and its text has an end that gateways enforce (ADR 0040).
 
-use common::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
+use routes::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
 use ward_proto::admin::v1::PutPolicyRequest;
 
 use crate::api::error::ApiError;

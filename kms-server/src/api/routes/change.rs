@@ -1,8 +1,8 @@
 //! ChangeRoutes, CheckRoutes and EndOutdatedFlows.
 
 use common::reason::Reason;
-use common::route::{CHANGE_ENTRIES_MAX, EntryError, EntryName};
 use envelope::id::KeyId;
+use routes::{CHANGE_ENTRIES_MAX, EntryError, EntryName};
 use ward_proto::admin::v1::{
     ChangeRoutesRequest, ChangeRoutesResponse, CheckRoutesRequest, CheckRoutesResponse,
     EndOutdatedFlowsRequest, EndOutdatedFlowsResponse, EnrollDeviceRequest, RouteChanges,

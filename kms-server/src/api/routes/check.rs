@@ -4,10 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 
-use common::route::{
-    CHANGE_ENTRIES_MAX, EntryError, EntryName, ROUTES_MAX, Route, RouteGraph, Service,
-};
 use prost::Message;
+use routes::{CHANGE_ENTRIES_MAX, EntryError, EntryName, ROUTES_MAX, Route, RouteGraph, Service};
 use ward_proto::admin::v1::RouteChanges;
 use ward_proto::v1;
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use common::reason::Reason;
-use common::route::{EntryError, EntryName, Route};
+use routes::{EntryError, EntryName, Route};
 use ward_proto::v1;
 
 use crate::api::devices::resource;

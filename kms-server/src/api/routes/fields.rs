@@ -1,11 +1,11 @@
 //! Checks the fields of one route or service, without the others. What depends on a gateway's
 //! settings is checked by that gateway.
 
-use common::address::HostPort;
 use common::networks::{in_common, parse_network};
-use common::route::{ALLOW_RULES, FROM_ANY, Route, Service};
+use net::address::HostPort;
 use prost::Message;
 use protocols::protocol::Protocol;
+use routes::{ALLOW_RULES, FROM_ANY, Route, Service};
 use ward_proto::v1;
 
 use crate::limits::ROUTE_ENTRY_BYTES_MAX;

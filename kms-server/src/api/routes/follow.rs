@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use common::route::{MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX, ROUTES_MAX};
+use routes::{MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX, ROUTES_MAX};
 use tokio::sync::broadcast::error::RecvError;
 use ward_proto::v1::{
     self, GetRouteTableRequest, GetRouteTableResponse, ReportRoutesRequest, ReportRoutesResponse,

@@ -1,8 +1,8 @@
 //! Checks that routes which share a listener can be distinguished by their sources.
 
 use common::networks::parse_network;
-use common::route::Route;
 use ipnet::IpNet;
+use routes::Route;
 
 /// A route at its listener.
 pub(super) struct Listening<'a> {

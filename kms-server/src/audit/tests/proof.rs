@@ -1,7 +1,7 @@
 //! Each kind of change to a log is found, with its position.
 
-use common::identity::Role;
-use common::testing::Authority;
+use net::identity::Role;
+use net::testing::Authority;
 
 use super::*;
 use crate::audit::line::signed_part;

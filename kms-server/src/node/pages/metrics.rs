@@ -3,11 +3,11 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use common::page_server::{with_help, with_released_names};
 use common::status::Status;
 use metrics::gauge;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_util::MetricKindMask;
+use net::page_server::{with_help, with_released_names};
 use ward_proto::v1::{Assessment, GetClusterStatusResponse};
 
 use super::role;

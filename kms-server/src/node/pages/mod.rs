@@ -15,8 +15,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
 use axum::routing::get;
-use common::page_server::LimitedListener;
 use common::status::Status;
+use net::page_server::LimitedListener;
 use tokio::net::TcpListener;
 
 use self::listener::PageListener;

@@ -1,6 +1,6 @@
 //! The built-in policies, action by action.
 
-use common::flow_policy::{CONNECT, CONNECT_PLAIN};
+use routes::flow_policy::{CONNECT, CONNECT_PLAIN};
 
 use super::*;
 

@@ -83,7 +83,7 @@ fn plain_text_is_permitted_by_an_order_for_one_device_and_nothing_else() {
 #[test]
 fn gateways_and_nodes_know_the_end_of_a_policy() {
     use common::decision::DecisionOutcome::{Allowed, Forbidden};
-    use common::flow_policy::{Flow, FlowPolicies};
+    use routes::flow_policy::{Flow, FlowPolicies};
 
     let text = r#"@id("a") forbid (principal, action == Ward::Action::"Connect", resource)
         unless { context.protocol == "http" } // before the semicolon

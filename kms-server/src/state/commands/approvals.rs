@@ -1,6 +1,6 @@
 //! Requests that wait for a second operator: made, approved, rejected, executed.
 
-use common::flow_policy::PLAIN_ORDER_PREFIX;
+use routes::flow_policy::PLAIN_ORDER_PREFIX;
 use serde::{Deserialize, Serialize};
 
 use super::{Command, sealed};

@@ -2,9 +2,6 @@
 
 use std::time::Duration;
 
-use common::identity::{Identity, IdentityDir, Role, SpiffeId, spki_sha256};
-use common::testing::Authority;
-use common::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice};
 use kms_server::Config;
@@ -14,6 +11,9 @@ use kms_server::seal::{EraseKeys, FileSeal, KeyRing, RootKey};
 use kms_server::state::commands::Genesis;
 use kms_server::state::{RecordPath, Sealed};
 use kms_server::state::{RootWrap, SealKind, SealRecord};
+use net::identity::{Identity, IdentityDir, Role, SpiffeId, spki_sha256};
+use net::testing::Authority;
+use net::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use tonic::transport::Channel;
 
 use crate::harness::{Cluster, TTL, config_file, join_node, seal};
@@ -276,7 +276,7 @@ async fn revoked(cluster: &Cluster, edge: &Client, who: Who) -> Identity {
             let joined = join_node(config, &cluster.nodes[0].file.listen.join, &token.token);
             let id = joined.await.unwrap().node_id;
             operator
-                .remove_node(common::identity::NodeId(id))
+                .remove_node(net::identity::NodeId(id))
                 .await
                 .unwrap();
             IdentityDir::new(file.data_dir.join("tls")).load().unwrap()

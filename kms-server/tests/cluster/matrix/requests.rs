@@ -1,8 +1,8 @@
 //! A valid request for each RPC.
 
 use bytes::Bytes;
-use common::identity::IdentityDir;
 use common::signature::KeyType;
+use net::identity::IdentityDir;
 use prost::Message;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1::batch_item::Use;

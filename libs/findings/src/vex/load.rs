@@ -7,12 +7,12 @@ use collector_api::finding::{ADVISORY, QUESTION, state};
 use collector_api::{CollectorClient, v1};
 use common::decision::DecisionOutcome;
 use common::error::Error;
-use common::identity::Role;
 use common::reason::Reason;
 use futures::{StreamExt, TryStreamExt, stream};
 use inventory::{Declared, Detail, Row, Snapshot};
 use kms_client::Client;
 use kms_client::model::{AccessQuery, Policy, Resource};
+use net::identity::Role;
 
 use super::subject::{Policies, ServiceDecision, Subject};
 use crate::client::Findings;

@@ -7,8 +7,8 @@ mod reasons;
 mod refusal;
 mod unknown_source;
 
-use common::route::{ADDRESS_MISSING, NO_FIREWALL_RULES, lacks_firewall_rules};
 use kms_client::model::ContainLevel;
+use routes::{ADDRESS_MISSING, NO_FIREWALL_RULES, lacks_firewall_rules};
 
 use self::answers::Exchange;
 pub use self::diagnosis::{Cause, Diagnosis};

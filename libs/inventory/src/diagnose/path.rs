@@ -2,8 +2,8 @@
 //! between two transmissions has not noticed their failure yet.
 
 use collector_api::refusal::CORE_UNREACHABLE;
-use common::route::ADDRESS_LOST;
 use kms_client::model::GatewayRole;
+use routes::ADDRESS_LOST;
 
 use super::answers::Exchange;
 use super::diagnosis::{Cause, Diagnosis};

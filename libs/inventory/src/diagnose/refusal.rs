@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use collector_api::{refusal, v1};
 use common::networks::parse_network;
-use common::route::FROM_ANY;
+use routes::FROM_ANY;
 
 use super::diagnosis::{Cause, Diagnosis};
 use super::reasons::{REASONS, UNKNOWN};

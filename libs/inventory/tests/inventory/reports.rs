@@ -1,12 +1,12 @@
 //! The findings of a difference report, and its signature.
 
 use collector_api::{event, v1};
-use common::identity::{Identity, Role};
 use common::reason::Reason;
-use common::testing::{Authority, Validity};
 use inventory::Field;
 use inventory::limits::DAY_MS;
 use inventory::report::{History, Kind, Report, SignedReport};
+use net::identity::{Identity, Role};
+use net::testing::{Authority, Validity};
 
 use crate::imports::plan;
 use crate::site::{NOW_MS, Site, conversation};

@@ -100,7 +100,7 @@ async fn first_attempt(collector: &CollectorClient, name: &str) -> Result<v1::Fe
 
 /// Only certificates leave this host, also if the file has a key.
 fn certificates(path: &Path) -> Result<Vec<Vec<u8>>, Failure> {
-    let found = common::tls::pem_file::certificates(path)?;
+    let found = net::tls::pem_file::certificates(path)?;
     Ok(found
         .iter()
         .map(|certificate| certificate.to_vec())

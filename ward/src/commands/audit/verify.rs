@@ -1,8 +1,8 @@
 //! `ward audit verify`: checks every node's log and prints where one was changed.
 
-use common::identity::IdentityDir;
 use common::status::Status;
 use kms_server::audit::{Finding, LogReport, authority_sha256};
+use net::identity::IdentityDir;
 use serde::Serialize;
 
 use super::VerifyArguments;

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use common::identity::spki_sha256;
 use kms_server::backup::{Backup, BackupError, SealSummary};
+use net::identity::spki_sha256;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;

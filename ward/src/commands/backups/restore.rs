@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use common::generation::Generation;
-use common::identity::IdentityDir;
 use kms_server::backup::{Backup, BackupError};
 use kms_server::node::Undone;
 use kms_server::seal::{SealSecret, SealSettings};
 use kms_server::{Config, NodeError, RestoreOptions};
+use net::identity::IdentityDir;
 use serde::Serialize;
 
 use super::{inspect, undone, verify};

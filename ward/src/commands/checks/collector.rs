@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use collector::{Config, LOCK_FILE, Vendors, check_destination, check_store};
-use common::identity::{IdentityDir, Role};
+use net::identity::{IdentityDir, Role};
 
 use crate::host::checks::{self, Process};
 use crate::report::Report;

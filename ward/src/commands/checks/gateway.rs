@@ -4,10 +4,10 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 
 use archive::reader::S3Store;
-use common::identity::{IdentityDir, Role as SpiffeRole};
 use gateway_proxy::config::file::{ArchiveMode, ArchiveStore, ConfigFile, Role};
 use gateway_proxy::config::{Config, ConfigDiff, LoadedConfig, SavedRoutes};
 use gateway_proxy::socket::{self, SocketKind};
+use net::identity::{IdentityDir, Role as SpiffeRole};
 
 use super::tls;
 use crate::commands::gateway_socket::Running;

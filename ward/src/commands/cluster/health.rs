@@ -86,8 +86,8 @@ pub(super) fn summary<'a>(
 
 #[cfg(test)]
 mod tests {
-    use common::identity::NodeId;
     use kms_client::model::NodeRole;
+    use net::identity::NodeId;
 
     use super::*;
 

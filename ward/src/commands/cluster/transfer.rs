@@ -1,6 +1,6 @@
 //! `ward cluster transfer-leadership`.
 
-use common::identity::NodeId;
+use net::identity::NodeId;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;

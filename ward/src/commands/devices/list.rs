@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use clap::{Args, ValueEnum};
-use common::flow_policy::plain_order_id;
 use inventory::{Field, Row, Snapshot, State, phrases};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, Device};
+use routes::flow_policy::plain_order_id;
 use serde::Serialize;
 
 use super::filter::Filter;

@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use common::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
 use common::reason::Reason as KmsReason;
 use kms_client::Client;
 use kms_client::model::Policy;
+use routes::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
 use serde::Serialize;
 
 use crate::commands::PlainArguments;

@@ -4,9 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use clap::Args;
 use common::networks::parse_network;
-use common::route::Route;
 use kms_client::Client;
 use kms_client::model::{GatewayRole, RouteChanges, RouteList};
+use routes::Route;
 use serde::Serialize;
 
 use super::DeviceArguments;

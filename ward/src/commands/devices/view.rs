@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use common::flow_policy::plain_order_id;
 use common::status::Status;
 use inventory::containment::action;
 use inventory::{Field, Fields, Row, State};
@@ -10,6 +9,7 @@ use kms_client::model::{
     Absence, ContainLevel, Containment, ContainmentReport, Device, DeviceState, Inventory,
     PendingGateway,
 };
+use routes::flow_policy::plain_order_id;
 use serde::Serialize;
 use sys::talk::visible_value;
 

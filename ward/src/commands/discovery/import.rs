@@ -12,9 +12,9 @@ use collector_api::limits::IMPORT_BYTES_MAX;
 use collector_api::v1::{
     ImportAccount, ImportRows, ImportSightingsRequest, ImportSightingsResponse,
 };
-use common::identity::IdentityDir;
 use common::networks::parse_network;
 use ipnet::IpNet;
+use net::identity::IdentityDir;
 
 use super::parts::{LINE_BYTES_MAX, Parts};
 use super::summary::{REFUSED, Summary, counts};

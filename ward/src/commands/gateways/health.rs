@@ -3,11 +3,11 @@
 use std::fmt;
 use std::time::Duration;
 
-use common::route::FIREWALL_UNCONFIRMED;
 use common::status::Status;
 use inventory::containment::firewall_note;
 use kms_client::Client;
 use kms_client::model::{ClusterReport, GatewayCondition, GatewayFault, GatewayHealth};
+use routes::FIREWALL_UNCONFIRMED;
 
 /// The health of one gateway, as far as the nodes know.
 #[derive(Debug, PartialEq, Eq)]

@@ -4,10 +4,10 @@ mod list;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
-use common::identity::Role;
 use kms_client::Client;
 use kms_client::model::{KnownIdentity, OperatorRole};
 use kms_server::nearest::nearest;
+use net::identity::Role;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;

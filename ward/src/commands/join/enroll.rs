@@ -6,9 +6,9 @@
 use std::io::Read;
 use std::path::PathBuf;
 
-use common::identity::{IdentityDir, Role};
 use kms_client::{JoinToken, join};
 use kms_server::{Config, NodeError};
+use net::identity::{IdentityDir, Role};
 use serde::Serialize;
 use zeroize::Zeroizing;
 

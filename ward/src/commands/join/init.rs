@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use common::identity::{Endpoint, IdentityDir, NodeId, spki_sha256};
 use kms_server::config::HostPort;
 use kms_server::{Config, InitOptions, Initialized, NodeError, Operator};
+use net::identity::{Endpoint, IdentityDir, NodeId, spki_sha256};
 use serde::Serialize;
 
 use super::FirstNodeArguments;

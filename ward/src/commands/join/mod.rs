@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
-use common::identity::Role;
 use kms_client::model::{GatewayRole, OperatorRole};
+use net::identity::Role;
 use zeroize::Zeroizing;
 
 use super::identities;

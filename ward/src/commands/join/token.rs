@@ -1,8 +1,8 @@
 //! `ward token create`: an invitation, and the command that whoever is invited types.
 
-use common::identity::Role;
 use kms_client::Client;
 use kms_client::model::OperatorRole;
+use net::identity::Role;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;

@@ -1,8 +1,8 @@
 //! `ward policy explain`: how a request would be decided, and by which policies.
 
 use common::decision::{Decision, DecisionOutcome};
-use common::identity::Role;
 use kms_client::model::{AccessQuery, Resource};
+use net::identity::Role;
 use serde::Serialize;
 
 use super::known_services;

@@ -1,8 +1,8 @@
 //! `ward policy grant`: a permission that ends by itself, as a policy like any other.
 
-use common::identity::Role;
 use kms_client::Client;
 use kms_client::model::Policy;
+use net::identity::Role;
 use ring::digest::{SHA256, digest};
 
 use crate::arguments::GlobalOptions;

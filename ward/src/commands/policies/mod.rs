@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use common::dates::is_future;
-use common::identity::Role;
 use kms_client::Client;
 use kms_client::model::Policy;
+use net::identity::Role;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;

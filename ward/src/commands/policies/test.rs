@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use common::decision::DecisionOutcome;
-use common::identity::Role;
 use kms_client::model::AccessQuery;
+use net::identity::Role;
 use serde::{Deserialize, Serialize};
 
 use super::explain::{because, draft, resource};

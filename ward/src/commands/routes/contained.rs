@@ -1,8 +1,8 @@
 //! Warns when a change of routes could let a contained device connect under another id.
 
-use common::route::EntryName;
 use kms_client::model::{ContainLevel, RouteChanges};
 use kms_client::{Client, Error};
+use routes::EntryName;
 
 use crate::output::print_note;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use clap::{ArgGroup, Args};
-use common::route::{EntryName, Route};
 use kms_client::model::{EntryStatus, RouteList};
+use routes::{EntryName, Route};
 
 use super::fields::Field;
 use super::lookup::{self, invalid};

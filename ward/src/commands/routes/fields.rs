@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use common::route::{ALLOW_RULES, Route, Service};
+use routes::{ALLOW_RULES, Route, Service};
 use serde::Serialize;
 
 use super::values;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use clap::{Args, ValueEnum};
-use common::route::Route;
 use kms_client::Client;
 use kms_client::model::RouteList;
+use routes::Route;
 use serde::Serialize;
 
 use super::edit::RouteName;

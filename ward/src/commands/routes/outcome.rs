@@ -1,8 +1,8 @@
 //! What `add`, `edit` and `remove` of a route or service print.
 
-use common::route::{EntryName, Route, Service};
 use kms_client::Client;
 use kms_client::model::{RouteChanges, RouteList};
+use routes::{EntryName, Route, Service};
 use serde::Serialize;
 use sys::talk::visible_value;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use common::route::{EntryName, RouteProgress};
 use kms_client::model::{GatewayRole, RouteList};
+use routes::{EntryName, RouteProgress};
 use serde::Serialize;
 
 use crate::text::counted;

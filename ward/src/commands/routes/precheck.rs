@@ -3,13 +3,13 @@
 //! decides, also on what only it knows: ports, profiles, files.
 
 use common::networks::parse_network;
-use common::route::Route;
 use gateway_proxy::config::file::Allow;
 use gateway_proxy::config::rules;
 use gateway_proxy::limits::{
     REPLAY_KIB_MAX, REPLAY_KIB_MIN, USER_TIMEOUT_SECONDS_MAX, USER_TIMEOUT_SECONDS_MIN,
 };
 use kms_client::model::{GatewayRole, RouteList};
+use routes::Route;
 
 /// Checks a route that is about to be stored.
 pub(crate) fn route(list: &RouteList, route: &Route) -> Result<(), String> {

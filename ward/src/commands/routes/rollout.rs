@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use common::reason::Reason as KmsReason;
-use common::route::{CHANGE_ENTRIES_MAX, EntryName, Route};
 use kms_client::Client;
 use kms_client::model::{EntryStatus, RouteChanges, RouteList, RoutesChanged};
+use routes::{CHANGE_ENTRIES_MAX, EntryName, Route};
 use serde::Serialize;
 use sys::talk::visible_value;
 

@@ -1,8 +1,8 @@
 //! `ward service …`.
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
-use common::route::{EntryName, Service};
 use kms_client::model::{EntryStatus, RouteList};
+use routes::{EntryName, Service};
 use serde::Serialize;
 
 use super::edit::check_revision;

@@ -4,8 +4,8 @@
 use std::net::{IpAddr, SocketAddr};
 
 use common::networks::parse_network;
-use common::route::{ALLOW_RULES, FROM_ANY};
 use protocols::protocol::Protocol;
+use routes::{ALLOW_RULES, FROM_ANY};
 
 use crate::route::DeviceName;
 

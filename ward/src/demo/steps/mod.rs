@@ -11,9 +11,9 @@ mod traffic;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use common::identity::IdentityDir;
 use kms_client::Client;
 use kms_client::model::Device;
+use net::identity::IdentityDir;
 use sys::port::ReservedPort;
 
 use super::broken;

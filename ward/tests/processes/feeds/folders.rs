@@ -168,7 +168,7 @@ fn viewers_and_gateways_change_no_feed(stack: &Stack, folder: &Path) {
         assert_refused(&run(stack, &format!("{viewer} {verb}")), "DENIED", "");
     }
     let address = json_of(stack, "collector status")["address"].clone();
-    let identity = common::identity::IdentityDir::new(stack.dir().join("edge/identity"));
+    let identity = net::identity::IdentityDir::new(stack.dir().join("edge/identity"));
     let identity = std::sync::Arc::new(identity.load().unwrap());
     let refusal = tokio::runtime::Runtime::new().unwrap().block_on(async {
         let address = address.as_str().unwrap();

@@ -320,7 +320,7 @@ fn never_reading(certificate: &Path) -> (SocketAddr, AbortOnDrop<()>) {
     fs::write(certificate, &issued.chain).unwrap();
     let chain = vec![CertificateDer::from_pem_slice(issued.chain.as_bytes()).unwrap()];
     let key = PrivateKeyDer::from_pem_slice(issued.key.as_bytes()).unwrap();
-    let tls = rustls::ServerConfig::builder_with_provider(common::crypto_provider::provider());
+    let tls = rustls::ServerConfig::builder_with_provider(net::crypto_provider::provider());
     let tls = tls
         .with_protocol_versions(&[&rustls::version::TLS12])
         .unwrap();

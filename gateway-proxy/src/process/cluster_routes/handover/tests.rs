@@ -1,6 +1,6 @@
 //! What an edge and a core request while the other one is behind.
 
-use common::route::Service;
+use routes::Service;
 use serde_json::{from_value, json};
 
 use super::*;

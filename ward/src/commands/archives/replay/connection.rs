@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use common::address::HostPort;
+use net::address::HostPort;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;

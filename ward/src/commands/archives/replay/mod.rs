@@ -17,9 +17,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use common::address::HostPort;
 use common::archive_read::Purpose;
 use envelope::id::ObjectId;
+use net::address::HostPort;
 use protocols::protocol::Protocol;
 
 use self::connection::Receiver;

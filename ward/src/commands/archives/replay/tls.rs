@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use collector::ServerVerifier;
-use common::tls::pem_file::{certificates, private_key};
+use net::tls::pem_file::{certificates, private_key};
 use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, Error};
 use rustls_pki_types::ServerName;
@@ -33,7 +33,7 @@ impl TlsClient {
             let sentence = "there is no usable authority: name the receiver's with --ca";
             Failure::new(Reason::INVALID_ARGUMENT, sentence)
         })?;
-        let builder = ClientConfig::builder_with_provider(common::crypto_provider::provider())
+        let builder = ClientConfig::builder_with_provider(net::crypto_provider::provider())
             .with_safe_default_protocol_versions()
             .expect("the provider has cipher suites for the default versions")
             .dangerous()
@@ -42,7 +42,7 @@ impl TlsClient {
             None => builder.with_no_client_auth(),
             Some((chain, key)) => {
                 let secret = private_key(key)?;
-                let own = common::tls::certified_key(certificates(chain)?, secret);
+                let own = net::tls::certified_key(certificates(chain)?, secret);
                 let own = own.map_err(|error| invalid("--key with --cert", error))?;
                 builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)))
             }

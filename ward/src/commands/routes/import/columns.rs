@@ -2,9 +2,9 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use common::route::Route;
 use inventory::import::is_status_column;
 use kms_server::nearest::nearest;
+use routes::Route;
 use spreadsheet::{Row, cell, conversions};
 
 use crate::commands::routes::fields::Field;

@@ -10,8 +10,8 @@ mod tests;
 use std::path::PathBuf;
 
 use clap::Args;
-use common::route::CHANGE_ENTRIES_MAX;
 use kms_client::Client;
+use routes::CHANGE_ENTRIES_MAX;
 use spreadsheet::{Options, Origin, Sheet};
 
 use self::columns::{Columns, HEADER};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use common::route::{EntryError, EntryName, Route, Service};
 use kms_client::model::{Device, RouteChanges, RouteList};
+use routes::{EntryError, EntryName, Route, Service};
 use spreadsheet::{Account, Outcome, Row, Sheet};
 
 use super::columns::{Columns, ParsedRow};

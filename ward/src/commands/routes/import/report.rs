@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use common::route::Service;
+use routes::Service;
 use serde::Serialize;
 use spreadsheet::{Account, Sheet};
 use sys::talk::visible_value;

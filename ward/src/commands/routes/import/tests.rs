@@ -1,7 +1,7 @@
 //! What an import makes of a file, before the cluster checks it.
 
-use common::route::{Route, Service};
 use kms_client::model::{EntryStatus, GatewayRole, GatewayRoutes, RouteList};
+use routes::{Route, Service};
 use spreadsheet::testing;
 
 use super::*;

@@ -1,8 +1,6 @@
 //! Routes and services as the cluster stores them (ADR 0052). Operators write them, nodes check
 //! them against each other, and gateways check them against their bounds.
 
-mod graph;
-
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -10,8 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::graph::RouteGraph;
-use crate::networks::{AllowedSources, parse_network};
+use common::networks::{AllowedSources, parse_network};
 
 /// The way of one device to one service. A device has at most one route to a service.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

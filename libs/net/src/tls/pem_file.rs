@@ -6,8 +6,8 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
-use crate::error::Error;
-use crate::reason::Reason;
+use common::error::Error;
+use common::reason::Reason;
 
 /// Reads all certificates of a file.
 ///

@@ -11,9 +11,9 @@ use cedar_policy::{
 };
 use ring::digest::{SHA256, digest};
 
-use crate::decision::{Decision, DecisionOutcome};
-use crate::error::{Error, Result};
-use crate::reason::Reason;
+use common::decision::{Decision, DecisionOutcome};
+use common::error::{Error, Result};
+use common::reason::Reason;
 
 /// The action that devices' flows are decided by, as policies name it. Policies that do not name it
 /// never decide a flow.

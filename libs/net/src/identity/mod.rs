@@ -20,8 +20,8 @@ use rustls::sign::CertifiedKey;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 pub use spiffe::{Role, SpiffeId};
 
-use crate::error::Error;
-use crate::reason::Reason;
+use common::error::Error;
+use common::reason::Reason;
 
 /// A private key with its certificate, ready to sign handshakes; the key itself cannot be got
 /// back out.

@@ -14,9 +14,9 @@ use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 
 use super::signatures::{Signatures, signature_methods};
 use crate::crypto_provider::provider;
-use crate::error::Error;
 use crate::identity::{CertificateInfo, FormerIncarnations, Lineage, NodeId, Role, SpiffeId};
-use crate::reason::Reason;
+use common::error::Error;
+use common::reason::Reason;
 
 /// Which identities a peer may have.
 #[derive(Debug, Clone)]

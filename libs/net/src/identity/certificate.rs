@@ -8,9 +8,9 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer;
 
 use super::spiffe::SpiffeId;
-use crate::dates;
-use crate::error::Error;
-use crate::reason::Reason;
+use common::dates;
+use common::error::Error;
+use common::reason::Reason;
 
 /// The parts of a certificate that Ward decides by.
 ///

@@ -36,9 +36,9 @@ use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls_pki_types::CertificateDer;
 
 pub use crate::crypto_provider::provider;
-use crate::error::Error;
 use crate::identity::{CertificateInfo, Lineage, SpiffeId};
-use crate::reason::Reason;
+use common::error::Error;
+use common::reason::Reason;
 
 /// What a connection of this protocol uses: tunnels prefer the hybrid key exchange where it is
 /// built in.

@@ -4,8 +4,8 @@
 use envelope::id::ClusterId;
 use rustls_pki_types::CertificateDer;
 
-use crate::error::Error;
 use crate::identity::{Endpoint, Identity, IdentityDir, NodeId};
+use common::error::Error;
 
 /// Where a joining node will be reached, each `host:port`.
 #[derive(Debug, Clone, PartialEq, Eq)]

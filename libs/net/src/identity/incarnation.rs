@@ -17,8 +17,8 @@ use x509_parser::prelude::FromDer;
 
 use super::certificate::CertificateInfo;
 use super::spiffe::{Role, SpiffeId};
-use crate::error::Error;
-use crate::reason::Reason;
+use common::error::Error;
+use common::reason::Reason;
 
 /// One of those that had an id. In text `gateway/edge#2`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]

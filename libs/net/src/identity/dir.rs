@@ -10,9 +10,9 @@ use zeroize::Zeroizing;
 
 use super::endpoints::{self, Endpoint};
 use super::{Identity, pem};
-use crate::error::Error;
-use crate::generation::Generation;
-use crate::reason::Reason;
+use common::error::Error;
+use common::generation::Generation;
+use common::reason::Reason;
 
 /// An identity folder. Only its path is known until something is read.
 #[derive(Debug, Clone)]

@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use envelope::token;
 
-use crate::error::Error;
-use crate::reason::Reason;
+use common::error::Error;
+use common::reason::Reason;
 
 /// What a caller is to the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -173,7 +173,7 @@ impl FromStr for SpiffeId {
 }
 
 fn is_name(text: &str, bytes_max: usize) -> bool {
-    crate::ids::is_id(text, bytes_max) && !text.bytes().all(|b| b == b'.')
+    common::ids::is_id(text, bytes_max) && !text.bytes().all(|b| b == b'.')
 }
 
 #[cfg(test)]

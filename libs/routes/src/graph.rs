@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use super::{FROM_ANY, Route};
+use crate::route::{FROM_ANY, Route};
 
 /// Listeners lead to services, and services to the addresses of their servers.
 #[derive(Debug, Default)]

@@ -16,9 +16,9 @@ use super::authority::{ClientVerifier, ExpectedPeer, ExpiryCheck, ServerVerifier
 use super::join::JoinVerifier;
 use super::pinned::{PinnedVerifier, TrustedKeys};
 use super::provider_for;
-use crate::error::Error;
 use crate::identity::Identity;
-use crate::reason::Reason;
+use common::error::Error;
+use common::reason::Reason;
 
 /// The protocol name of gRPC connections (RFC 9113 §3.2).
 pub const ALPN_H2: &[u8] = b"h2";

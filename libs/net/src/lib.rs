@@ -1,0 +1,13 @@
+//! How the processes of Ward reach each other and other servers: identities, TLS, listeners,
+//! dialers, and the pages for health and metrics.
+
+pub mod address;
+pub mod crypto_provider;
+pub mod identity;
+pub mod join;
+pub mod limiter;
+#[cfg(feature = "pages")]
+pub mod page_server;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+pub mod tls;
