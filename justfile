@@ -76,7 +76,7 @@ fuzz seconds="60":
 fuzz-one target seconds="60" crate="libs/envelope":
     cd {{ crate }} && cargo +nightly fuzz run {{ target }} -- -max_total_time={{ seconds }}
 
-# The tables and the plot of docs/performance.md, with the program of the packages (over an hour).
+# The tables and the plot of docs/reference/performance.md, with the program of the packages (over an hour).
 bench:
     deploy/package/compile
     cargo build --release -p cluster-tests --bins --features bench

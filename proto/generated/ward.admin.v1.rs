@@ -3042,7 +3042,7 @@ pub struct CreateJoinTokenRequest {
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct CreateJoinTokenResponse {
-    /// Secret; shown once (docs/format.md, join token).
+    /// Secret; shown once (docs/reference/formats.md, join token).
     #[prost(string, tag = "1")]
     pub token: ::prost::alloc::string::String,
     /// Milliseconds since 1970-01-01 UTC.
@@ -5737,7 +5737,7 @@ pub struct Approval {
     /// The affected resource, as named in audit records.
     #[prost(string, tag = "4")]
     pub resource: ::prost::alloc::string::String,
-    /// The hash of the request (docs/format.md, approval).
+    /// The hash of the request (docs/reference/formats.md, approval).
     #[prost(bytes = "bytes", tag = "5")]
     pub request_sha256: ::prost::bytes::Bytes,
     /// The revision of the resource that the request changes. The request is not executed on any other
@@ -5810,7 +5810,7 @@ pub struct ApproveRequestRequest {
     /// As returned by DescribeApproval.
     #[prost(uint64, tag = "4")]
     pub expires_ms: u64,
-    /// A signature of the approval statement (docs/format.md) by the key of the caller's certificate:
+    /// A signature of the approval statement (docs/reference/formats.md) by the key of the caller's certificate:
     /// ECDSA over P-256 with SHA-256, ASN.1.
     #[prost(bytes = "bytes", tag = "5")]
     pub signature: ::prost::bytes::Bytes,
@@ -8440,7 +8440,7 @@ pub mod backup_service_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Streams a backup file (docs/format.md) without stopping writes. The leader serves it, after a
+        /// Streams a backup file (docs/reference/formats.md) without stopping writes. The leader serves it, after a
         /// read barrier, and adds it to the list of backups before the first byte.
         pub async fn save_backup(
             &mut self,
@@ -8487,7 +8487,7 @@ pub mod backup_service_server {
             >
             + std::marker::Send
             + 'static;
-        /// Streams a backup file (docs/format.md) without stopping writes. The leader serves it, after a
+        /// Streams a backup file (docs/reference/formats.md) without stopping writes. The leader serves it, after a
         /// read barrier, and adds it to the list of backups before the first byte.
         async fn save_backup(
             &self,
@@ -9169,7 +9169,7 @@ pub struct Destruction {
     /// Whether the last stage is reached, and none of the two exceptions above applies.
     #[prost(bool, tag = "12")]
     pub irrecoverable: bool,
-    /// From LOG_PURGED on: the certificate, JSON (docs/keys.md). Empty before.
+    /// From LOG_PURGED on: the certificate, JSON (docs/keys/keys.md). Empty before.
     #[prost(string, tag = "13")]
     pub certificate: ::prost::alloc::string::String,
     /// Its ECDSA P-256 signature by the cluster's authority, DER.

@@ -948,11 +948,11 @@ pub struct EncryptRequest {
     #[prost(message, repeated, tag = "3")]
     pub context: ::prost::alloc::vec::Vec<ContextPair>,
 }
-/// The ciphertext blob (docs/format.md).
+/// The ciphertext blob (docs/reference/formats.md).
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct EncryptResponse {
-    /// A ciphertext blob with purpose 2 (docs/format.md).
+    /// A ciphertext blob with purpose 2 (docs/reference/formats.md).
     #[prost(bytes = "bytes", tag = "1")]
     pub blob: ::prost::bytes::Bytes,
     /// The id of the key used.
@@ -969,7 +969,7 @@ pub struct EncryptResponse {
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct DecryptRequest {
-    /// A ciphertext blob with purpose 2 (docs/format.md).
+    /// A ciphertext blob with purpose 2 (docs/reference/formats.md).
     #[prost(bytes = "bytes", tag = "1")]
     pub blob: ::prost::bytes::Bytes,
     /// Exactly the context that was passed to Encrypt.
@@ -1054,7 +1054,7 @@ pub struct DataKey {
     /// 32 bytes; secret.
     #[prost(bytes = "bytes", tag = "2")]
     pub plaintext: ::prost::bytes::Bytes,
-    /// A ciphertext blob with purpose 1 (docs/format.md).
+    /// A ciphertext blob with purpose 1 (docs/reference/formats.md).
     #[prost(bytes = "bytes", tag = "3")]
     pub wrapped: ::prost::bytes::Bytes,
     /// The full context it was wrapped under.
@@ -1105,7 +1105,7 @@ pub struct WrappedDataKey {
     /// 16 bytes.
     #[prost(bytes = "bytes", tag = "1")]
     pub data_key_id: ::prost::bytes::Bytes,
-    /// A ciphertext blob with purpose 1 (docs/format.md).
+    /// A ciphertext blob with purpose 1 (docs/reference/formats.md).
     #[prost(bytes = "bytes", tag = "2")]
     pub wrapped: ::prost::bytes::Bytes,
     /// The full context it was wrapped under.
@@ -1133,7 +1133,7 @@ pub struct GenerateDataKeyWithoutPlaintextResponse {
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct UnwrapDataKeyRequest {
-    /// A ciphertext blob with purpose 1 (docs/format.md).
+    /// A ciphertext blob with purpose 1 (docs/reference/formats.md).
     #[prost(bytes = "bytes", tag = "1")]
     pub wrapped: ::prost::bytes::Bytes,
     /// The full context it was wrapped under.
@@ -3900,7 +3900,7 @@ pub mod certificate_service_server {
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct JoinRequest {
-    /// The complete token as issued (docs/format.md, join token).
+    /// The complete token as issued (docs/reference/formats.md, join token).
     #[prost(string, tag = "1")]
     pub token: ::prost::alloc::string::String,
     /// A PKCS#10 request in DER.
@@ -5176,7 +5176,7 @@ pub struct Heartbeat {
 /// time, the id gets a new incarnation, numbered from 1, and nodes and gateways refuse the
 /// certificates of previous incarnations until they expire. A certificate contains its own
 /// incarnation; a device certificate also contains that of the gateway that holds its key
-/// (docs/tunnel.md).
+/// (gateway-proxy/TUNNEL.md).
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct FormerIncarnation {
@@ -5581,7 +5581,7 @@ pub struct AnchorArchiveRequest {
     #[prost(message, optional, tag = "2")]
     pub part: ::core::option::Option<LedgerPart>,
 }
-/// Entries of a ledger (docs/format.md).
+/// Entries of a ledger (docs/reference/formats.md).
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct LedgerPart {
@@ -6820,7 +6820,7 @@ pub struct ReadAuditAnchorsRequest {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct ReadAuditAnchorsResponse {
-    /// The anchors document, JSON (docs/audit.md).
+    /// The anchors document, JSON (docs/keys/audit.md).
     #[prost(bytes = "bytes", tag = "1")]
     pub document: ::prost::bytes::Bytes,
 }

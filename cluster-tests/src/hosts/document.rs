@@ -9,7 +9,7 @@ pub struct Block {
     pub user: Option<String>,
     /// What is typed.
     pub script: String,
-    /// The page, and the line on which it begins: `docs/install.md:37`.
+    /// The page, and the line on which it begins: `docs/start/install.md:37`.
     pub location: String,
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use cluster_tests::hosts::document::{Block, blocks};
 use cluster_tests::hosts::services::Hosts;
 use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::wait;
+use cluster_tests::process::{files, wait};
 use testkit::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
@@ -22,15 +22,15 @@ const HOSTS: [(&str, &str); 5] = [
 /// The pages whose blocks name hosts, in reading order: each continues from the state after the
 /// former ones.
 const PAGES: [&str; 5] = [
-    "install.md",
-    "policies.md",
-    "keys.md",
-    "archive.md",
-    "failures.md",
+    "start/install.md",
+    "keys/access.md",
+    "keys/keys.md",
+    "keys/archive.md",
+    "operate/gateways.md",
 ];
 
 /// It continues from the first of them.
-const WORST_DAY: &str = "worst-day.md";
+const WORST_DAY: &str = "operate/recovery.md";
 
 #[test]
 fn the_commands_of_the_documentation_work_unchanged() {
@@ -128,9 +128,8 @@ fn page_blocks(docs: &Path, page: &str) -> Vec<Block> {
 
 /// A block that names a host is run: its page is one of [`PAGES`].
 fn no_other_page_names_a_host(docs: &Path) {
-    for entry in std::fs::read_dir(docs).expect("the documentation") {
-        let name = entry.expect("an entry").file_name();
-        let name = name.to_string_lossy();
+    for page in files::below(docs) {
+        let name = page.strip_prefix(docs).expect("it is below").to_string_lossy();
         if name.ends_with(".md") && !PAGES.contains(&&*name) && name != WORST_DAY {
             let found = page_blocks(docs, &name);
             assert!(found.is_empty(), "name the page in PAGES: {found:?}");

@@ -1,4 +1,4 @@
-//! The tunnel's frames and their bytes (docs/tunnel.md): pure functions, no I/O. What is received
+//! The tunnel's frames and their bytes (gateway-proxy/TUNNEL.md): pure functions, no I/O. What is received
 //! is cut into frames by the [parser](super::receive::Parser).
 
 #[cfg(test)]

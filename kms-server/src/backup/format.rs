@@ -1,4 +1,4 @@
-//! The parts of a backup's file (docs/format.md). Integers are big-endian.
+//! The parts of a backup's file (docs/reference/formats.md). Integers are big-endian.
 //!
 //! ```text
 //! "WBAK" ‖ version u32 ‖ part(header) ‖ part(body piece)… ‖ part()

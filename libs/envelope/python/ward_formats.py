@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Ward's formats in a second language, written from docs/format.md alone: what Ward archived can be
+"""Ward's formats in a second language, written from docs/reference/formats.md alone: what Ward archived can be
 read, and what it reads can be written, without Ward.
 
 Needs Python 3.11 and the package cryptography (any version with AESGCM). Keys come from a file,

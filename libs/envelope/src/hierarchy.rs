@@ -1,4 +1,4 @@
-//! The two derived keys of the key hierarchy (docs/format.md).
+//! The two derived keys of the key hierarchy (docs/reference/formats.md).
 
 use zeroize::Zeroizing;
 

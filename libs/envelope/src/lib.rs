@@ -1,7 +1,7 @@
 //! Ward's formats and secret types: sans-IO, without clock and runtime.
 //!
 //! This is the only crate that uses an AEAD or HKDF. Every format is defined byte by byte in
-//! `docs/format.md`; every key derivation is in one file, `derive.rs`, but that of HPKE, which is
+//! `docs/reference/formats.md`; every key derivation is in one file, `derive.rs`, but that of HPKE, which is
 //! RFC 9180's and in `hpke.rs`.
 //!
 //! ```text

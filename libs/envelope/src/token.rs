@@ -24,7 +24,7 @@ pub const PREFIX: &str = "wardj1.";
 const VERSION: u8 = 1;
 const WHAT: &str = "a join token";
 
-/// The numbers of the roles in a token (docs/format.md). Devices have none: their gateways request
+/// The numbers of the roles in a token (docs/reference/formats.md). Devices have none: their gateways request
 /// their certificates.
 pub mod role {
     /// A node of the cluster.

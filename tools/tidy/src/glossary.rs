@@ -6,7 +6,7 @@ use crate::Finding;
 use crate::tree::File;
 
 /// Where terms are defined, as `* **Term**: …`.
-const GLOSSARY: &str = "docs/glossary.md";
+const GLOSSARY: &str = "docs/reference/glossary.md";
 
 /// Finds terms that are defined again.
 pub fn check(files: &[File]) -> Vec<Finding> {

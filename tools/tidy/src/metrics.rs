@@ -17,7 +17,7 @@ const TEXTS: [(&str, &[&str]); 3] = [
 
 const RULES: &str = "deploy/monitoring/ward.rules.yml";
 const RULE_TESTS: &str = "deploy/monitoring/ward.rules.test.yml";
-const MANUAL: &str = "docs/monitoring.md";
+const MANUAL: &str = "docs/operate/monitoring.md";
 
 /// Finds metrics without a text, names without a metric, and alarms without a tested rule.
 pub fn check(files: &[File]) -> Vec<Finding> {

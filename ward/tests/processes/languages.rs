@@ -1,4 +1,4 @@
-//! The programs of docs/other-languages.md, as a reader types them: clients of the gRPC contract
+//! The programs of docs/keys/clients.md, as a reader types them: clients of the gRPC contract
 //! with the usual libraries of their languages, which know nothing of Ward.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::harness::{Stack, skip, succeeded};
 
-const PAGE: &str = include_str!("../../../docs/other-languages.md");
+const PAGE: &str = include_str!("../../../docs/keys/clients.md");
 const PROTOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/proto");
 
 /// The programs of the page by their files' names: blocks whose info string is `LANGUAGE NAME`.

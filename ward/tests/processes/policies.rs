@@ -1,5 +1,5 @@
 //! An application may do what a policy permits, as soon as it is put: the example of
-//! docs/policies.md, put by an operator.
+//! docs/keys/access.md, put by an operator.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -10,9 +10,9 @@ use crate::archive::{listed, message, send_messages};
 use crate::harness::{Stack, WARD, free_address, refused, succeeded, wait_for};
 use crate::servers::Server;
 
-/// The policy that docs/policies.md writes to a file.
+/// The policy that docs/keys/access.md writes to a file.
 fn example() -> String {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/policies.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/keys/access.md");
     let page = std::fs::read_to_string(page).unwrap();
     let (_, from) = page.split_once("cat > portal.cedar <<'END'\n").unwrap();
     let (example, _) = from.split_once("END\n").unwrap();

@@ -336,7 +336,7 @@ fn a_node_with_a_token_alone_starts_and_opens_backups() {
     );
     nodes.json(&["backup", "verify", &file, "--config", &config]);
 
-    let manual = include_str!("../../../docs/seals.md");
+    let manual = include_str!("../../../docs/operate/cluster.md");
     let (_, example) = manual.rsplit_once("```toml").unwrap();
     let (example, out) = (example.split("```").next().unwrap(), nodes.text("restored"));
     let example = example

@@ -193,7 +193,7 @@ async fn send_and_expect(
     Ok(())
 }
 
-/// Opens a flow as an edge does (docs/tunnel.md).
+/// Opens a flow as an edge does (gateway-proxy/TUNNEL.md).
 async fn open(mut tls: TlsStream<TcpStream>) -> Result<(), String> {
     let text = |text: &str| [&[text.len() as u8], text.as_bytes()].concat();
     let body = [

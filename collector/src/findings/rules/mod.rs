@@ -1,4 +1,4 @@
-//! The rules, one in each file; `evidence` has what they share. docs/hygiene.md describes them.
+//! The rules, one in each file; `evidence` has what they share. docs/devices/findings.md describes them.
 
 mod advisory;
 mod archive_gap;
@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn the_manual_describes_each_rule() {
-        let manual = include_str!("../../../../docs/hygiene.md");
+        let manual = include_str!("../../../../docs/devices/findings.md");
         for rule in RULES.iter().filter(|it| it.name != advisory::RULE.name) {
             assert!(
                 manual.contains(&format!("| `{}`", rule.name)),

@@ -10,7 +10,7 @@ use crate::state::Sealed;
 pub struct SealWrap {
     /// Which seal, `file` for instance.
     pub seal: String,
-    /// The sealed record (docs/format.md), purpose root wrap. It needs no revision here: a former
+    /// The sealed record (docs/reference/formats.md), purpose root wrap. It needs no revision here: a former
     /// root does not open the key ring.
     #[serde(with = "serde_bytes")]
     pub record: Vec<u8>,

@@ -1,5 +1,5 @@
 //! Reads an archive's ledger: which segments were ever closed and deleted, in a chain that the KMS
-//! has followed (docs/format.md, "Ledger").
+//! has followed (docs/reference/formats.md, "Ledger").
 
 use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};

@@ -150,7 +150,7 @@ impl Archive {
 /// A segment that is lost, or none any more, is not what was signed.
 const NOT_SIGNED: [io::ErrorKind; 2] = [io::ErrorKind::InvalidData, io::ErrorKind::NotFound];
 
-/// No signature's file is longer: docs/format.md.
+/// No signature's file is longer: docs/reference/formats.md.
 const SIGNATURE_BYTES_MAX: u64 = 1_024;
 
 fn is_signed_by(signed: &SignedStatement, key: &PublicKey) -> bool {

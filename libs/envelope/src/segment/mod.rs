@@ -1,5 +1,5 @@
 //! Archive segments and their side-cars: what the core gateway writes and the client library
-//! reads (docs/format.md, "Archive segment").
+//! reads (docs/reference/formats.md, "Archive segment").
 //!
 //! ```text
 //! <sequence>.seg    header ‖ entry ‖ entry ‖ …        append-only; a torn tail is cut off

@@ -344,7 +344,7 @@ fn with_exposure(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
              not protect or archive."
         );
         let advice = format!(
-            "Route the server's passive ports as {service}-data-PORT (docs/devices.md, FTP)."
+            "Route the server's passive ports as {service}-data-PORT (docs/devices/network.md, FTP)."
         );
         return diagnosis.with_note(&note, &advice);
     }

@@ -152,7 +152,7 @@ pub(crate) fn is_collector(config: &Path) -> bool {
     table.is_ok_and(|table| table.get("listen").is_some_and(toml::Value::is_str))
 }
 
-/// Where docs/install.md keeps everything.
+/// Where docs/start/install.md keeps everything.
 const FOLDER: &str = "/var/lib/ward";
 /// 2026-01-01: no certificate of Ward is older.
 const BEFORE_WARD_MS: u64 = 1_767_225_600_000;

@@ -238,10 +238,10 @@ fn read(file: &File, bytes_max: usize) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The position of the segment's id in a segment and in its side-car (docs/format.md).
+/// The position of the segment's id in a segment and in its side-car (docs/reference/formats.md).
 const SEGMENT_ID: std::ops::Range<usize> = 8..24;
 
-/// No signature's file is longer (docs/format.md).
+/// No signature's file is longer (docs/reference/formats.md).
 const SIGNATURE_BYTES_MAX: usize = 1_024;
 
 /// Bytes that are compared at once.

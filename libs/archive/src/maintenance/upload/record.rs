@@ -1,4 +1,4 @@
-//! What of a segment is in the store: the file `<n>.stored` beside it (docs/format.md).
+//! What of a segment is in the store: the file `<n>.stored` beside it (docs/reference/formats.md).
 
 use std::fs::File;
 use std::io;
