@@ -133,7 +133,10 @@ impl Config {
 }
 
 fn invalid(path: &Path, problem: &str) -> Error {
-    let message = format!("{}: {problem}; see docs/operate/collector.md", path.display());
+    let message = format!(
+        "{}: {problem}; see docs/operate/collector.md",
+        path.display()
+    );
     Error::new(Reason::InvalidArgument, message)
 }
 

@@ -41,9 +41,10 @@ impl Check<'_> {
             let is_late = !has_sent && (was_silent || self.is_late(id, device, 0));
             let is_silent = is_late && !self.is_excused(id, device, was_silent);
             if is_late {
-                needed = needed.max(match is_silent && !was_silent {
-                    true => AbsencesNeeded::Current,
-                    false => AbsencesNeeded::Recent,
+                needed = needed.max(if is_silent && !was_silent {
+                    AbsencesNeeded::Current
+                } else {
+                    AbsencesNeeded::Recent
                 });
             }
             if is_silent == was_silent {
@@ -105,9 +106,10 @@ impl Check<'_> {
         let periods = self.absences.get(id).into_iter().flatten();
         let begun = periods.filter(|period| period.start <= self.now_ms);
         let end_ms = begun.map(|period| period.end).max().unwrap_or(0);
-        match was_silent {
-            true => end_ms > self.now_ms || !is_expected(self.view, id),
-            false => !self.is_late(id, device, end_ms),
+        if was_silent {
+            end_ms > self.now_ms || !is_expected(self.view, id)
+        } else {
+            !self.is_late(id, device, end_ms)
         }
     }
 }

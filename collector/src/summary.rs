@@ -135,9 +135,10 @@ impl<'a> Summaries<'a> {
             certificates,
             ae_title: text(fact::DICOM_AE_TITLE),
             called_ae_title: text(fact::DICOM_CALLED_AE_TITLE),
-            reported_silent_since_ms: match device.silent_since_ms >= device.last_seen_ms {
-                true => device.silent_since_ms,
-                false => 0,
+            reported_silent_since_ms: if device.silent_since_ms >= device.last_seen_ms {
+                device.silent_since_ms
+            } else {
+                0
             },
         }
     }
@@ -184,9 +185,10 @@ fn open_refusal(device: &Device) -> Option<&v1::Event> {
         service, reason, ..
     } = event.refused.as_ref()?;
     // The flow of a refused message is itself open, and is seen until it has ended.
-    let since_ms = match reason == collector_api::refusal::MESSAGE_REFUSED {
-        true => event.time_ms + crate::limits::CLOCK_TOLERANCE_MS,
-        false => event.time_ms,
+    let since_ms = if reason == collector_api::refusal::MESSAGE_REFUSED {
+        event.time_ms + crate::limits::CLOCK_TOLERANCE_MS
+    } else {
+        event.time_ms
     };
     // In a loop each round is a flow that reaches its "server", and nothing comes back.
     let passed_ms = |conversation: &Conversation| match &conversation.answers {

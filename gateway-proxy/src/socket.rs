@@ -301,12 +301,12 @@ pub enum DeliveryState {
 /// The kernel's answer.
 pub fn sent(tcp: &TcpStream, user_timeout: Duration) -> io::Result<DeliveryState> {
     let progress = sys::tcp::progress(tcp)?;
-    Ok(match progress.in_flight {
-        true if progress.silent_for > user_timeout.max(PEER_TIMEOUT_MIN) => {
-            DeliveryState::Unanswered
-        }
-        true => DeliveryState::InFlight,
-        false => DeliveryState::Taken,
+    Ok(if !progress.in_flight {
+        DeliveryState::Taken
+    } else if progress.silent_for > user_timeout.max(PEER_TIMEOUT_MIN) {
+        DeliveryState::Unanswered
+    } else {
+        DeliveryState::InFlight
     })
 }
 

@@ -47,9 +47,10 @@ impl TryFrom<v1::Route> for Route {
             replay_kib: replay_kib.map_err(|_| "`replay_kib` is at most 65535")?,
             tcp_user_timeout_seconds: route.tcp_user_timeout_seconds,
         };
-        match route.allow.len() == rules {
-            true => Ok(route),
-            false => Err("`allow` names a rule twice; list its values together"),
+        if route.allow.len() == rules {
+            Ok(route)
+        } else {
+            Err("`allow` names a rule twice; list its values together")
         }
     }
 }

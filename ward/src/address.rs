@@ -14,9 +14,10 @@ pub(crate) fn parse(text: &str) -> Result<HostPort, String> {
         // One spelling of an address: it is a part of a service's name, which policies quote.
         return read(&format!("[{ip}]:{}", address.port()));
     }
-    match host.parse::<Ipv4Addr>().is_ok() || is_host_name(host) {
-        true => Ok(address),
-        false => Err(format!("`{host}` is neither an IP address nor a host name")),
+    if host.parse::<Ipv4Addr>().is_ok() || is_host_name(host) {
+        Ok(address)
+    } else {
+        Err(format!("`{host}` is neither an IP address nor a host name"))
     }
 }
 

@@ -171,9 +171,10 @@ impl Failure {
 
     /// What the process answers with.
     pub(crate) fn exit_code(&self) -> ExitCode {
-        match self.reason == Reason::NODE_REMOVED {
-            true => ExitCode::from(EXIT_REMOVED),
-            false => ExitCode::FAILURE,
+        if self.reason == Reason::NODE_REMOVED {
+            ExitCode::from(EXIT_REMOVED)
+        } else {
+            ExitCode::FAILURE
         }
     }
 }

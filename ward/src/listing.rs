@@ -16,9 +16,10 @@ pub(crate) fn sort<T>(items: &mut [T], key: Option<impl Fn(&T) -> String>, rever
 /// The last line of a list: `2 000 devices`, or `12 of 2 000 devices` where filters left some out.
 pub(crate) fn count_line(shown: usize, all: usize, noun: &str) -> String {
     let all_counted = counted(all as u64, noun);
-    match shown == all {
-        true => format!("{all_counted}\n"),
-        false => format!("{} of {all_counted}\n", grouped(shown as u64)),
+    if shown == all {
+        format!("{all_counted}\n")
+    } else {
+        format!("{} of {all_counted}\n", grouped(shown as u64))
     }
 }
 

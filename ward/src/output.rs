@@ -76,9 +76,10 @@ impl Stdout {
     /// Takes standard output.
     pub(crate) fn lock() -> Self {
         let out = io::stdout().lock();
-        match out.is_terminal() {
-            true => Self::Shown(Terminal::new(out)),
-            false => Self::Bytes(out),
+        if out.is_terminal() {
+            Self::Shown(Terminal::new(out))
+        } else {
+            Self::Bytes(out)
         }
     }
 
@@ -94,9 +95,10 @@ impl Stdout {
 
 /// Writes a stored text to the byte, so that its output can be stored again.
 pub(crate) fn stored(text: &str) -> Result<(), Failure> {
-    match io::stdout().is_terminal() {
-        true => write_data(visible(text).as_bytes()),
-        false => write_data(text.as_bytes()),
+    if io::stdout().is_terminal() {
+        write_data(visible(text).as_bytes())
+    } else {
+        write_data(text.as_bytes())
     }
 }
 
@@ -197,9 +199,12 @@ pub(crate) fn json(value: &impl Serialize) -> Result<String, Failure> {
     if !text.contains(is_obeyed) {
         return Ok(text);
     }
-    let letters = text.chars().map(|letter| match is_obeyed(letter) {
-        true => format!("\\u{:04x}", u32::from(letter)),
-        false => letter.to_string(),
+    let letters = text.chars().map(|letter| {
+        if is_obeyed(letter) {
+            format!("\\u{:04x}", u32::from(letter))
+        } else {
+            letter.to_string()
+        }
     });
     Ok(letters.collect())
 }

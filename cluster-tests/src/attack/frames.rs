@@ -38,9 +38,10 @@ impl FrameConnection {
         let tls = TlsConnector::from(Arc::new(config));
         let stream = tls.connect(server_name(), stream).await;
         let (reading, sending) = tokio::io::split(stream.expect("a handshake"));
-        let reading = match takes_answers {
-            true => Replies::Counted(sys::task::spawn("answers", count(reading))),
-            false => Replies::Unread(reading),
+        let reading = if takes_answers {
+            Replies::Counted(sys::task::spawn("answers", count(reading)))
+        } else {
+            Replies::Unread(reading)
         };
         let mut frames = Self { sending, reading };
         let greeting = [PREFACE, &frame(SETTINGS, 0, 0, &[])[..]].concat();

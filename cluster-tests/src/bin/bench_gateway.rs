@@ -88,9 +88,10 @@ impl Args {
 
     /// The products that are installed, each with the build of Ward for it.
     fn columns(&self) -> Vec<(Column, &Path)> {
-        let chosen = match self.peers.is_empty() {
-            true => &Peer::DEFAULT[..],
-            false => &self.peers,
+        let chosen = if self.peers.is_empty() {
+            &Peer::DEFAULT[..]
+        } else {
+            &self.peers
         };
         let column = |name: String, peer| Column {
             name,
@@ -299,9 +300,10 @@ impl Bench<'_> {
         let (runtime, length) = (self.runtime, self.args.common.duration());
         let pair = self.pair("new", &self.args.protocol, self.upstreams.echo.address)?;
         let warm_up = || runtime.block_on(load::new_flows(pair.address, 16, WARM_UP));
-        match self.peer.has_tls() {
-            true => handshake::expect_x25519(warm_up)?,
-            false => drop(warm_up()),
+        if self.peer.has_tls() {
+            handshake::expect_x25519(warm_up)?
+        } else {
+            drop(warm_up())
         }
         let before = usage::cpu_time(&pair.pids());
         let (flows, cut) = runtime.block_on(load::new_flows(pair.address, 16, length));

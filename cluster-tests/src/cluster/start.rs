@@ -26,9 +26,10 @@ impl Cluster {
             Some(bytes) => Some(self.create_machine(&name, &folder, bytes)?),
             None => None,
         };
-        let clock = match self.fault_support.clocks {
-            true => Some(self.create_clock(&name)?),
-            false => None,
+        let clock = if self.fault_support.clocks {
+            Some(self.create_clock(&name)?)
+        } else {
+            None
         };
         // Not the root of the disk: ext4 has its folder `lost+found` there.
         let home = folder.join("node");
@@ -129,9 +130,10 @@ impl Cluster {
     }
 
     fn create_machine(&self, name: &str, at: &Path, bytes: u64) -> Option<(Disk, BootId)> {
-        let make = match self.fault_support.failing_disks {
-            true => Disk::new_failing,
-            false => Disk::new,
+        let make = if self.fault_support.failing_disks {
+            Disk::new_failing
+        } else {
+            Disk::new
         };
         let disk = make(&self.root, name, at, bytes);
         if disk.is_none() {

@@ -44,9 +44,10 @@ impl Logs {
     pub fn missing(&self, calls: &[Call], disks_were_full: bool) -> Vec<Call> {
         let mut left = self.0.clone();
         let mut is_missing = |call: &&Call| {
-            let by = match call.context.is_empty() {
-                true => name(call.subject),
-                false => call.context.clone(),
+            let by = if call.context.is_empty() {
+                name(call.subject)
+            } else {
+                call.context.clone()
             };
             match left.get_mut(&(by, call.action().to_owned())) {
                 Some(count) if *count > 0 => {

@@ -105,9 +105,10 @@ impl<'a, M: Model> Search<'a, M> {
         while self.left > 0 {
             let event = &self.events[at - 1];
             if !event.is_end {
-                at = match self.linearize(at) {
-                    true => self.next[0],
-                    false => self.next[at],
+                at = if self.linearize(at) {
+                    self.next[0]
+                } else {
+                    self.next[at]
                 };
                 continue;
             }

@@ -106,9 +106,10 @@ fn copy(
     while let Ok(count @ 1..) = from.read(&mut buffer) {
         let bytes = &buffer[..count];
         let mut transcripts = all.lock().expect("no thread panicked");
-        match there {
-            true => transcripts[number].from_client.extend_from_slice(bytes),
-            false => transcripts[number].from_server.extend_from_slice(bytes),
+        if there {
+            transcripts[number].from_client.extend_from_slice(bytes)
+        } else {
+            transcripts[number].from_server.extend_from_slice(bytes)
         }
         drop(transcripts);
         if to.write_all(bytes).is_err() {

@@ -15,10 +15,10 @@ pub fn below(folder: &Path) -> Vec<PathBuf> {
     let entries = entries.unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     for entry in entries {
         let path = entry.expect("an entry").path();
-        match path.is_dir() {
-            true => found.extend(below(&path)),
-            false if path.is_file() => found.push(path),
-            false => {}
+        if path.is_dir() {
+            found.extend(below(&path));
+        } else if path.is_file() {
+            found.push(path);
         }
     }
     found

@@ -320,9 +320,10 @@ const EOT: u8 = 4;
 impl fmt::Display for Seen {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (there, back) = self.bytes;
-        let received = match self.is_complete {
-            true => "the same",
-            false => "the same until it closed",
+        let received = if self.is_complete {
+            "the same"
+        } else {
+            "the same until it closed"
         };
         write!(
             out,

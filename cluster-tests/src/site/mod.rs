@@ -168,9 +168,10 @@ impl Site {
             .map(|number| format!("device-{number}"))
             .collect();
         let names: Vec<&str> = ids.iter().map(String::as_str).collect();
-        let core = match archives {
-            true => self.core_with_archive("core", tunnel, upstream, &names),
-            false => settings::tunnel(tunnel) + &STREAM.service(upstream, &names),
+        let core = if archives {
+            self.core_with_archive("core", tunnel, upstream, &names)
+        } else {
+            settings::tunnel(tunnel) + &STREAM.service(upstream, &names)
         };
         self.start_gateway("core", "core", &core);
         let client = Client::open(self.operator()).expect("the operator's identity");

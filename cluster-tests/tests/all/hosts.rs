@@ -129,7 +129,10 @@ fn page_blocks(docs: &Path, page: &str) -> Vec<Block> {
 /// A block that names a host is run: its page is one of [`PAGES`].
 fn no_other_page_names_a_host(docs: &Path) {
     for page in files::below(docs) {
-        let name = page.strip_prefix(docs).expect("it is below").to_string_lossy();
+        let name = page
+            .strip_prefix(docs)
+            .expect("it is below")
+            .to_string_lossy();
         if name.ends_with(".md") && !PAGES.contains(&&*name) && name != WORST_DAY {
             let found = page_blocks(docs, &name);
             assert!(found.is_empty(), "name the page in PAGES: {found:?}");

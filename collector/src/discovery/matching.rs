@@ -126,9 +126,10 @@ impl<'a> Matcher<'a> {
     fn with_address(&self, address: IpAddr, host: &Host) -> (&[&'a Candidate<'a>], bool) {
         let [observed, routed] = [&self.by_address, &self.by_route]
             .map(|devices| devices.get(&address).map_or(&[][..], Vec::as_slice));
-        match routed.len() == 1 && !observed.iter().any(|it| is_at_the_same_time(it, host)) {
-            true => (routed, true),
-            false => (observed, false),
+        if routed.len() == 1 && !observed.iter().any(|it| is_at_the_same_time(it, host)) {
+            (routed, true)
+        } else {
+            (observed, false)
         }
     }
 

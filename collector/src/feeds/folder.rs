@@ -109,9 +109,10 @@ impl FolderFile {
         let limit = FILE_BYTES_MAX as u64 + 1;
         let read = File::open(&self.path).and_then(|it| it.take(limit).read_to_end(&mut content));
         read.map_err(|error| format!("it cannot be read: {error}"))?;
-        match content.len() > FILE_BYTES_MAX {
-            true => Err(too_large()),
-            false => Ok(content),
+        if content.len() > FILE_BYTES_MAX {
+            Err(too_large())
+        } else {
+            Ok(content)
         }
     }
 

@@ -134,9 +134,10 @@ impl Evaluation<'_> {
 
     fn reserve(&mut self) -> bool {
         let fits = self.free > 0;
-        match fits {
-            true => self.free -= 1,
-            false => self.update.dropped += 1,
+        if fits {
+            self.free -= 1
+        } else {
+            self.update.dropped += 1
         }
         fits
     }

@@ -67,9 +67,10 @@ fn state_rank(name: &str) -> usize {
 }
 
 fn level(finding: &Finding, scores: Scores) -> u8 {
-    match scores.known_exploited || scores.epss >= Some(EPSS_LIKELY) {
-        true => u8::MAX,
-        false => Severity::named(&finding.severity) as u8,
+    if scores.known_exploited || scores.epss >= Some(EPSS_LIKELY) {
+        u8::MAX
+    } else {
+        Severity::named(&finding.severity) as u8
     }
 }
 

@@ -50,9 +50,10 @@ impl Scores {
     }
 
     fn worst(self) -> &'static str {
-        match self.known_exploited {
-            true => KEV,
-            false => self.severity().as_str(),
+        if self.known_exploited {
+            KEV
+        } else {
+            self.severity().as_str()
         }
     }
 }
@@ -99,8 +100,9 @@ pub(super) fn worst_on<'a>(finding: &'a Finding, device: &Occurrence) -> &'a str
         return &finding.worst;
     };
     let all = advisory.vulnerabilities.iter();
-    match all.len() == device.vulnerability_ids.len() {
-        true => &finding.worst,
-        false => Scores::of(all.filter(|it| device.vulnerability_ids.contains(&it.id))).worst(),
+    if all.len() == device.vulnerability_ids.len() {
+        &finding.worst
+    } else {
+        Scores::of(all.filter(|it| device.vulnerability_ids.contains(&it.id))).worst()
     }
 }

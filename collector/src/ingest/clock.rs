@@ -79,9 +79,10 @@ impl Clock {
     }
 
     fn shift_ms(self) -> i64 {
-        match self.offset_ms.unsigned_abs() > CLOCK_TOLERANCE_MS {
-            true => -self.offset_ms,
-            false => 0,
+        if self.offset_ms.unsigned_abs() > CLOCK_TOLERANCE_MS {
+            -self.offset_ms
+        } else {
+            0
         }
     }
 }

@@ -146,9 +146,10 @@ impl Ingest<'_> {
             let message = format!("{device_id} is seen for the first time.");
             self.push(self.event(event::DEVICE_NEW, device_id, message), [""; 3]);
         }
-        let message = match reverse {
-            false => format!("{device_id} talks to {service} ({protocol}) for the first time."),
-            true => format!("{service} connects to {device_id} ({protocol}) for the first time."),
+        let message = if reverse {
+            format!("{service} connects to {device_id} ({protocol}) for the first time.")
+        } else {
+            format!("{device_id} talks to {service} ({protocol}) for the first time.")
         };
         let event = self.event(event::CONVERSATION_NEW, device_id, message);
         self.push(event, [service, "", ""]);

@@ -281,9 +281,10 @@ impl Ingest<'_> {
             return;
         }
         self.reporter.ignored_event_ms = self.now_ms;
-        let why = match self.tally.has_unserved {
-            true => "about devices or services that it does not serve",
-            false => "malformed",
+        let why = if self.tally.has_unserved {
+            "about devices or services that it does not serve"
+        } else {
+            "malformed"
         };
         let gateway = self.scope.gateway;
         let message = format!("Records of {gateway} were ignored: they are {why}.");

@@ -97,9 +97,10 @@ impl Ingest<'_> {
     /// Records the start of a gateway.
     pub(super) fn started(&mut self, started: &GatewayStarted) {
         let (gateway, version) = (self.scope.gateway, validate::label(&started.version));
-        let crash = match started.after_crash {
-            true => " after a crash; traffic just before it may not be counted",
-            false => "",
+        let crash = if started.after_crash {
+            " after a crash; traffic just before it may not be counted"
+        } else {
+            ""
         };
         let message = format!("{gateway} (version {version}) has started{crash}.");
         let event = self.event(event::GATEWAY_STARTED, "", message);

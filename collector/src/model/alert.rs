@@ -44,9 +44,10 @@ impl Alert {
     /// A scan's result lasts until another contradicts it. An event of a log ages from its import,
     /// so that those of an old file are seen too.
     pub(crate) fn is_current(&self, now_ms: u64) -> bool {
-        match self.is_of_scan() {
-            true => self.closed_ms <= self.last_seen_ms,
-            false => now_ms.saturating_sub(self.stored_ms) < ALERT_CURRENT_MS,
+        if self.is_of_scan() {
+            self.closed_ms <= self.last_seen_ms
+        } else {
+            now_ms.saturating_sub(self.stored_ms) < ALERT_CURRENT_MS
         }
     }
 
@@ -60,9 +61,10 @@ impl Alert {
 
     /// Adds another record of the same alert: the first has the peer, the last all else.
     pub(super) fn merge(&mut self, other: Self) {
-        let first = match other.first_seen_ms < self.first_seen_ms {
-            true => (other.first_seen_ms, other.peer, other.is_source),
-            false => (self.first_seen_ms, self.peer, self.is_source),
+        let first = if other.first_seen_ms < self.first_seen_ms {
+            (other.first_seen_ms, other.peer, other.is_source)
+        } else {
+            (self.first_seen_ms, self.peer, self.is_source)
         };
         if other.last_seen_ms > self.last_seen_ms {
             let closed_ms = self.closed_ms;

@@ -77,12 +77,13 @@ pub async fn run(config: Config, stop: impl Future<Output = ()>) -> Result<(), E
 
 async fn bind(address: SocketAddr) -> Result<TcpListener, Error> {
     TcpListener::bind(address).await.map_err(|error| {
-        let (reason, remedy) = match error.kind() == io::ErrorKind::AddrInUse {
-            true => (
+        let (reason, remedy) = if error.kind() == io::ErrorKind::AddrInUse {
+            (
                 Reason::PortInUse,
                 "stop the program that has it, or choose another port",
-            ),
-            false => (Reason::InvalidArgument, "choose an address of this host"),
+            )
+        } else {
+            (Reason::InvalidArgument, "choose an address of this host")
         };
         Error::new(
             reason,

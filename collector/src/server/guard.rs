@@ -80,9 +80,10 @@ impl GuardLayer {
             let own = own.filter(|_| self.collector.directory.view().is_none());
             return Err(own.map_or(error, |own| Error::new(Reason::Unavailable, own)));
         }
-        let limiter = match action == CollectorAction::ReadObservations {
-            true => &self.reads,
-            false => &self.writes,
+        let limiter = if action == CollectorAction::ReadObservations {
+            &self.reads
+        } else {
+            &self.writes
         };
         Ok(limiter.acquire(peer.id.clone()).await)
     }

@@ -122,9 +122,12 @@ pub(crate) fn destinations(
     }
     let mut checked: Vec<DestinationConfig> = Vec::new();
     for section in sections {
-        let distinct = |it: DestinationConfig| match checked.iter().any(|to| to.collides(&it)) {
-            true => Err("another table has the same `name` or `file`".to_owned()),
-            false => Ok(it),
+        let distinct = |it: DestinationConfig| {
+            if checked.iter().any(|to| to.collides(&it)) {
+                Err("another table has the same `name` or `file`".to_owned())
+            } else {
+                Ok(it)
+            }
         };
         match section.checked(folder).and_then(distinct) {
             Ok(destination) => checked.push(destination),
@@ -264,8 +267,9 @@ impl DestinationConfig {
 }
 
 fn seconds(name: &str, seconds: u64) -> Result<Duration, String> {
-    match SECONDS.contains(&seconds) {
-        true => Ok(Duration::from_secs(seconds)),
-        false => Err(format!("`{name}` must be from 1 to {}", SECONDS.end())),
+    if SECONDS.contains(&seconds) {
+        Ok(Duration::from_secs(seconds))
+    } else {
+        Err(format!("`{name}` must be from 1 to {}", SECONDS.end()))
     }
 }

@@ -65,9 +65,10 @@ impl Siem {
             AbortOnDrop(sys::task::spawn("siem", delivery.run()))
         };
         let _tasks: Vec<_> = self.destinations.iter().map(start).collect();
-        match self.destinations.iter().any(|it| it.config.has_audit()) {
-            true => self.audit_logs.follow(cluster).await,
-            false => std::future::pending().await,
+        if self.destinations.iter().any(|it| it.config.has_audit()) {
+            self.audit_logs.follow(cluster).await
+        } else {
+            std::future::pending().await
         }
     }
 

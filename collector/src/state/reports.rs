@@ -96,9 +96,10 @@ impl Collector {
         if tally.has_unserved && !is_view_new {
             return Ok(None);
         }
-        match changes.needs_commit() {
-            true => self.commit(&mut writer, changes, report.received_ms)?,
-            false => self.observations_mut(&mut writer).apply(changes),
+        if changes.needs_commit() {
+            self.commit(&mut writer, changes, report.received_ms)?
+        } else {
+            self.observations_mut(&mut writer).apply(changes)
         }
         if role == GatewayRole::Edge {
             ingest::activity(&mut self.observations_mut(&mut writer), &view, report);

@@ -96,9 +96,10 @@ impl Collector {
 
     fn report_deletion(&self, writer: &mut Writer, deleted: &str, now_ms: u64) {
         metrics::counter!("ward_collector_early_deletions_total").increment(1);
-        let cause = match locked(&self.health).usage.capacity_bytes < self.store_bytes_max {
-            true => "The store's disk is full; free some space",
-            false => "The store is full; raise `store_max_mib`",
+        let cause = if locked(&self.health).usage.capacity_bytes < self.store_bytes_max {
+            "The store's disk is full; free some space"
+        } else {
+            "The store is full; raise `store_max_mib`"
         };
         let message = format!("{cause}. Deleted early: {deleted}.");
         let mut changes = {

@@ -20,15 +20,16 @@ impl Reader {
         daily: bool,
         period_ms: &RangeInclusive<u64>,
     ) -> Result<Vec<TrafficPoint>, Error> {
-        let (select, step_ms) = match daily {
-            true => (
+        let (select, step_ms) = if daily {
+            (
                 "SELECT * FROM days WHERE day = ? AND conversation = ?",
                 DAY_MS,
-            ),
-            false => (
+            )
+        } else {
+            (
                 "SELECT * FROM hours WHERE hour = ? AND conversation = ?",
                 HOUR_MS,
-            ),
+            )
         };
         self.read(|transaction| {
             let mut select = transaction.prepare_cached(select)?;

@@ -227,9 +227,10 @@ fn save_meta(transaction: &Transaction<'_>, meta: &Meta) -> rusqlite::Result<()>
 }
 
 fn io_failed(path: &Path, error: &io::Error) -> Error {
-    let (reason, remedy) = match sys::file::is_full(error) {
-        true => (Reason::StorageFull, "free some space"),
-        false => (Reason::Storage, "check the path and its owner"),
+    let (reason, remedy) = if sys::file::is_full(error) {
+        (Reason::StorageFull, "free some space")
+    } else {
+        (Reason::Storage, "check the path and its owner")
     };
     let message = format!("cannot use {} ({error}): {remedy}", path.display());
     Error::new(reason, message)

@@ -180,9 +180,10 @@ impl DeviceAccess {
         if let Some(live) = self.state().flows.get_mut(&id) {
             live.peer = Some(Arc::clone(peer));
         }
-        match self.former.refuses(peer) {
-            true => Err(DenyReason::Denied),
-            false => Ok(()),
+        if self.former.refuses(peer) {
+            Err(DenyReason::Denied)
+        } else {
+            Ok(())
         }
     }
 
@@ -305,9 +306,10 @@ impl DeviceAccess {
             return Err(DenyReason::Contained);
         }
         let gateway = containment.gateway.as_deref();
-        match self.authorizer.authorize(&self.device, gateway, target) {
-            true => Ok(()),
-            false => Err(DenyReason::Denied),
+        if self.authorizer.authorize(&self.device, gateway, target) {
+            Ok(())
+        } else {
+            Err(DenyReason::Denied)
         }
     }
 

@@ -105,18 +105,20 @@ impl FlowAuthorizer {
 
 impl Current {
     fn depends_on_time(&self, plaintext: bool) -> bool {
-        match plaintext {
-            true => self.policies.plaintext_depends_on_time(),
-            false => self.policies.depends_on_time(),
+        if plaintext {
+            self.policies.plaintext_depends_on_time()
+        } else {
+            self.policies.depends_on_time()
         }
     }
 
     fn permit(&self, key: DecisionKey) -> bool {
         let plaintext = key.target.plaintext;
         let now_ms = sys::clock::wall_ms().max(self.ends.passed_ms(sys::clock::boottime()));
-        let second = match self.depends_on_time(plaintext) {
-            true => now_ms / 1_000,
-            false => 0,
+        let second = if self.depends_on_time(plaintext) {
+            now_ms / 1_000
+        } else {
+            0
         };
         let cache = if plaintext {
             &self.plain
@@ -133,9 +135,10 @@ impl Current {
             protocol: key.target.protocol.as_str(),
             now_ms,
         };
-        let decision = match plaintext {
-            true => self.policies.decide_plain(&flow),
-            false => self.policies.decide(&flow),
+        let decision = if plaintext {
+            self.policies.decide_plain(&flow)
+        } else {
+            self.policies.decide(&flow)
         };
         let permitted = decision.ruling == DecisionOutcome::Allowed;
         with_cache(cache, second, |all| {

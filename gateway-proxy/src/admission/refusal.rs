@@ -134,9 +134,10 @@ impl RejectReason {
 
     /// The same of a flow from a server: what it connects to is the device.
     pub(crate) fn reported_in_reverse(self) -> &'static str {
-        match self == Self::UpstreamRefused || self == Self::UpstreamUnreachable {
-            true => refusal::DEVICE_UNREACHABLE,
-            false => self.reported(),
+        if self == Self::UpstreamRefused || self == Self::UpstreamUnreachable {
+            refusal::DEVICE_UNREACHABLE
+        } else {
+            self.reported()
         }
     }
 

@@ -189,9 +189,10 @@ impl fmt::Display for ConfigChange {
         if !self.details.is_empty() {
             write!(out, ": {}", self.details)?;
         }
-        match self.needs_restart {
-            true => out.write_str(" (needs a restart)"),
-            false => Ok(()),
+        if self.needs_restart {
+            out.write_str(" (needs a restart)")
+        } else {
+            Ok(())
         }
     }
 }
@@ -242,9 +243,10 @@ fn members(now: &[Value], next: &[Value]) -> String {
             write!(text, "{space}{sign}{}", shown(Some(value))).unwrap_or_default();
         }
     }
-    match text.is_empty() {
-        true => "in another order".to_owned(),
-        false => text,
+    if text.is_empty() {
+        "in another order".to_owned()
+    } else {
+        text
     }
 }
 

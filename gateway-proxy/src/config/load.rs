@@ -58,10 +58,11 @@ impl LoadedConfig {
 
 impl ConfigErrors {
     fn or(first: ConfigError, all: Vec<ConfigError>) -> Self {
-        match all.is_empty() {
+        if all.is_empty() {
             // It was changed meanwhile.
-            true => Self::from(first),
-            false => Self(all),
+            Self::from(first)
+        } else {
+            Self(all)
         }
     }
 }

@@ -42,12 +42,13 @@ pub(super) fn not_admitted(services: &Services, device: &DeviceId, open: &Open, 
         }
         // Otherwise it is a policy.
         if why == RejectReason::Denied && services.find(device, open).err() == Some(why) {
-            refusal.detail = match service.devices.contains(device) {
-                true => format!(
+            refusal.detail = if service.devices.contains(device) {
+                format!(
                     "the service speaks {}, not {}",
                     service.protocol, open.protocol
-                ),
-                false => "the service does not list the device".to_owned(),
+                )
+            } else {
+                "the service does not list the device".to_owned()
             };
         }
         refusal

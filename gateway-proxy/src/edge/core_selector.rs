@@ -96,9 +96,10 @@ impl<'a> Iterator for Candidates<'a> {
         self.had_full_timeout |= is_left;
         Some(Candidate {
             pool,
-            timeout: match is_left {
-                true => pool.timeouts().handshake,
-                false => CORE_TIMEOUT,
+            timeout: if is_left {
+                pool.timeouts().handshake
+            } else {
+                CORE_TIMEOUT
             },
             options: OpenOptions {
                 may_be_rejected: !is_last

@@ -290,9 +290,10 @@ async fn renew_when_due<F: Future<Output = ()>>(
         if is_due() {
             renew().await;
         }
-        pause = match is_due() {
-            true => (pause * 2).min(CERTIFICATE_RETRY_MAX),
-            false => often,
+        pause = if is_due() {
+            (pause * 2).min(CERTIFICATE_RETRY_MAX)
+        } else {
+            often
         };
     }
 }
@@ -376,9 +377,10 @@ impl DeviceCertificate {
             tracing::warn!(device = %self.device, reason = %error.reason(),
                 "new certificate of the device in use, but not stored; a restart loses it: {error}");
         }
-        let origin = match self.is_expired_at_a_core() {
-            true => Origin::IssuedAfterRefusal,
-            false => Origin::Issued,
+        let origin = if self.is_expired_at_a_core() {
+            Origin::IssuedAfterRefusal
+        } else {
+            Origin::Issued
         };
         *self.age() = Age {
             since: sys::clock::boottime(),

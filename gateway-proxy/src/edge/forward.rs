@@ -239,11 +239,12 @@ impl ForwardToCore {
             report::offered(&self.route, connection, &ended);
         }
         // Boxed: few flows wait in this call.
-        match hold.concerns(&ended)
+        if hold.concerns(&ended)
             && Box::pin(hold.again(&ended, &mut connection.local, &self.cores)).await
         {
-            true => ControlFlow::Continue(()),
-            false => ControlFlow::Break(ended),
+            ControlFlow::Continue(())
+        } else {
+            ControlFlow::Break(ended)
         }
     }
 

@@ -292,9 +292,10 @@ impl CopyDirection {
         context: &mut Context<'_>,
     ) -> Poll<io::Result<()>> {
         let waiting = &self.buffer[self.waits.clone()];
-        let sent = match self.is_urgent {
-            true => to.poll_send_urgent(context, waiting[0]),
-            false => to.poll_send(context, waiting),
+        let sent = if self.is_urgent {
+            to.poll_send_urgent(context, waiting[0])
+        } else {
+            to.poll_send(context, waiting)
         };
         self.waits.start += ready!(sent)?;
         Poll::Ready(Ok(()))

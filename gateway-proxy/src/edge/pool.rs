@@ -112,9 +112,10 @@ impl CoreConnector {
         let rank = self.health.rank(self.turn);
         let refused = *self.refused();
         let is_refusing = refused.is_some_and(|refused| refused.elapsed() < CORE_REFUSAL_TIME);
-        match is_refusing {
-            true => rank.max(HealthRank::Rejecting),
-            false => rank,
+        if is_refusing {
+            rank.max(HealthRank::Rejecting)
+        } else {
+            rank
         }
     }
 
@@ -288,9 +289,10 @@ impl TunnelPool {
     /// Keeps a tunnel whose flow has finished; in the place of the oldest when there are too many,
     /// or too few descriptors for others.
     pub(super) fn check_in(&self, tunnel: Box<Tunnel>, made: TunnelGeneration) {
-        let slot = match fd_pressure::is_active() {
-            true => self.evict_oldest().or_else(|| self.connector.count()),
-            false => self.connector.count().or_else(|| self.evict_oldest()),
+        let slot = if fd_pressure::is_active() {
+            self.evict_oldest().or_else(|| self.connector.count())
+        } else {
+            self.connector.count().or_else(|| self.evict_oldest())
         };
         match slot {
             Some(counted) if tunnel.is_idle() => {
@@ -399,9 +401,10 @@ impl TunnelPool {
         let tls = self.connector.credentials.current();
         let current = tls.map(|tls| self.connector.made(&tls));
         // Each tunnel keeps descriptors here and at the core from others.
-        let age_max = match fd_pressure::is_active() {
-            true => Duration::ZERO,
-            false => IDLE_TUNNEL_AGE_MAX,
+        let age_max = if fd_pressure::is_active() {
+            Duration::ZERO
+        } else {
+            IDLE_TUNNEL_AGE_MAX
         };
         let mut state = self.state();
         let since_flow = state.last_flow.map(|last| now.duration_since(last));

@@ -180,9 +180,10 @@ impl TunnelSource for ResumeClient {
                 // request.
                 let has_another = self.has_another(begun);
                 let is_held = begun.elapsed() < self.pool.timeouts().resume_hold;
-                let limit = match is_held {
-                    true => RESUME_TRY_TIMEOUT,
-                    false => self.pool.timeouts().handshake,
+                let limit = if is_held {
+                    RESUME_TRY_TIMEOUT
+                } else {
+                    self.pool.timeouts().handshake
                 };
                 match timeout(limit, self.request_resume(delivered)).await {
                     Ok(Ok(joined)) => {

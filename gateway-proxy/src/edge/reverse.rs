@@ -124,9 +124,10 @@ impl OfferedTunnel {
             self.pool.connector().set_expired(self.made, true);
         }
         // A core that does not accept the offer gets the next one after a pause.
-        let pause = match self.works {
-            true => OFFER_RETRY_INTERVAL,
-            false => self.reverse.health.offer_ended(&self.reverse.route, &error),
+        let pause = if self.works {
+            OFFER_RETRY_INTERVAL
+        } else {
+            self.reverse.health.offer_ended(&self.reverse.route, &error)
         };
         if slot.is_some() {
             rest(pause, &self.drain).await;

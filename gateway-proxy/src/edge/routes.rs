@@ -54,9 +54,12 @@ impl EdgeRoutes {
                 return Arc::clone(connector);
             }
             let health = healths.entry(core.clone());
-            let health = health.or_insert_with(|| match is_start {
-                true => CoreHealth::new(core.clone()),
-                false => CoreHealth::joining(core.clone()),
+            let health = health.or_insert_with(|| {
+                if is_start {
+                    CoreHealth::new(core.clone())
+                } else {
+                    CoreHealth::joining(core.clone())
+                }
             });
             let new =
                 || CoreConnector::new(device, credentials, Arc::clone(health), Timeouts::default());

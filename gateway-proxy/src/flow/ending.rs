@@ -96,9 +96,10 @@ impl FlowEnd {
             | Self::NoAnswer
             | Self::Revoked(_) => false,
         };
-        match is_truncated {
-            true => StallLimit::WhileAlive,
-            false => StallLimit::Short,
+        if is_truncated {
+            StallLimit::WhileAlive
+        } else {
+            StallLimit::Short
         }
     }
 

@@ -148,9 +148,10 @@ impl Flow<'_> {
             .queue(self.number, &ControlFrame::Abort { reason });
         if queued.is_ok() {
             poll_fn(|context| {
-                match self.flush(context).is_err() || self.poll_receipts(context).is_err() {
-                    true => Poll::Ready(()),
-                    false => Poll::Pending,
+                if self.flush(context).is_err() || self.poll_receipts(context).is_err() {
+                    Poll::Ready(())
+                } else {
+                    Poll::Pending
                 }
             })
             .await;

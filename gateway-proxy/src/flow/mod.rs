@@ -140,9 +140,10 @@ pub(crate) fn run_opening(
     options: OpenOptions,
 ) -> impl Future<Output = FlowResult> {
     let (mut flow, next_tunnel) = Flow::new(parts, taps, LocalSide::Device);
-    let timeout = match options.has_others {
-        true => OPEN_CHECK_TIMEOUT,
-        false => options.timeout,
+    let timeout = if options.has_others {
+        OPEN_CHECK_TIMEOUT
+    } else {
+        options.timeout
     };
     flow.unanswered = Some(Timer::after(timeout));
     flow.options = options;
@@ -171,10 +172,11 @@ async fn run(mut flow: Box<Flow<'_>>, next_tunnel: &mut dyn TunnelSource) -> Flo
             break ending;
         }
     };
-    let ending = match ending.may_linger() {
+    let ending = if ending.may_linger() {
         // Boxed, as above.
-        true => Box::pin(flow.linger(ending)).await,
-        false => ending,
+        Box::pin(flow.linger(ending)).await
+    } else {
+        ending
     };
     flow.report(ending)
 }
@@ -187,9 +189,10 @@ impl<'a> Flow<'a> {
         side: LocalSide,
     ) -> (Box<Self>, &'a mut dyn TunnelSource) {
         let is_edge = side == LocalSide::Device;
-        let (outbound, inbound) = match is_edge {
-            true => (taps.to_service, taps.to_device),
-            false => (taps.to_device, taps.to_service),
+        let (outbound, inbound) = if is_edge {
+            (taps.to_service, taps.to_device)
+        } else {
+            (taps.to_device, taps.to_service)
         };
         let replay_bytes = usize::from(parts.replay_kib) * 1024;
         let [sending, waiting] = [(); 2].map(|()| MemoryReservation::of(parts.guard.memory()));
@@ -213,9 +216,10 @@ impl<'a> Flow<'a> {
                 // A device that is reset can connect again, over another core.
                 _ => PEER_TIMEOUT_MIN,
             },
-            tunnel_stall_limit: match is_edge {
-                true => StallLimit::Core,
-                false => StallLimit::Short,
+            tunnel_stall_limit: if is_edge {
+                StallLimit::Core
+            } else {
+                StallLimit::Short
             },
             liveness_timer: None,
             watched: 0,

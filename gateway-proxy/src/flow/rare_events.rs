@@ -121,9 +121,10 @@ mod tests {
             events.poll(&Context::from_waker(task), &mut self.pending, |context| {
                 self.polls += 1;
                 self.waker = Some(context.waker().clone());
-                match self.is_ready {
-                    true => Poll::Ready(()),
-                    false => Poll::Pending,
+                if self.is_ready {
+                    Poll::Ready(())
+                } else {
+                    Poll::Pending
                 }
             })
         }

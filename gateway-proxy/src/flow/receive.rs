@@ -196,9 +196,10 @@ impl Flow<'_> {
     /// Waits until the tap has room for what waits for the local connection.
     pub(super) fn poll_capacity(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let flow = self.tunnel.inbox.flow();
-        match flow.is_some_and(|flow| !flow.data.is_empty()) {
-            true => self.inbound.poll_capacity(context),
-            false => Poll::Ready(()),
+        if flow.is_some_and(|flow| !flow.data.is_empty()) {
+            self.inbound.poll_capacity(context)
+        } else {
+            Poll::Ready(())
         }
     }
 

@@ -119,9 +119,10 @@ impl FlowRecord {
         if matches!(report.ending, FlowEnd::Finished) || state.to_service.min(state.to_device) > 0 {
             crate::flow::loops::record_answer(&info.device, &info.service);
         }
-        let line = match self.0.is_logged.swap(true, Ordering::Relaxed) {
-            true => Some(Line { left_out: None }),
-            false => empty_flow_line(info, &state, &report.ending),
+        let line = if self.0.is_logged.swap(true, Ordering::Relaxed) {
+            Some(Line { left_out: None })
+        } else {
+            empty_flow_line(info, &state, &report.ending)
         };
         if let Some(Line { left_out }) = line {
             log_flow_ended(info, &state, Some(report), left_out);

@@ -68,9 +68,10 @@ impl Flow<'_> {
         next_tunnel: &mut dyn TunnelSource,
         lost: TunnelError,
     ) -> Result<(), FlowEnd> {
-        let lost = match self.inbound.is_paused() && lost.is_path() {
-            true => self.drain_lost_tunnel(next_tunnel, lost).await?,
-            false => lost,
+        let lost = if self.inbound.is_paused() && lost.is_path() {
+            self.drain_lost_tunnel(next_tunnel, lost).await?
+        } else {
+            lost
         };
         if !self.may_resume(&lost) {
             return Err(FlowEnd::TunnelLost(lost));

@@ -194,9 +194,10 @@ fn bind_edge(
 }
 
 fn route_kind(transparent: bool) -> SocketKind {
-    match transparent {
-        true => SocketKind::Transparent,
-        false => SocketKind::Local,
+    if transparent {
+        SocketKind::Transparent
+    } else {
+        SocketKind::Local
     }
 }
 
@@ -224,9 +225,10 @@ fn bind_one(
     kind: SocketKind,
 ) -> Result<BoundListener, Error> {
     handed.listen(address, kind).map_err(|error| {
-        let reason = match error.kind() == io::ErrorKind::AddrInUse {
-            true => Reason::PortInUse,
-            false => Reason::InvalidArgument,
+        let reason = if error.kind() == io::ErrorKind::AddrInUse {
+            Reason::PortInUse
+        } else {
+            Reason::InvalidArgument
         };
         let remedy = match (error.kind(), kind) {
             (io::ErrorKind::AddrInUse, _) => port_remedy(handed, address),

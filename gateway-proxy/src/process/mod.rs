@@ -84,20 +84,17 @@ pub fn run(start: StartOptions) -> Result<(), Error> {
 
 async fn live(start: StartOptions) -> Result<(), Error> {
     let stop = sys::shutdown::requested(start.supervised);
-    let running = match start.take_over {
-        false => {
-            let lock = lock::take(&start.file.meant.state_dir)?;
-            let bound = BoundConfig::bind(start.file, start.machine, start.handed).await?;
-            let mut running = GatewayProcess::prepare(bound, start.supervised).await?;
-            running.begin(lock).await?;
-            running
-        }
-        true => {
-            Predecessor::find(&start.file)
-                .await?
-                .take_over(start)
-                .await?
-        }
+    let running = if start.take_over {
+        Predecessor::find(&start.file)
+            .await?
+            .take_over(start)
+            .await?
+    } else {
+        let lock = lock::take(&start.file.meant.state_dir)?;
+        let bound = BoundConfig::bind(start.file, start.machine, start.handed).await?;
+        let mut running = GatewayProcess::prepare(bound, start.supervised).await?;
+        running.begin(lock).await?;
+        running
     };
     running.run(stop).await
 }

@@ -204,9 +204,10 @@ fn text(value: Option<impl ToString>) -> String {
 
 /// As routes write it: one address has no prefix.
 fn network(network: &ipnet::IpNet) -> String {
-    match network.prefix_len() == network.max_prefix_len() {
-        true => network.addr().to_string(),
-        false => network.to_string(),
+    if network.prefix_len() == network.max_prefix_len() {
+        network.addr().to_string()
+    } else {
+        network.to_string()
     }
 }
 

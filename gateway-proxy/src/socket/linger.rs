@@ -45,9 +45,10 @@ pub async fn stalled(tcp: &TcpStream, stall_limit: StallLimit) {
     loop {
         sleep(CHECK_INTERVAL).await;
         let now = acknowledged();
-        stalled = match now == before {
-            true => stalled + CHECK_INTERVAL,
-            false => Duration::ZERO,
+        stalled = if now == before {
+            stalled + CHECK_INTERVAL
+        } else {
+            Duration::ZERO
         };
         before = now;
         let is_over = match stall_limit {

@@ -321,9 +321,10 @@ impl<'a> LocalStream<'a> {
     /// # Errors
     /// The kernel's answer.
     pub fn sent(&self) -> io::Result<DeliveryState> {
-        match self.is_over() {
-            true => Ok(DeliveryState::Taken),
-            false => super::sent(self.tcp, self.options.user_timeout),
+        if self.is_over() {
+            Ok(DeliveryState::Taken)
+        } else {
+            super::sent(self.tcp, self.options.user_timeout)
         }
     }
 

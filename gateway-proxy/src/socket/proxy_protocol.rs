@@ -183,9 +183,10 @@ pub(crate) fn header(
         }
         ProxyVersion::V2 => {
             let addresses = addresses.map_or(v2::Addresses::Unspecified, v2::Addresses::from);
-            let protocol = match addresses.is_empty() {
-                true => v2::Protocol::Unspecified,
-                false => v2::Protocol::Stream,
+            let protocol = if addresses.is_empty() {
+                v2::Protocol::Unspecified
+            } else {
+                v2::Protocol::Stream
             };
             let command = v2::Version::Two | v2::Command::Proxy;
             let header = v2::Builder::with_addresses(command, protocol, addresses);

@@ -96,13 +96,12 @@ async fn a_connection_counts_as_reset_once_nothing_of_it_is_unread() {
 async fn a_dropped_connection_is_reset_and_a_closed_one_is_not() {
     for (clean, early) in [(true, false), (false, false), (true, true), (false, true)] {
         let address = "127.0.0.1:0".parse().unwrap();
-        let listening = match early {
-            true => {
-                let tcp = listen_tunnels(address).unwrap();
-                let early = Some(SocketKind::Local);
-                BoundListener { tcp, early }
-            }
-            false => listen_local(address).unwrap().into(),
+        let listening = if early {
+            let tcp = listen_tunnels(address).unwrap();
+            let early = Some(SocketKind::Local);
+            BoundListener { tcp, early }
+        } else {
+            listen_local(address).unwrap().into()
         };
         let listener = crate::socket::listener::Listener::new(listening).unwrap();
         let address = listener.local_addr().unwrap();

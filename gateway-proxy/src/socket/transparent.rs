@@ -12,20 +12,23 @@ use tokio::net::TcpSocket;
 /// Allows a socket to have any address. Where this process may not set that, the service manager
 /// that has made the socket may have set it already.
 pub(super) fn allow(socket: &SockRef<'_>, is_ipv4: bool) -> io::Result<()> {
-    let allowed = match is_ipv4 {
-        true => socket.set_ip_transparent_v4(true),
-        false => socket.set_ip_transparent_v6(true),
+    let allowed = if is_ipv4 {
+        socket.set_ip_transparent_v4(true)
+    } else {
+        socket.set_ip_transparent_v6(true)
     };
     let Err(error) = allowed else {
         return Ok(());
     };
-    let is_already = match is_ipv4 {
-        true => socket.ip_transparent_v4(),
-        false => socket.ip_transparent_v6(),
+    let is_already = if is_ipv4 {
+        socket.ip_transparent_v4()
+    } else {
+        socket.ip_transparent_v6()
     };
-    match error.kind() == io::ErrorKind::PermissionDenied && is_already? {
-        true => Ok(()),
-        false => Err(error),
+    if error.kind() == io::ErrorKind::PermissionDenied && is_already? {
+        Ok(())
+    } else {
+        Err(error)
     }
 }
 

@@ -126,20 +126,20 @@ fn reset_without_capacity(case: Case) -> (u64, u64) {
         ..Setup::default()
     }
     .start();
-    let (mut device, mut server) = match case.is_reverse {
-        false => pair.connect(),
-        true => {
-            let server = TcpStream::connect(pair.reverse).unwrap();
-            (accept(&pair.device_server), server)
-        }
+    let (mut device, mut server) = if case.is_reverse {
+        let server = TcpStream::connect(pair.reverse).unwrap();
+        (accept(&pair.device_server), server)
+    } else {
+        pair.connect()
     };
     server.set_read_timeout(Some(TIMEOUT)).unwrap();
     pass(&mut device, &mut server, QUESTION);
     pass(&mut server, &mut device, ANSWER);
     shut.shut_behind(QUESTION.len() + ANSWER.len());
-    let (mut from, mut to, already_sent) = match case.from_device {
-        true => (device, server, QUESTION.len()),
-        false => (server, device, ANSWER.len()),
+    let (mut from, mut to, already_sent) = if case.from_device {
+        (device, server, QUESTION.len())
+    } else {
+        (server, device, ANSWER.len())
     };
     fill(&mut from);
     let taken = sys::tcp::progress(&from).unwrap().acknowledged;

@@ -223,10 +223,7 @@ impl Setup {
         let credentials = Credentials::default();
         if self.enrolled {
             let tls = device_tls(&device);
-            credentials.replace(match self.old[0] {
-                true => tls,
-                false => newest(tls),
-            });
+            credentials.replace(if self.old[0] { tls } else { newest(tls) });
         }
         let towards = self
             .through

@@ -331,9 +331,10 @@ fn a_device_that_does_not_read_may_still_send() {
     for from_device in [true, false] {
         let pair = resumable().start();
         let (device, server) = pair.connect();
-        let (mut sender, mut other) = match from_device {
-            true => (device, server),
-            false => (server, device),
+        let (mut sender, mut other) = if from_device {
+            (device, server)
+        } else {
+            (server, device)
         };
         let mut filler = other.try_clone().unwrap();
         fill(&mut filler);

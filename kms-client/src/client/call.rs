@@ -63,9 +63,10 @@ impl Client {
     /// are set here.
     pub(super) async fn call<R: Rpc>(&self, request: R) -> Result<R::Response, Error> {
         // Operators' services are served by the leader alone.
-        let route = match R::PATH.starts_with("/ward.admin.") {
-            true => Route::Leader,
-            false => Route::AnyNode,
+        let route = if R::PATH.starts_with("/ward.admin.") {
+            Route::Leader
+        } else {
+            Route::AnyNode
         };
         let request = self.inner.with_options(request)?.encode_to_vec();
         let accepted = OnceLock::new();
@@ -255,9 +256,10 @@ impl Inner {
                 &reported.remedy,
                 RetryTarget::Leader(address) if *address == target.address
             );
-            let failure = match is_named_leader {
-                true => unresponsive_leader(failure, &target.address),
-                false => failure,
+            let failure = if is_named_leader {
+                unresponsive_leader(failure, &target.address)
+            } else {
+                failure
             };
             reported = more_specific(reported, failure);
             if remaining(end).is_zero() {

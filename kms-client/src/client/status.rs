@@ -122,9 +122,10 @@ fn broken(
     own: Option<&CertificateInfo>,
 ) -> AttemptFailure {
     if let Some(verdict) = fault.verdict(own) {
-        let remedy = match verdict.node_may_renew() {
-            true => RetryTarget::Elsewhere,
-            false => RetryTarget::OtherNodeOnly,
+        let remedy = if verdict.node_may_renew() {
+            RetryTarget::Elsewhere
+        } else {
+            RetryTarget::OtherNodeOnly
         };
         let message = format!("{address}: {}", verdict.sentence());
         return AttemptFailure {

@@ -19,9 +19,10 @@ pub(super) fn lines(message: &str, request: &[u8]) -> Result<Vec<String>, Error>
     let kind = pool.get_message_by_name(&name).ok_or_else(unknown)?;
     let message = DynamicMessage::decode(kind, request).map_err(|_| unknown())?;
     let mut all = Vec::new();
-    match put_message(&mut all, "", &message) {
-        true => Ok(all),
-        false => Err(unknown()),
+    if put_message(&mut all, "", &message) {
+        Ok(all)
+    } else {
+        Err(unknown())
     }
 }
 
@@ -153,9 +154,12 @@ fn visible(text: &str) -> String {
         kinds.iter().any(|kind| kind.contains(&it)) || it == '\u{feff}'
     };
     let hidden = |it: char| it.is_control() || turns(it);
-    let shown = text.chars().map(|it| match hidden(it) {
-        true => it.escape_unicode().to_string(),
-        false => it.to_string(),
+    let shown = text.chars().map(|it| {
+        if hidden(it) {
+            it.escape_unicode().to_string()
+        } else {
+            it.to_string()
+        }
     });
     shown.collect()
 }

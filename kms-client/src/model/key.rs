@@ -180,10 +180,7 @@ impl Key {
     /// Where its first version comes from: `made` by the cluster, or `imported`.
     #[must_use]
     pub fn origin(&self) -> &'static str {
-        match self.imported {
-            true => "imported",
-            false => "made",
-        }
+        if self.imported { "imported" } else { "made" }
     }
 
     /// When the key was last rotated, in milliseconds since 1970-01-01 UTC; `None` while its first

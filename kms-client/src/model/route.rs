@@ -128,9 +128,10 @@ impl TryFrom<admin::ListRoutesResponse> for RouteList {
         };
         let gateway = |gateway: admin::GatewayRoutes| GatewayRoutes {
             gateway_id: gateway.gateway_id,
-            role: match gateway.core {
-                true => GatewayRole::Core,
-                false => GatewayRole::Edge,
+            role: if gateway.core {
+                GatewayRole::Core
+            } else {
+                GatewayRole::Edge
             },
             revision: gateway.revision,
             bounds: gateway.bounds,

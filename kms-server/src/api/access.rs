@@ -107,9 +107,10 @@ pub(crate) async fn record_view(
             "a subject has 1 to 255 bytes, an account at most 255, and neither has control characters",
         ));
     }
-    let resource = match device_id.is_empty() {
-        true => "cluster",
-        false => check_id(&device_id).map(|()| device_id.as_str())?,
+    let resource = if device_id.is_empty() {
+        "cluster"
+    } else {
+        check_id(&device_id).map(|()| device_id.as_str())?
     };
     let mut record = call.record(Action::ReadObservations.name(), resource);
     record.subject = Some(subject);

@@ -128,9 +128,10 @@ impl NodeContext {
     /// # Errors
     /// SEALED.
     pub(crate) fn check_manual_seal(&self) -> Result<(), ApiError> {
-        match self.replica.read(|index| index.manual_seal().is_some()) {
-            true => Err(ApiError::new(Reason::Sealed, SEALED_BY_HAND)),
-            false => Ok(()),
+        if self.replica.read(|index| index.manual_seal().is_some()) {
+            Err(ApiError::new(Reason::Sealed, SEALED_BY_HAND))
+        } else {
+            Ok(())
         }
     }
 
@@ -189,9 +190,10 @@ impl NodeContext {
     /// Whether this node's clock is far from those of most voters, and in which direction.
     pub(crate) fn clock_problem(&self) -> Option<Ailment> {
         let (own_ms, agreed_ms) = (sys::clock::wall_ms(), self.replica.agreed_ms());
-        let problem = match own_ms < agreed_ms {
-            true => Ailment::ClockBehind,
-            false => Ailment::ClockAhead,
+        let problem = if own_ms < agreed_ms {
+            Ailment::ClockBehind
+        } else {
+            Ailment::ClockAhead
         };
         (own_ms.abs_diff(agreed_ms) > CLOCK_OFFSET_MAX_MS).then_some(problem)
     }

@@ -73,9 +73,10 @@ pub(crate) fn key(index: &Index, key: &KeyRecord) -> proto::Key {
                 period_s: rotation.period_s,
                 due_ms: rotation.due_ms,
             }),
-        origin: match index.is_imported(&key.key_id) {
-            true => proto::KeyOrigin::Imported.into(),
-            false => proto::KeyOrigin::Unspecified.into(),
+        origin: if index.is_imported(&key.key_id) {
+            proto::KeyOrigin::Imported.into()
+        } else {
+            proto::KeyOrigin::Unspecified.into()
         },
     }
 }
@@ -105,9 +106,10 @@ pub(crate) fn parse_labels(given: &[proto::Label]) -> Result<Labels, ApiError> {
             return Err(ApiError::invalid("a label is given twice; name each once"));
         }
     }
-    match labels.len() <= LABELS_MAX {
-        true => Ok(labels),
-        false => Err(ApiError::invalid("a key has at most 16 labels")),
+    if labels.len() <= LABELS_MAX {
+        Ok(labels)
+    } else {
+        Err(ApiError::invalid("a key has at most 16 labels"))
     }
 }
 

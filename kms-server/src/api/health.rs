@@ -78,9 +78,10 @@ async fn serving(node: &NodeContext, served_by: ServedBy) -> ServingStatus {
         ServedBy::Unsealed => !node.is_sealed() && has_quorum(node).await,
         ServedBy::Leader => !node.is_sealed() && node.leads() && has_quorum(node).await,
     };
-    match is_able && !is_stopping {
-        true => ServingStatus::Serving,
-        false => ServingStatus::NotServing,
+    if is_able && !is_stopping {
+        ServingStatus::Serving
+    } else {
+        ServingStatus::NotServing
     }
 }
 

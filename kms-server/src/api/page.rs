@@ -75,9 +75,10 @@ impl Page {
         name: impl Fn(&T) -> &String,
     ) -> (Vec<T>, String) {
         let (entries, next) = self.finish(scanned.entries, name);
-        match next.is_empty() {
-            true => (entries, scanned.continue_after),
-            false => (entries, next),
+        if next.is_empty() {
+            (entries, scanned.continue_after)
+        } else {
+            (entries, next)
         }
     }
 

@@ -188,12 +188,13 @@ impl RequestContext {
         let policies = &self.node.policies;
         policies.authorize(&request).map_err(|denied| {
             let failure = ApiError::from(denied);
-            match policies.would_permit_approved(&request) {
-                true => ApiError {
+            if policies.would_permit_approved(&request) {
+                ApiError {
                     denied_by: failure.denied_by,
                     ..ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL)
-                },
-                false => failure,
+                }
+            } else {
+                failure
             }
         })
     }
@@ -231,9 +232,10 @@ impl RequestContext {
             },
         };
         let policies = &self.node.policies;
-        match policies.authorize(&request).is_err() && policies.would_permit_approved(&request) {
-            true => Err(ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL)),
-            false => Ok(()),
+        if policies.authorize(&request).is_err() && policies.would_permit_approved(&request) {
+            Err(ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL))
+        } else {
+            Ok(())
         }
     }
 

@@ -70,15 +70,12 @@ pub(crate) fn name_of(key: &RouteKey) -> v1::EntryName {
 /// what it is, each with JSON. An empty message stands for no entry.
 pub(crate) fn describe_change(key: &RouteKey, before: &[u8], after: &[u8]) -> String {
     let line = |(sign, message): (char, &[u8])| {
-        let (kind, json) = match key.is_service() {
-            true => {
-                let service = Service::from(v1::Service::decode(message).ok()?);
-                ("service", serde_json::to_string(&service))
-            }
-            false => {
-                let route = Route::try_from(v1::Route::decode(message).ok()?).ok()?;
-                ("route", serde_json::to_string(&route))
-            }
+        let (kind, json) = if key.is_service() {
+            let service = Service::from(v1::Service::decode(message).ok()?);
+            ("service", serde_json::to_string(&service))
+        } else {
+            let route = Route::try_from(v1::Route::decode(message).ok()?).ok()?;
+            ("route", serde_json::to_string(&route))
         };
         Some(format!("{sign} {kind} {}\n", json.ok()?))
     };

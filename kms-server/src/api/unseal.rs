@@ -151,8 +151,9 @@ pub(crate) fn hint(node: &NodeContext) -> String {
          --shares --config node.toml` on a node's host"
     );
     let mut seals = ring.iter().flat_map(|ring| &ring.seals);
-    match seals.all(|seal| matches!(seal.kind, SealKind::Shares { .. })) {
-        true => hint,
-        false => format!("{hint}; or: {}", memory.failure),
+    if seals.all(|seal| matches!(seal.kind, SealKind::Shares { .. })) {
+        hint
+    } else {
+        format!("{hint}; or: {}", memory.failure)
     }
 }

@@ -44,21 +44,18 @@ impl Backup {
     /// # Errors
     /// It is none, is cut off or changed, or a newer version wrote it.
     pub fn inspect(path: &Path) -> Result<Self, BackupError> {
-        let (folder, path) = match path.is_dir() {
-            true => {
-                let folder = Folder::read(path)?;
-                let newest = folder.newest_backup(path)?;
-                (folder, newest)
-            }
-            false => {
-                let parent = path
-                    .parent()
-                    .filter(|parent| !parent.as_os_str().is_empty());
-                (
-                    Folder::read(parent.unwrap_or(Path::new(".")))?,
-                    path.to_owned(),
-                )
-            }
+        let (folder, path) = if path.is_dir() {
+            let folder = Folder::read(path)?;
+            let newest = folder.newest_backup(path)?;
+            (folder, newest)
+        } else {
+            let parent = path
+                .parent()
+                .filter(|parent| !parent.as_os_str().is_empty());
+            (
+                Folder::read(parent.unwrap_or(Path::new(".")))?,
+                path.to_owned(),
+            )
         };
         let full = reader(&path)?.inspect()?;
         if full.header.follows.is_some() {
@@ -279,13 +276,14 @@ impl Folder {
             .iter()
             .max_by_key(|(path, header)| self.end(path, header).0);
         let (path, header) = newest.ok_or(BackupError::NotABackup)?;
-        match self
+        if self
             .full
             .iter()
             .all(|(_, it)| it.cluster_id == header.cluster_id)
         {
-            true => Ok(path.clone()),
-            false => Err(BackupError::Ambiguous(dir.to_owned())),
+            Ok(path.clone())
+        } else {
+            Err(BackupError::Ambiguous(dir.to_owned()))
         }
     }
 

@@ -89,9 +89,10 @@ impl BackupError {
 
 impl From<io::Error> for BackupError {
     fn from(error: io::Error) -> Self {
-        match error.kind() == io::ErrorKind::UnexpectedEof {
-            true => Self::Cut,
-            false => Self::Io(error),
+        if error.kind() == io::ErrorKind::UnexpectedEof {
+            Self::Cut
+        } else {
+            Self::Io(error)
         }
     }
 }

@@ -121,9 +121,10 @@ struct Format {
 }
 
 fn check_known(found: u32, known: u32) -> Result<(), BackupError> {
-    match found <= known {
-        true => Ok(()),
-        false => Err(BackupError::Newer { found, known }),
+    if found <= known {
+        Ok(())
+    } else {
+        Err(BackupError::Newer { found, known })
     }
 }
 

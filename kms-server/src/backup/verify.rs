@@ -73,9 +73,10 @@ impl Contents {
         let sample_keys = self.samples.len().min(SAMPLE_KEYS);
         let mut samples =
             (0..sample_keys).map(|at| &self.samples[at * self.samples.len() / sample_keys]);
-        match samples.all(|sealed| ring.opens(sealed)) {
-            true => Ok((authority, Verified { sample_keys })),
-            false => Err(damaged("a key in it does not open")),
+        if samples.all(|sealed| ring.opens(sealed)) {
+            Ok((authority, Verified { sample_keys }))
+        } else {
+            Err(damaged("a key in it does not open"))
         }
     }
 

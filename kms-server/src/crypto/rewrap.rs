@@ -62,9 +62,10 @@ impl CryptoEngine {
     ) -> Result<(), CryptoError> {
         let one = self.opened(authorized, one, context)?;
         let other = self.opened(authorized, other, context)?;
-        match bool::from(one.expose().ct_eq(other.expose())) {
-            true => Ok(()),
-            false => Err(CryptoError::OpenFailed),
+        if bool::from(one.expose().ct_eq(other.expose())) {
+            Ok(())
+        } else {
+            Err(CryptoError::OpenFailed)
         }
     }
 

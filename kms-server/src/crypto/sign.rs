@@ -51,8 +51,9 @@ impl CryptoEngine {
 
 /// Refuses what is beyond the limit of signatures and codes alike.
 pub(super) fn check_message(message: &[u8]) -> Result<(), CryptoError> {
-    match message.len() <= MESSAGE_BYTES_MAX {
-        true => Ok(()),
-        false => Err(CryptoError::MessageTooLong),
+    if message.len() <= MESSAGE_BYTES_MAX {
+        Ok(())
+    } else {
+        Err(CryptoError::MessageTooLong)
     }
 }

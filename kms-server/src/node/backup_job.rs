@@ -76,9 +76,10 @@ async fn round(
     // Saving does not wait for deleting, which a store with Object Lock refuses. But after a failed
     // attempt the list must not grow without end.
     removals.run(node, in_target(node)).await;
-    let saved = match must_pause(&in_target(node)) {
-        true => Err(ApiError::new(Reason::Storage, PAUSED)),
-        false => save_due(node, schedule).await,
+    let saved = if must_pause(&in_target(node)) {
+        Err(ApiError::new(Reason::Storage, PAUSED))
+    } else {
+        save_due(node, schedule).await
     };
     // Also after a failure: the target may be full.
     let expired = expire(node, in_target(node), schedule.retention).await;
@@ -104,9 +105,10 @@ async fn save_due(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<
         let age_ms = sys::clock::wall_ms().abs_diff(base.snapshot.time_ms);
         Duration::from_millis(age_ms) >= schedule.every
     };
-    match base(node).is_some_and(is_old) {
-        true => save(node, None).await,
-        false => Ok(()),
+    if base(node).is_some_and(is_old) {
+        save(node, None).await
+    } else {
+        Ok(())
     }
 }
 

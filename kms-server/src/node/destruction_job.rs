@@ -136,9 +136,10 @@ async fn certify(node: &NodeContext) -> Result<(), ApiError> {
 pub(super) async fn key_use_loop(node: &Arc<NodeContext>) {
     while pause(node, USE_INTERVAL).await {
         for _ in 0..USE_REPORTS_MAX {
-            let uses = match leads_unsealed(node) {
-                true => key_peers::uses(node, None).await,
-                false => break,
+            let uses = if leads_unsealed(node) {
+                key_peers::uses(node, None).await
+            } else {
+                break;
             };
             let is_more = uses.len() >= USES_MANY;
             let is_recorded = !uses.is_empty()

@@ -96,9 +96,10 @@ impl KeyPeerService for KeyPeer {
             request.collector = members.map(|it| it.node_id).min().unwrap_or(node.id).0;
         }
         // Only what was entered at this node's own host is passed on, so at most once.
-        let response = match NodeId(request.collector) == node.id || from != node.id {
-            true => collect(node, from, request).await?,
-            false => pass_on(node, request).await?,
+        let response = if NodeId(request.collector) == node.id || from != node.id {
+            collect(node, from, request).await?
+        } else {
+            pass_on(node, request).await?
         };
         Ok(Response::new(response))
     }

@@ -31,9 +31,10 @@ pub(super) async fn rotation_loop(node: &Arc<NodeContext>) {
             _ = tick.tick() => {}
         }
         let able = node.leads() && !node.is_sealed() && node.fitness() >= LeaderFitness::ClockWrong;
-        let overdue = match able {
-            true => rotate_some(node, &mut failed).await,
-            false => 0,
+        let overdue = if able {
+            rotate_some(node, &mut failed).await
+        } else {
+            0
         };
         metrics::gauge!("ward_key_rotations_overdue").set(f64::from(overdue));
     }

@@ -75,11 +75,12 @@ impl Layout {
     pub(crate) fn acquire_lock(&self) -> Result<sys::file::Lock, NodeError> {
         let path = self.root.join("node.lock");
         sys::file::Lock::acquire(&path).map_err(|error| {
-            match error.kind() == std::io::ErrorKind::WouldBlock {
-                true => NodeError::Locked {
+            if error.kind() == std::io::ErrorKind::WouldBlock {
+                NodeError::Locked {
                     path: self.root.clone(),
-                },
-                false => file_error(path, "cannot be locked", error),
+                }
+            } else {
+                file_error(path, "cannot be locked", error)
             }
         })
     }

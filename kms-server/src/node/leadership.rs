@@ -38,9 +38,10 @@ pub(super) async fn step_down_when_unfit(node: &NodeContext) {
             }
         }
         // A sealed leader serves nothing: any other node that can lead takes over.
-        pause = match sealed {
-            true => INTERVAL,
-            false => (pause * 2).min(PAUSE_MAX),
+        pause = if sealed {
+            INTERVAL
+        } else {
+            (pause * 2).min(PAUSE_MAX)
         };
     }
 }

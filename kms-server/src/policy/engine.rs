@@ -145,9 +145,10 @@ impl Engine {
     /// Decides without the cache.
     fn decide(&self, set: &PolicySet, request: &Request<'_>) -> CachedDecision {
         let evaluate = |request: &Request<'_>| self.evaluate(set, request);
-        match request.action == Action::ReadSecret {
-            true => secret_reads::decide(set, request, evaluate),
-            false => evaluate(request),
+        if request.action == Action::ReadSecret {
+            secret_reads::decide(set, request, evaluate)
+        } else {
+            evaluate(request)
         }
     }
 

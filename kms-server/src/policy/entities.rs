@@ -158,10 +158,11 @@ fn context(
     };
     let RequestEnvironment { now_ms, approved } = request.circumstances;
     let now = rfc3339(now_ms).ok_or(DenialReason::Evaluation)?;
-    let now = match set.relevance.clock {
-        true => Expression::new_datetime(now),
+    let now = if set.relevance.clock {
+        Expression::new_datetime(now)
+    } else {
         // Cedar starts a parser for each, which takes longer than the rest of a request.
-        false => SOME_TIME.clone(),
+        SOME_TIME.clone()
     };
     pairs.push(("now".to_owned(), now));
     if request.action.is_change() {

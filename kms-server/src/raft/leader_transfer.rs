@@ -42,9 +42,10 @@ impl Replica {
         if !members.voter_ids().any(|voter| voter == node) {
             return Err(TransferError::NoVote { node });
         }
-        match has_caught_up(&metrics, node) {
-            true => Ok(()),
-            false => Err(TransferError::Behind { node }),
+        if has_caught_up(&metrics, node) {
+            Ok(())
+        } else {
+            Err(TransferError::Behind { node })
         }
     }
 

@@ -86,9 +86,10 @@ impl Membership {
     /// How long a learner must currently keep up before it becomes a voter.
     pub(super) fn promotion_delay_now(&self) -> Duration {
         let founded = self.founded.get();
-        match founded.is_some_and(|at| at.elapsed() < FOUNDING_TIME) {
-            true => Duration::ZERO,
-            false => self.promotion_delay,
+        if founded.is_some_and(|at| at.elapsed() < FOUNDING_TIME) {
+            Duration::ZERO
+        } else {
+            self.promotion_delay
         }
     }
 
@@ -216,9 +217,10 @@ impl Membership {
         tracing::info!(%node, "a removed member leaves");
         let nodes = BTreeSet::from([node]);
         let votes = membership_votes(metrics, node);
-        let change = match votes {
-            true => Change::RemoveVoters(nodes),
-            false => Change::RemoveNodes(nodes),
+        let change = if votes {
+            Change::RemoveVoters(nodes)
+        } else {
+            Change::RemoveNodes(nodes)
         };
         self.change_to(change, Retain::Nobody).await
     }

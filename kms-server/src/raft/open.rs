@@ -105,9 +105,10 @@ fn open_log(config: &ReplicaConfig, dir: &Path) -> Result<LogOpened, OpenError> 
     // A replica of this process that was shut down releases it with the last of its tasks.
     sys::file::wait_until_free(&dir.join(LOG_LOCK), UNLOCK_TIMEOUT)
         .map_err(|error| damaged_or_io(dir, error))?;
-    let before_first: Option<BeforeFirst> = match config.initialised {
-        true => None,
-        false => Some(Box::new(move || mark())),
+    let before_first: Option<BeforeFirst> = if config.initialised {
+        None
+    } else {
+        Some(Box::new(move || mark()))
     };
     LogStore::open(dir, &TornMarker::new(&config.dir), before_first).map_err(|error| match error {
         EngineError::Newer(found) => OpenError::Newer {
@@ -189,9 +190,10 @@ fn open_state(
 /// purge mark.
 fn fitting(store: Store, snapshot: &AppliedPosition, log: &LogOpened) -> io::Result<Store> {
     let applied = store.applied().log_id;
-    match applied <= log.last.max(snapshot.log_id) && applied >= log.purged {
-        true => Ok(store),
-        false => Err(io::Error::other("it does not fit the log")),
+    if applied <= log.last.max(snapshot.log_id) && applied >= log.purged {
+        Ok(store)
+    } else {
+        Err(io::Error::other("it does not fit the log"))
     }
 }
 
@@ -228,11 +230,12 @@ fn newer_or_damaged(path: &Path, source: io::Error) -> OpenError {
 fn damaged_or_io(path: &Path, source: io::Error) -> OpenError {
     let path: PathBuf = path.to_owned();
     let path = path.display().to_string();
-    match source.kind() == io::ErrorKind::InvalidData {
-        true => OpenError::Damaged {
+    if source.kind() == io::ErrorKind::InvalidData {
+        OpenError::Damaged {
             path,
             detail: source.to_string(),
-        },
-        false => OpenError::Io { path, source },
+        }
+    } else {
+        OpenError::Io { path, source }
     }
 }

@@ -55,9 +55,10 @@ impl FileSeal {
     /// As [`open`](Self::open), and for hexadecimal digits.
     pub fn open_new(path: &Path) -> Result<Self, SealError> {
         let seal = Self::open(path)?;
-        match seal.has_digits()? {
-            true => Err(SealError::Digits { path: seal.path }),
-            false => Ok(seal),
+        if seal.has_digits()? {
+            Err(SealError::Digits { path: seal.path })
+        } else {
+            Ok(seal)
         }
     }
 

@@ -95,13 +95,12 @@ impl KeyRing {
             .term_keys
             .get(&term)
             .ok_or(RecordError::Term { term })?;
-        let key = match term < FIRST_ERASABLE_TERM {
-            true => SecretKey::from_slice(term_key.expose()),
-            false => {
-                let (path, sealed) = (RecordPath::erase_key(term), Sealed::first(erase_key));
-                let opened = open(term_key, self.cluster(), &path, &sealed)?;
-                SecretKey::from_slice(opened.expose()).map(|it| wrapping_key(term_key, &it))
-            }
+        let key = if term < FIRST_ERASABLE_TERM {
+            SecretKey::from_slice(term_key.expose())
+        } else {
+            let (path, sealed) = (RecordPath::erase_key(term), Sealed::first(erase_key));
+            let opened = open(term_key, self.cluster(), &path, &sealed)?;
+            SecretKey::from_slice(opened.expose()).map(|it| wrapping_key(term_key, &it))
         };
         self.wrapping_keys
             .insert(term, key.map_err(RecordError::Format)?);

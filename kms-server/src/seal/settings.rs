@@ -72,9 +72,10 @@ impl SealSettings {
             } => SealSecret::of_token(self.token()?.decrypt(key_label, ciphertext)?),
             SealKind::Shares { .. } => return Err(SealError::NotConfigured),
         };
-        match secret.name() == name {
-            true => Ok(secret),
-            false => Err(SealError::NoneFits { tried: 1, wraps: 1 }),
+        if secret.name() == name {
+            Ok(secret)
+        } else {
+            Err(SealError::NoneFits { tried: 1, wraps: 1 })
         }
     }
 

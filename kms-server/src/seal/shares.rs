@@ -77,9 +77,10 @@ impl Share {
         if found != LETTERS {
             return Err(ShareError::Length { found });
         }
-        match bytes[CHECK] == checksum(&bytes) {
-            true => Ok(Self(bytes)),
-            false => Err(ShareError::Mistyped),
+        if bytes[CHECK] == checksum(&bytes) {
+            Ok(Self(bytes))
+        } else {
+            Err(ShareError::Mistyped)
         }
     }
 
@@ -130,9 +131,10 @@ impl Share {
             return Err(ShareError::OtherCluster);
         }
         let seal = self.seal_name();
-        match seals.into_iter().any(|name| name == seal) {
-            true => Ok(()),
-            false => Err(ShareError::UnknownSet { seal }),
+        if seals.into_iter().any(|name| name == seal) {
+            Ok(())
+        } else {
+            Err(ShareError::UnknownSet { seal })
         }
     }
 }
@@ -192,9 +194,10 @@ impl ShareSet {
         let bytes = Gf256::combine_bytes(&*points).map_err(|_| ShareError::WrongSecret)?;
         let key = SecretKey::from_slice(&Zeroizing::new(bytes));
         let secret = SealSecret::of_shares(key.map_err(|_| ShareError::WrongSecret)?);
-        match secret.name() == first.seal_name() {
-            true => Ok(secret),
-            false => Err(ShareError::WrongSecret),
+        if secret.name() == first.seal_name() {
+            Ok(secret)
+        } else {
+            Err(ShareError::WrongSecret)
         }
     }
 }

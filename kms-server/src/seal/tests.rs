@@ -32,9 +32,10 @@ fn any_three_of_five_shares_in_any_order_yield_the_secret_and_no_two() {
     for code in 0..125 {
         let [a, b, c] = [code % 5, code / 5 % 5, code / 25];
         let result = combine(&shares, &[a, b, c]);
-        match a != b && b != c && a != c {
-            true => assert_eq!(result, Ok(secret.name())),
-            false => assert!(matches!(result, Err(ShareError::Doubled { .. }))),
+        if a != b && b != c && a != c {
+            assert_eq!(result, Ok(secret.name()))
+        } else {
+            assert!(matches!(result, Err(ShareError::Doubled { .. })))
         }
         assert!(combine(&shares, &[a, b]).is_err());
     }

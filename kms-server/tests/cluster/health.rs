@@ -90,9 +90,10 @@ async fn the_leader_alone_serves_changes_and_without_a_quorum_nobody_serves() {
     let leader = usize::try_from(leader.unwrap().0).unwrap();
     for n in 1..=3 {
         until(&cluster, n, "", ServingStatus::Serving).await;
-        let changes = match n == leader {
-            true => ServingStatus::Serving,
-            false => ServingStatus::NotServing,
+        let changes = if n == leader {
+            ServingStatus::Serving
+        } else {
+            ServingStatus::NotServing
         };
         until(&cluster, n, CHANGES, changes).await;
     }

@@ -49,9 +49,10 @@ pub(crate) async fn add_shares(client: &Client, replace: bool) -> Vec<Zeroizing<
         threshold: 2,
         count: 3,
     };
-    let pending = match replace {
-        true => client.replace_seal(new).await.unwrap(),
-        false => client.add_seal(new).await.unwrap(),
+    let pending = if replace {
+        client.replace_seal(new).await.unwrap()
+    } else {
+        client.add_seal(new).await.unwrap()
     };
     client
         .prove_seal(&pending.seal.name, &pending.shares)

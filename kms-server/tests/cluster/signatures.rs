@@ -62,9 +62,10 @@ async fn a_key_is_used_for_what_its_type_is_for() {
         };
         for (at, refusals) in all.into_iter().enumerate() {
             for refused in refusals {
-                let expected = match at == own {
-                    true => refused.is_none() || *refused == Some(Reason::VerifyFailed),
-                    false => *refused == Some(Reason::KeyUsage),
+                let expected = if at == own {
+                    refused.is_none() || *refused == Some(Reason::VerifyFailed)
+                } else {
+                    *refused == Some(Reason::KeyUsage)
                 };
                 assert!(expected, "{name}: verb group {at}: {refused:?}");
             }

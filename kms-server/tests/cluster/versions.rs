@@ -60,12 +60,13 @@ async fn a_version_disabled_through_one_node_is_refused_by_every_other_at_once()
             node.decrypt(&new, &none).await.unwrap();
             node.encrypt(name, b"x", &none).await.unwrap();
         }
-        match undo {
-            true => leader.enable_key_version(name, first).await.unwrap(),
-            false => leader
+        if undo {
+            leader.enable_key_version(name, first).await.unwrap()
+        } else {
+            leader
                 .set_key_minimum(name, None, Some(first))
                 .await
-                .unwrap(),
+                .unwrap()
         };
         for node in &nodes {
             node.decrypt(&old, &none).await.unwrap();

@@ -8,18 +8,20 @@ pub fn case_label(case: &str) -> String {
     let tokens: Vec<_> = case.split_whitespace().collect();
     let mut label = String::new();
     for letter in tokens.join("_").chars() {
-        let encoded = match letter.is_ascii_graphic() {
-            true => letter.to_string(),
-            false => percent_encoded(letter),
+        let encoded = if letter.is_ascii_graphic() {
+            letter.to_string()
+        } else {
+            percent_encoded(letter)
         };
         if label.len() + encoded.len() > CASE_BYTES_MAX {
             break;
         }
         label.push_str(&encoded);
     }
-    match label == RETIRED {
-        true => RETIRED.replace(':', "%3A"),
-        false => label,
+    if label == RETIRED {
+        RETIRED.replace(':', "%3A")
+    } else {
+        label
     }
 }
 

@@ -74,9 +74,12 @@ impl FromIterator<IpNet> for AllowedSources {
 fn unmatchable(network: &IpNet, listen: Option<IpAddr>) -> Option<String> {
     let (first, prefix) = (network.network(), network.prefix_len());
     let is_single = prefix == network.max_prefix_len();
-    let written = |ip: IpAddr, prefix: u8| match is_single {
-        true => ip.to_string(),
-        false => format!("{ip}/{prefix}"),
+    let written = |ip: IpAddr, prefix: u8| {
+        if is_single {
+            ip.to_string()
+        } else {
+            format!("{ip}/{prefix}")
+        }
     };
     let is_no_host = (first.is_multicast() && network.broadcast().is_multicast())
         || (is_single && (first.is_unspecified() || first == IpAddr::from([255_u8; 4])));

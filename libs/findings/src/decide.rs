@@ -187,11 +187,12 @@ fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrenc
         // The answer `affected` is withdrawn only where there is nothing else to withdraw.
         candidates.retain(|it| it.state != state::OPEN || it.decision.is_none());
     }
-    match candidates.is_empty() {
-        true => Err(invalid(format!(
+    if candidates.is_empty() {
+        Err(invalid(format!(
             "{id} {lacks} on any device; nothing was decided"
-        ))),
-        false => Ok(candidates),
+        )))
+    } else {
+        Ok(candidates)
     }
 }
 
@@ -199,9 +200,10 @@ fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrenc
 fn rule<'a>(finding: &'a Finding, choice: &Choice, on: &Occurrence) -> &'a str {
     let outcome = on.decision.as_ref().map(|it| &*it.outcome);
     let is_answered = finding.rule == ADVISORY && outcome == Some(Outcome::Affected.as_str());
-    match is_answered && choice.outcome == Outcome::Withdrawn {
-        true => QUESTION,
-        false => &finding.rule,
+    if is_answered && choice.outcome == Outcome::Withdrawn {
+        QUESTION
+    } else {
+        &finding.rule
     }
 }
 

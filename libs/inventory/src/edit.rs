@@ -74,9 +74,10 @@ async fn update_once(
         let message = "this identity may not read the inventory, so it cannot update it";
         return Err(Error::new(Reason::Denied, message));
     }
-    let document = match Field::IN_DOCUMENT.iter().any(|it| changes.contains_key(it)) {
-        true => client.document(DocumentKind::Device, id).await?,
-        false => None,
+    let document = if Field::IN_DOCUMENT.iter().any(|it| changes.contains_key(it)) {
+        client.document(DocumentKind::Device, id).await?
+    } else {
+        None
     };
     let revision = document.as_ref().map_or(0, |it| it.revision);
     let document: Option<DeviceDocument> = document.and_then(|it| it.json().ok());

@@ -101,9 +101,10 @@ impl Impact {
     fn describe(&self, row: &Row, cuts: bool) -> Vec<String> {
         let known = [&*row.what, &row.place, &row.criticality];
         let known: Vec<_> = known.into_iter().filter(|it| !it.is_empty()).collect();
-        let device = match known.is_empty() {
-            true => row.id.clone(),
-            false => format!("{} ({})", row.id, known.join(", ")),
+        let device = if known.is_empty() {
+            row.id.clone()
+        } else {
+            format!("{} ({})", row.id, known.join(", "))
         };
         if !cuts {
             return vec![format!("{device}: nothing stops.")];
@@ -152,8 +153,9 @@ fn with_kinds(row: &Row, service: &str) -> String {
     let peers = row.peers.iter().filter(|peer| peer.name == service);
     let conversations = peers.filter_map(|peer| peer.conversation.as_ref());
     let kinds: Vec<_> = conversations.flat_map(|it| &it.message_kinds).collect();
-    match kinds.is_empty() {
-        true => service.to_owned(),
-        false => format!("{service} ({})", crate::phrases::first_of(&kinds, 3)),
+    if kinds.is_empty() {
+        service.to_owned()
+    } else {
+        format!("{service} ({})", crate::phrases::first_of(&kinds, 3))
     }
 }

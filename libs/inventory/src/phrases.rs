@@ -27,9 +27,10 @@ pub fn clock(time_ms: u64, now_ms: u64) -> String {
     let Some(time) = local(time_ms) else {
         return "an unknown time".to_owned();
     };
-    match local(now_ms).is_some_and(|now| now.date() == time.date()) {
-        true => time.strftime("%H:%M").to_string(),
-        false => time.strftime("%Y-%m-%d %H:%M").to_string(),
+    if local(now_ms).is_some_and(|now| now.date() == time.date()) {
+        time.strftime("%H:%M").to_string()
+    } else {
+        time.strftime("%Y-%m-%d %H:%M").to_string()
     }
 }
 
@@ -53,9 +54,10 @@ pub fn first_of<T: AsRef<str>>(names: &[T], shown: usize) -> String {
 #[must_use]
 pub fn make(vendor: &str, model: &str) -> String {
     let brand = vendor.split_whitespace().next().unwrap_or_default();
-    match model.to_lowercase().starts_with(&brand.to_lowercase()) {
-        true => model.to_owned(),
-        false => format!("{vendor} {model}").trim_end().to_owned(),
+    if model.to_lowercase().starts_with(&brand.to_lowercase()) {
+        model.to_owned()
+    } else {
+        format!("{vendor} {model}").trim_end().to_owned()
     }
 }
 

@@ -411,9 +411,10 @@ impl Row {
     /// version name of a DICOM implementation contradicts none: it is mostly a toolkit's.
     pub(crate) fn contradicts(&self, field: Field, value: &str) -> bool {
         let observed = self.observed_value(field);
-        let is_comparable = match field == Field::SoftwareVersion {
-            true => !self.stated_version().is_empty(),
-            false => field == Field::Mac,
+        let is_comparable = if field == Field::SoftwareVersion {
+            !self.stated_version().is_empty()
+        } else {
+            field == Field::Mac
         };
         is_comparable
             && !value.is_empty()

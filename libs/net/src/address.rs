@@ -60,18 +60,20 @@ impl FromStr for HostPort {
             None => is_host(host),
         };
         let host = bracketed.unwrap_or(host).to_owned();
-        match is_host {
-            true => Ok(Self { host, port }),
-            false => Err(AddressError::BadHost),
+        if is_host {
+            Ok(Self { host, port })
+        } else {
+            Err(AddressError::BadHost)
         }
     }
 }
 
 impl fmt::Display for HostPort {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.host.contains(':') {
-            true => write!(out, "[{}]:{}", self.host, self.port),
-            false => write!(out, "{}:{}", self.host, self.port),
+        if self.host.contains(':') {
+            write!(out, "[{}]:{}", self.host, self.port)
+        } else {
+            write!(out, "{}:{}", self.host, self.port)
         }
     }
 }

@@ -15,9 +15,10 @@ impl PathPattern {
     /// Whether a request with this method and path is among them.
     #[must_use]
     pub fn covers(&self, method: &str, path: &str) -> bool {
-        let is_there = match self.is_prefix {
-            true => path.starts_with(&self.path),
-            false => path == self.path,
+        let is_there = if self.is_prefix {
+            path.starts_with(&self.path)
+        } else {
+            path == self.path
         };
         method == self.method && is_there
     }

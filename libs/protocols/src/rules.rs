@@ -99,9 +99,10 @@ impl FromStr for SopClass {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let uid = match is_uid(text) {
-            true => Some(text.to_owned()),
-            false => sop_classes::uid_of(text),
+        let uid = if is_uid(text) {
+            Some(text.to_owned())
+        } else {
+            sop_classes::uid_of(text)
         };
         let unknown = || {
             format!(
@@ -231,9 +232,10 @@ impl Rules {
                 (Rule::Http, self.http.any(|it| it.covers(method, path)))
             }
         };
-        match is_covered {
-            true => FilterDecision::Allowed,
-            false => FilterDecision::Refused(rule),
+        if is_covered {
+            FilterDecision::Allowed
+        } else {
+            FilterDecision::Refused(rule)
         }
     }
 }

@@ -31,9 +31,10 @@ impl FromStr for TopicFilter {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, &'static str> {
-        match is_filter(text) {
-            true => Ok(Self(text.to_owned())),
-            false => Err("write a topic, or a filter such as `ward-3/+/alarm` or `ward-3/#`"),
+        if is_filter(text) {
+            Ok(Self(text.to_owned()))
+        } else {
+            Err("write a topic, or a filter such as `ward-3/+/alarm` or `ward-3/#`")
         }
     }
 }

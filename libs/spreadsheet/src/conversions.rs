@@ -89,9 +89,10 @@ fn converted(kind: &str) -> String {
 
 /// `2026-03-01`, `01.03.2026`, `3/1/26 0:00`, `01-Mar`, `1. Mrz`, `Mar-13`.
 fn is_date(cell: &str) -> bool {
-    let day = match cell.contains(':') {
-        true => cell.split([' ', 'T']).next().unwrap_or(cell),
-        false => cell,
+    let day = if cell.contains(':') {
+        cell.split([' ', 'T']).next().unwrap_or(cell)
+    } else {
+        cell
     };
     let parts = day.split(['-', '/', '.', ' ']);
     let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();

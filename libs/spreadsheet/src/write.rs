@@ -8,9 +8,10 @@ pub fn table(rows: impl Iterator<Item = Vec<String>>) -> String {
     let cell = |cell: &String| {
         let text = mark_as_text(cell);
         // Spreadsheets of some countries also split at semicolons and tabs.
-        match text.contains([',', ';', '\t', '"', '\r', '\n']) {
-            true => format!("\"{}\"", text.replace('"', "\"\"")),
-            false => text,
+        if text.contains([',', ';', '\t', '"', '\r', '\n']) {
+            format!("\"{}\"", text.replace('"', "\"\""))
+        } else {
+            text
         }
     };
     let line = |row: Vec<String>| row.iter().map(cell).collect::<Vec<_>>().join(",") + "\n";

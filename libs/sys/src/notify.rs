@@ -155,13 +155,14 @@ impl Listener {
             }
         }
         let mut lines = bytes[..received.bytes].split(|&b| b == b'\n');
-        Ok(match from_own_user {
-            true if lines.clone().any(|line| line == b"READY=1") => Some(Notification::Ready),
-            true => lines
-                .find_map(|line| line.strip_prefix(b"STATUS="))
-                .map(|line| Notification::Status(String::from_utf8_lossy(line).into_owned())),
-            false => None,
-        })
+        if !from_own_user {
+            return Ok(None);
+        }
+        if lines.clone().any(|line| line == b"READY=1") {
+            return Ok(Some(Notification::Ready));
+        }
+        let status = lines.find_map(|line| line.strip_prefix(b"STATUS="));
+        Ok(status.map(|line| Notification::Status(String::from_utf8_lossy(line).into_owned())))
     }
 }
 

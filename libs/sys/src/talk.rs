@@ -70,9 +70,10 @@ fn escape(text: &str, hidden: impl Fn(char) -> bool) -> Cow<'_, str> {
     }
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {
-        match hidden(letter) {
-            true => escaped.extend(letter.escape_default()),
-            false => escaped.push(letter),
+        if hidden(letter) {
+            escaped.extend(letter.escape_default())
+        } else {
+            escaped.push(letter)
         }
     }
     escaped.into()

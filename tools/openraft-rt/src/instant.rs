@@ -46,9 +46,10 @@ pub trait Instant:
 
     /// The time since an earlier moment; none where that is later.
     fn saturating_duration_since(&self, earlier: Self) -> Duration {
-        match *self > earlier {
-            true => *self - earlier,
-            false => Duration::ZERO,
+        if *self > earlier {
+            *self - earlier
+        } else {
+            Duration::ZERO
         }
     }
 }

@@ -281,9 +281,10 @@ fn manifest(file: &File) -> Vec<Finding> {
 
 fn source_file(file: &File) -> Vec<Finding> {
     let tokens = tokens(&file.text);
-    let product = match file.is_test() {
-        true => Vec::new(),
-        false => product_paths(tokens.clone()),
+    let product = if file.is_test() {
+        Vec::new()
+    } else {
+        product_paths(tokens.clone())
     };
     let all = paths(tokens).into_iter().filter_map(|(path, line)| {
         let found = reserved(&file.path, &path).or_else(|| not_for_examples(file, &path));

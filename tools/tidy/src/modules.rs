@@ -59,9 +59,10 @@ impl Crate {
         let Some(syntax) = syntax else {
             return;
         };
-        let folder = match path.is_empty() || file.ends_with("/mod.rs") {
-            true => file.rsplit_once('/').map_or("", |(folder, _)| folder),
-            false => file.trim_end_matches(".rs"),
+        let folder = if path.is_empty() || file.ends_with("/mod.rs") {
+            file.rsplit_once('/').map_or("", |(folder, _)| folder)
+        } else {
+            file.trim_end_matches(".rs")
         };
         let mut module = Module {
             file: file.to_owned(),
@@ -75,9 +76,10 @@ impl Crate {
                 let name = ident.to_string();
                 module.children.insert(name.clone());
                 let flat = format!("{folder}/{name}.rs");
-                let file = match sources.contains_key(flat.as_str()) {
-                    true => flat,
-                    false => format!("{folder}/{name}/mod.rs"),
+                let file = if sources.contains_key(flat.as_str()) {
+                    flat
+                } else {
+                    format!("{folder}/{name}/mod.rs")
                 };
                 let child = path.iter().cloned().chain([name]).collect();
                 self.read_file(sources, child, &file);

@@ -55,9 +55,10 @@ pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Re
         }
     }
     for (node, dir) in folders {
-        let (audit, expired) = match is_copy(dir) {
-            true => (dir.clone(), read_expired(dir)?),
-            false => (dir.join("audit"), None),
+        let (audit, expired) = if is_copy(dir) {
+            (dir.clone(), read_expired(dir)?)
+        } else {
+            (dir.join("audit"), None)
         };
         // What this user may not look at is not gone; reading it says so.
         if matches!(audit.try_exists(), Ok(false)) {

@@ -36,14 +36,13 @@ pub(crate) async fn search(
 ) -> Result<Searched, Failure> {
     let mut logs = Vec::new();
     if let LogSource::Folders(folders, _lock) = source {
-        logs.extend(
-            folders
-                .iter()
-                .map(|(node, dir)| match folders::is_copy(dir) {
-                    true => (*node, Log::Folder(dir.clone())),
-                    false => (*node, Log::Folder(dir.join("audit"))),
-                }),
-        );
+        logs.extend(folders.iter().map(|(node, dir)| {
+            if folders::is_copy(dir) {
+                (*node, Log::Folder(dir.clone()))
+            } else {
+                (*node, Log::Folder(dir.join("audit")))
+            }
+        }));
     } else {
         for node in members(global).await? {
             logs.push((node, Log::Node(Box::new(bound_to(global, node)?))));

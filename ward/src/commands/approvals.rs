@@ -53,9 +53,10 @@ impl FromStr for ApprovalPrefix {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let digits = text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        match digits && (4..=32).contains(&text.len()) {
-            true => Ok(Self(text.to_ascii_lowercase())),
-            false => Err("an id has 32 digits of 0-9 a-f; write at least the first 4".to_owned()),
+        if digits && (4..=32).contains(&text.len()) {
+            Ok(Self(text.to_ascii_lowercase()))
+        } else {
+            Err("an id has 32 digits of 0-9 a-f; write at least the first 4".to_owned())
         }
     }
 }

@@ -171,11 +171,10 @@ fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> boo
 /// `verb` is `revoke`, `retire`, `declare` or `delete`.
 fn confirm(verb: &str, id: &str) -> Result<(), Failure> {
     let typed = prompt(&format!("To {verb}, type {id} again: "))?;
-    match typed.split_whitespace().eq(id.split_whitespace()) {
-        true => Ok(()),
-        false => {
-            let sentence = format!("nothing was {verb}d: the ids do not match");
-            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
-        }
+    if typed.split_whitespace().eq(id.split_whitespace()) {
+        Ok(())
+    } else {
+        let sentence = format!("nothing was {verb}d: the ids do not match");
+        Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
     }
 }

@@ -45,13 +45,14 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
         let problem = "a share is never an argument: the command reads it from standard input";
         return Cli::command().error(ErrorKind::InvalidValue, problem);
     }
-    match refusal.to_string().contains(PREFIX) {
-        true => Cli::command().error(
+    if refusal.to_string().contains(PREFIX) {
+        Cli::command().error(
             refusal.kind(),
             "a join token was given as the wrong \
             argument",
-        ),
-        false => refusal,
+        )
+    } else {
+        refusal
     }
 }
 

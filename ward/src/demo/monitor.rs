@@ -177,9 +177,10 @@ async fn read_frame(stream: &mut BufReader<TcpStream>) -> io::Result<Option<Vec<
     let limited = &mut stream.take(FRAME_BYTES_MAX);
     while !frame.ends_with(&END) {
         if limited.read_until(END[1], &mut frame).await? == 0 {
-            return match frame.is_empty() {
-                true => Ok(None),
-                false => Err(io::ErrorKind::UnexpectedEof.into()),
+            return if frame.is_empty() {
+                Ok(None)
+            } else {
+                Err(io::ErrorKind::UnexpectedEof.into())
             };
         }
     }

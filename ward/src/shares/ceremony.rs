@@ -26,9 +26,10 @@ pub(crate) fn hand_out(
         let (number, count, seal) = (share.number(), shares.len(), share.seal_name());
         let heading =
             format!("Share {number} of {count} of {seal}; any {threshold} open the cluster.\n\n");
-        typed.push(match console.is_terminal() {
-            true => show_to_person(&mut console, &heading, &share)?,
-            false => print_for_script(&console, &share)?,
+        typed.push(if console.is_terminal() {
+            show_to_person(&mut console, &heading, &share)?
+        } else {
+            print_for_script(&console, &share)?
         });
     }
     Ok(typed)
@@ -75,9 +76,10 @@ fn compare(typed: &str, shown: &Share) -> Result<(), Failure> {
         return Ok(());
     }
     let (found, expected) = (typed.number(), shown.number());
-    let sentence = match typed.seal_name() == shown.seal_name() {
-        true => format!("this is share {found}, not share {expected}; type the one that was shown"),
-        false => "this share is of another set or cluster; type the one that was shown".to_owned(),
+    let sentence = if typed.seal_name() == shown.seal_name() {
+        format!("this is share {found}, not share {expected}; type the one that was shown")
+    } else {
+        "this share is of another set or cluster; type the one that was shown".to_owned()
     };
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }

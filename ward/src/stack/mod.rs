@@ -69,9 +69,10 @@ pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
     let cluster = create_cluster::load_or_plan(&layout, arguments.nodes)?;
     let routes_are_saved = listeners.is_empty() && !arguments.forget_routes;
     let options = UpOptions {
-        listeners: match routes_are_saved {
-            true => saved_routes::load(&layout)?,
-            false => listeners,
+        listeners: if routes_are_saved {
+            saved_routes::load(&layout)?
+        } else {
+            listeners
         },
         routes_are_saved,
         archive: arguments.archive,

@@ -42,9 +42,12 @@ fn http_server() -> SocketAddr {
 const FTP_GREETING: &str = "220 (vsFTPd 3.0.3)\r\n";
 
 fn ftp_server() -> SocketAddr {
-    serve_lines(FTP_GREETING, |line| match line.starts_with("USER") {
-        true => "331 Password\r\n",
-        false => "230 Done\r\n",
+    serve_lines(FTP_GREETING, |line| {
+        if line.starts_with("USER") {
+            "331 Password\r\n"
+        } else {
+            "230 Done\r\n"
+        }
     })
 }
 

@@ -301,9 +301,12 @@ fn check_late_error_is_awaited(stack: &Stack, edge: SocketAddr) {
         let listed = String::from_utf8_lossy(&output.stdout);
         (listed.matches("ESU^U01").count() == 2).then_some(())
     });
-    let receiver = ScriptedReceiver::start(|id| match IS_SECOND.swap(true, Ordering::Relaxed) {
-        false => format!("CA|{id}"),
-        true => format!("CA|{id} slow AE|{id}"),
+    let receiver = ScriptedReceiver::start(|id| {
+        if IS_SECOND.swap(true, Ordering::Relaxed) {
+            format!("CA|{id} slow AE|{id}")
+        } else {
+            format!("CA|{id}")
+        }
     });
     let output = run(stack, &receiver.replay("--yes --message ESU --timeout 9"));
     let lines = String::from_utf8_lossy(&output.stdout);

@@ -50,9 +50,10 @@ pub(super) async fn table(
     let (current, listed) = (state.cache.get()?, state.cache.findings.get());
     let search = request.parameter("search").trim().to_lowercase();
     // Only the collector knows the vulnerabilities of an advisory without findings.
-    let (id, text) = match search.starts_with("cve-") {
-        true => (search, String::new()),
-        false => (String::new(), search),
+    let (id, text) = if search.starts_with("cve-") {
+        (search, String::new())
+    } else {
+        (String::new(), search)
     };
     let collector = current.required_collector()?;
     let stored = Box::pin(collector.list_advisories(v1::ListAdvisoriesRequest { id }));

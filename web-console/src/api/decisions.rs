@@ -144,11 +144,12 @@ impl Patch {
         };
         let chosen = finding.occurrences.iter().filter(is_chosen);
         let entries: Vec<_> = chosen.map(entry).collect();
-        match finding.rule == ADVISORY && !entries.is_empty() {
-            true => Ok(entries),
-            false => Err(invalid(
+        if finding.rule == ADVISORY && !entries.is_empty() {
+            Ok(entries)
+        } else {
+            Err(invalid(
                 "only a device that an advisory affects has a patch",
-            )),
+            ))
         }
     }
 }

@@ -40,9 +40,10 @@ impl Schedule {
     /// How long to wait between a change and the read.
     pub(super) fn pause_after_change(&mut self, now: Duration) -> Duration {
         self.unsettled_age_max = DECLARED_AGE_MIN;
-        self.pause = match now < self.read_at + DECLARED_QUIET_AFTER {
-            true => (self.pause * 2).clamp(DECLARED_PAUSE_MIN, DECLARED_PAUSE_MAX),
-            false => DECLARED_PAUSE_MIN,
+        self.pause = if now < self.read_at + DECLARED_QUIET_AFTER {
+            (self.pause * 2).clamp(DECLARED_PAUSE_MIN, DECLARED_PAUSE_MAX)
+        } else {
+            DECLARED_PAUSE_MIN
         };
         self.pause
     }

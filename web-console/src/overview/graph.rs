@@ -237,9 +237,12 @@ fn peer_hops<'a>(source: Key<'a>, gateway: &'a str, peer: &'a Peer) -> Vec<Hop<'
         let outside = hop(from, (Kind::Outside, ""), Security::Unprotected);
         return Vec::from_iter((!peer.refused).then_some(outside));
     };
-    let last = |tls: &str| match tls.starts_with("TLS") || peer.protection == Protection::EndToEnd {
-        true => Security::Encrypted,
-        false => Security::LastMetre,
+    let last = |tls: &str| {
+        if tls.starts_with("TLS") || peer.protection == Protection::EndToEnd {
+            Security::Encrypted
+        } else {
+            Security::LastMetre
+        }
     };
     // The core may report a conversation before the edge does.
     let edge = if it.edge.is_empty() {

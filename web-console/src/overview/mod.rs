@@ -77,13 +77,14 @@ impl Overview {
 
 impl AttentionItem {
     fn of(snapshot: &Snapshot, attention: Attention) -> Self {
-        let rows = match attention.kind == AttentionKind::New {
-            true => snapshot.select(&Query {
+        let rows = if attention.kind == AttentionKind::New {
+            snapshot.select(&Query {
                 attention: Some(attention.kind),
                 sort: Sort::FirstSeen,
                 ..Query::default()
-            }),
-            false => Vec::from_iter(attention.ids.iter().filter_map(|id| snapshot.row(id))),
+            })
+        } else {
+            Vec::from_iter(attention.ids.iter().filter_map(|id| snapshot.row(id)))
         };
         let rows = rows.into_iter().take(ATTENTION_ROWS_MAX);
         Self {

@@ -75,9 +75,10 @@ impl Dicom {
     /// When the server refuses one.
     pub fn measure(&self, device: SocketAddr) -> io::Result<f64> {
         let begun = sys::clock::monotonic();
-        match self.file.store_repeatedly(device, FILES) {
-            true => Ok(FILES as f64 / begun.elapsed().as_secs_f64()),
-            false => Err(io::Error::other("an image was not taken")),
+        if self.file.store_repeatedly(device, FILES) {
+            Ok(FILES as f64 / begun.elapsed().as_secs_f64())
+        } else {
+            Err(io::Error::other("an image was not taken"))
         }
     }
 }

@@ -66,9 +66,10 @@ pub fn run(runtime: &Runtime, arguments: &BenchArguments, dir: &Path) -> io::Res
             // Each is first as often as the others.
             for row in (0..ROWS.len()).map(|row| (row + turn) % ROWS.len()) {
                 let load = || measure(runtime, pairs[row].address);
-                figures[row] = match ROWS[row].2 {
-                    true => with_minimal_archive(dir, rate, load)?,
-                    false => load()?,
+                figures[row] = if ROWS[row].2 {
+                    with_minimal_archive(dir, rate, load)?
+                } else {
+                    load()?
                 };
             }
             turns.push(figures);

@@ -63,13 +63,17 @@ fn draw(area: &Area<'_>, chart: &Chart, columns: &[Column]) -> Result<(), Box<dy
     if top.is_nan() {
         return Err("nothing to plot: add `requests` to --loads".into());
     }
-    let (range, labels) = match chart.is_logarithmic {
-        true => (-1.0..top.ceil(), top.ceil() as usize + 2),
-        false => (0.0..top * 1.05, 10),
+    let (range, labels) = if chart.is_logarithmic {
+        (-1.0..top.ceil(), top.ceil() as usize + 2)
+    } else {
+        (0.0..top * 1.05, 10)
     };
-    let label = |value: &f64| match chart.is_logarithmic {
-        true => format!("{}", (10_f64.powf(*value) * 10.0).round() / 10.0),
-        false => format!("{value:.0}"),
+    let label = |value: &f64| {
+        if chart.is_logarithmic {
+            format!("{}", (10_f64.powf(*value) * 10.0).round() / 10.0)
+        } else {
+            format!("{value:.0}")
+        }
     };
     let mut plot = ChartBuilder::on(area)
         .caption(chart.title, ("sans-serif", 19))

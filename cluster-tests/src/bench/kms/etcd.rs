@@ -84,9 +84,10 @@ impl Etcd {
     /// When there is no leader.
     pub async fn caller(&self, op: Op, at_leader: bool) -> Result<Caller, String> {
         let leader = self.leader().await.expect("a leader");
-        let node = match at_leader {
-            true => leader,
-            false => (leader + 1) % NODES,
+        let node = if at_leader {
+            leader
+        } else {
+            (leader + 1) % NODES
         };
         let channel = self.channel(node).await?;
         let own = CLIENTS.fetch_add(1, Ordering::Relaxed);

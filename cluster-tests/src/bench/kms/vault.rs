@@ -207,9 +207,10 @@ impl Connection {
         let answer = self.sender.send_request(request).await.map_err(text)?;
         let status = answer.status();
         let body = answer.into_body().collect().await.map_err(text)?.to_bytes();
-        match status.is_success() {
-            true => Ok(body),
-            false => Err(format!("{path}: {}", String::from_utf8_lossy(&body))),
+        if status.is_success() {
+            Ok(body)
+        } else {
+            Err(format!("{path}: {}", String::from_utf8_lossy(&body)))
         }
     }
 }

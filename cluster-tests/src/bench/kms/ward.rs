@@ -106,9 +106,10 @@ impl Ward {
 
     /// Client number `own`, with its own connection to the leader or to another node.
     pub fn caller(&self, op: Op, own: usize, at_leader: bool) -> Caller {
-        let node = match at_leader {
-            true => self.leader,
-            false => self.leader % self.cluster.numbers().count() + 1,
+        let node = if at_leader {
+            self.leader
+        } else {
+            self.leader % self.cluster.numbers().count() + 1
         };
         let client = self.cluster.client(node, DEADLINE);
         let (blob, made) = (self.blob.clone(), Arc::clone(&self.made));

@@ -226,9 +226,10 @@ fn secret(file: &[u8]) -> Vec<u8> {
         .lines()
         .filter(|line| !line.starts_with("--"))
         .collect();
-    let der = match text.starts_with("-----BEGIN") {
-        true => STANDARD.decode(base64).expect("PEM"),
-        false => file.to_vec(),
+    let der = if text.starts_with("-----BEGIN") {
+        STANDARD.decode(base64).expect("PEM")
+    } else {
+        file.to_vec()
     };
     // An octet string of 32 bytes: ECPrivateKey (RFC 5915) or CurvePrivateKey (RFC 8410).
     let marks: [&[u8]; 2] = [&[2, 1, 1, 4, 32], &[4, 34, 4, 32]];

@@ -209,9 +209,10 @@ impl Setup {
         let got = received.filter(|it| *it == prefix.as_bytes()).count();
         let (objects, gaps) = device.before;
         // The archive gets nothing that is forwarded in plain text.
-        let timeout = match may_go_plaintext(&device.id) {
-            true => LISTED_WITHIN,
-            false => wait::DEADLINE,
+        let timeout = if may_go_plaintext(&device.id) {
+            LISTED_WITHIN
+        } else {
+            wait::DEADLINE
         };
         wait::within(timeout, || {
             let now = self.counts(&device.id);

@@ -152,9 +152,10 @@ impl SubjectClient<'_> {
         match what {
             SealedBytes::Blob(blob) => {
                 let opened = self.client.decrypt(&blob, &context).await?;
-                match opened.plaintext.expose() == SECRET {
-                    true => Ok(opened.key_version.0.into()),
-                    false => Err(Error::new(Reason::OpenFailed, "another plaintext")),
+                if opened.plaintext.expose() == SECRET {
+                    Ok(opened.key_version.0.into())
+                } else {
+                    Err(Error::new(Reason::OpenFailed, "another plaintext"))
                 }
             }
             SealedBytes::DataKey(wrapped) => {
@@ -208,9 +209,10 @@ fn new_key(subject: Subject, name: String) -> NewKey {
 /// in between there is nothing to wait for.
 fn complete(report: ContainmentReport) -> u64 {
     let standing = &report.device.containment;
-    match report.is_complete() && standing.level >= ContainLevel::Isolate {
-        true => standing.epoch,
-        false => 0,
+    if report.is_complete() && standing.level >= ContainLevel::Isolate {
+        standing.epoch
+    } else {
+        0
     }
 }
 

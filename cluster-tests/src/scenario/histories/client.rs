@@ -74,9 +74,10 @@ impl Worker {
         let key = self.shared.some_key(&mut self.random);
         let device = self.shared.some_device(&mut self.random);
         let (Some(key), Some(device)) = (key, device) else {
-            return match self.random.bool() {
-                true => (Subject::Key(self.shared.new_key()), Op::Create, None),
-                false => (Subject::Device(self.shared.new_device()), Op::Create, None),
+            return if self.random.bool() {
+                (Subject::Key(self.shared.new_key()), Op::Create, None)
+            } else {
+                (Subject::Device(self.shared.new_device()), Op::Create, None)
             };
         };
         let op = match roll {
@@ -145,9 +146,10 @@ impl Worker {
                 op,
                 Op::Renew | Op::Sign | Op::Mac | Op::Verify(_) | Op::VerifyMac(_)
             );
-        let digest = match has_none {
-            true => String::new(),
-            false => digest(&context),
+        let digest = if has_none {
+            String::new()
+        } else {
+            digest(&context)
         };
         let subject_client = SubjectClient {
             client: &node.client(),

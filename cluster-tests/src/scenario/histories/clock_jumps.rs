@@ -109,9 +109,10 @@ impl Jump<'_> {
 
     /// Waits until the cluster follows all clocks, or its status names exactly the wrong ones.
     fn wait_noticed(&self, nodes: &[usize]) -> Checked<()> {
-        let (sign, problem) = match self.ahead {
-            true => (1, NodeProblem::Other),
-            false => (-1, NodeProblem::ClockBehind),
+        let (sign, problem) = if self.ahead {
+            (1, NodeProblem::Other)
+        } else {
+            (-1, NodeProblem::ClockBehind)
         };
         if nodes.len() == self.cluster.numbers().count() {
             return self.wait_dated(sign * JUMP.as_secs().cast_signed());
@@ -210,9 +211,10 @@ impl Jump<'_> {
                 joined => joined.map(|_| Some(true)),
             }
         })?;
-        match joined {
-            true => Err(format!("the token of {} outlasted its end", limits.app)),
-            false => Ok(()),
+        if joined {
+            Err(format!("the token of {} outlasted its end", limits.app))
+        } else {
+            Ok(())
         }
     }
 
@@ -227,9 +229,10 @@ impl Jump<'_> {
             .max()
             .unwrap_or(0);
         let remaining = Duration::from_millis(last_ms.saturating_sub(sys::clock::wall_ms()));
-        match remaining > LONG + SLACK {
-            true => Err(format!("a grant for {LONG:?} ends in {remaining:?}")),
-            false => Ok(()),
+        if remaining > LONG + SLACK {
+            Err(format!("a grant for {LONG:?} ends in {remaining:?}"))
+        } else {
+            Ok(())
         }
     }
 

@@ -203,9 +203,10 @@ impl Device {
     /// What it states of itself with one of its model's versions.
     pub(super) fn facts(&self, version: &str) -> Vec<Fact> {
         let model = self.model;
-        let hardware = match self.case == Case::Duplicate {
-            true => MODELS[0].mac_prefix << 40,
-            false => model.mac_prefix << 40 | self.index as u64,
+        let hardware = if self.case == Case::Duplicate {
+            MODELS[0].mac_prefix << 40
+        } else {
+            model.mac_prefix << 40 | self.index as u64
         };
         let (eui64, title) = (
             format!("{:016X}", hardware | 0x9B << 24),

@@ -146,9 +146,10 @@ fn facts(fields: &[Field<'_>], is_client: bool) -> Vec<String> {
             ("dicom.assoc.ae.calling", ..) if is_client => {
                 found.push((fact::DICOM_AE_TITLE, text.into()))
             }
-            ("dicom.assoc.ae.called", ..) => found.push(match is_client {
-                true => (fact::DICOM_CALLED_AE_TITLE, text.into()),
-                false => (fact::DICOM_AE_TITLE, text.into()),
+            ("dicom.assoc.ae.called", ..) => found.push(if is_client {
+                (fact::DICOM_CALLED_AE_TITLE, text.into())
+            } else {
+                (fact::DICOM_AE_TITLE, text.into())
             }),
             ("dicom.userinfo.uid", ..) => found.push((fact::DICOM_IMPLEMENTATION_UID, text.into())),
             ("dicom.userinfo.version", ..) => {
@@ -162,9 +163,12 @@ fn facts(fields: &[Field<'_>], is_client: bool) -> Vec<String> {
             _ => {}
         }
     }
-    let line = |(name, value)| match is_client || name == "kind" {
-        true => format!("{name}={value}"),
-        false => format!("server {name}={value}"),
+    let line = |(name, value)| {
+        if is_client || name == "kind" {
+            format!("{name}={value}")
+        } else {
+            format!("server {name}={value}")
+        }
     };
     found.retain(|(_, value)| !value.is_empty());
     found.into_iter().map(line).collect()

@@ -183,9 +183,10 @@ fn count(output: &Path, streams: &[v1::SiemStream]) -> Report {
     for (stream, number) in lines.filter_map(|line| position(&line)) {
         let numbers = numbers.entry(stream).or_default();
         let is_late = numbers.last() > Some(&number);
-        match numbers.insert(number) {
-            true => report.out_of_order += usize::from(is_late),
-            false => report.duplicates += 1,
+        if numbers.insert(number) {
+            report.out_of_order += usize::from(is_late)
+        } else {
+            report.duplicates += 1
         }
     }
     for stream in streams {

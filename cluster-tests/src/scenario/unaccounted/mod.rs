@@ -222,9 +222,10 @@ fn outcome_of(
     if archived.has_gap_for(message) {
         return MessageOutcome::InAGap;
     }
-    match is_answered || arrived.contains(message.bytes.as_slice()) {
-        true => MessageOutcome::Unaccounted,
-        false => MessageOutcome::NeverArrived,
+    if is_answered || arrived.contains(message.bytes.as_slice()) {
+        MessageOutcome::Unaccounted
+    } else {
+        MessageOutcome::NeverArrived
     }
 }
 

@@ -14,7 +14,7 @@ fn every_released_metric_is_still_written() {
     for folder in [
         "libs/archive/src",
         "collector/src",
-        "libs/common/src",
+        "libs/net/src",
         "gateway-proxy/src",
         "kms-server/src",
         "kms-client/src",

@@ -96,9 +96,10 @@ pub(super) fn traffic(tool: &str, alert: &v1::HostAlert) -> String {
         (peer, true) => format!(" in traffic to {peer}"),
         (peer, false) => format!(" in traffic from {peer}"),
     };
-    let cves = match alert.cves.is_empty() {
-        true => String::new(),
-        false => format!(" ({})", alert.cves.join(", ")),
+    let cves = if alert.cves.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", alert.cves.join(", "))
     };
     format!("{tool} saw it{peer}{cves}")
 }

@@ -16,9 +16,10 @@ fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         it.reported_silent_since_ms != 0 && ![State::Absent, State::Contained].contains(&row.state)
     });
     let detections = silent.map(|(row, it)| {
-        let severity = match row.criticality == MOST_CRITICAL {
-            true => Severity::High,
-            false => Severity::Medium,
+        let severity = if row.criticality == MOST_CRITICAL {
+            Severity::High
+        } else {
+            Severity::Medium
         };
         let why = format!("it last sent on {}", date(it.reported_silent_since_ms));
         Detection {

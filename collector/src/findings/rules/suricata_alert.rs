@@ -12,9 +12,10 @@ pub(super) const RULE: Rule = Rule {
 
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     of_alerts(input, (alert::SIGNATURE, REMEDY), |alert| {
-        let title = match alert.title.is_empty() {
-            true => format!("signature {}", alert.id),
-            false => alert.title.clone(),
+        let title = if alert.title.is_empty() {
+            format!("signature {}", alert.id)
+        } else {
+            alert.title.clone()
         };
         (title, traffic("Suricata", alert))
     })

@@ -93,9 +93,10 @@ impl Site {
             received_ms: self.now_ms,
             declarations: None,
         };
-        let role = match gateway.starts_with("core") {
-            true => GatewayRole::Core,
-            false => GatewayRole::Edge,
+        let role = if gateway.starts_with("core") {
+            GatewayRole::Core
+        } else {
+            GatewayRole::Edge
         };
         let mut changes = Changes::to(&self.observations);
         let stored = (&self.observations, &self.store);

@@ -157,9 +157,12 @@ impl Follower {
             }
             self.due = tokio::time::Instant::now() + self.backoff.next_pause();
             log.client = Some(self.client.clone());
-            log.problem = failure.map(|error| match is_denied {
-                true => "run `ward collector register HOST:PORT --audit`".to_owned(),
-                false => error.to_string(),
+            log.problem = failure.map(|error| {
+                if is_denied {
+                    "run `ward collector register HOST:PORT --audit`".to_owned()
+                } else {
+                    error.to_string()
+                }
             });
             locked(&logs.logs).insert(node, log);
         }

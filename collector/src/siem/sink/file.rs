@@ -62,9 +62,10 @@ impl FileSink {
 pub(super) fn check(path: &Path) -> Result<(), Error> {
     let checked = || -> io::Result<()> {
         access(folder(path), Access::WRITE_OK | Access::EXEC_OK)?;
-        match path.exists() {
-            true => open(path).map(drop),
-            false => Ok(()),
+        if path.exists() {
+            open(path).map(drop)
+        } else {
+            Ok(())
         }
     };
     checked().map_err(|error| failed(path, &error))
@@ -104,9 +105,10 @@ fn open(path: &Path) -> io::Result<(File, u64)> {
         drop(file.set_permissions(Permissions::from_mode(MODE)));
     }
     let metadata = file.metadata()?;
-    match metadata.is_file() {
-        true => Ok((file, metadata.len())),
-        false => Err(io::Error::other("it is no regular file")),
+    if metadata.is_file() {
+        Ok((file, metadata.len()))
+    } else {
+        Err(io::Error::other("it is no regular file"))
     }
 }
 
@@ -130,12 +132,13 @@ fn folder(path: &Path) -> &Path {
 }
 
 fn failed(path: &Path, error: &io::Error) -> Error {
-    let (reason, remedy) = match sys::file::is_full(error) {
-        true => (Reason::StorageFull, "free some space"),
-        false => (
+    let (reason, remedy) = if sys::file::is_full(error) {
+        (Reason::StorageFull, "free some space")
+    } else {
+        (
             Reason::Storage,
             "check the path, and that the collector may write to its folder",
-        ),
+        )
     };
     let message = format!("cannot write {} ({error}): {remedy}", path.display());
     Error::new(reason, message)

@@ -113,9 +113,10 @@ impl Collector {
         edit: impl FnOnce(&mut Draft) -> Result<T, Error>,
     ) -> Result<T, Error> {
         self.change_feed(&feed.name, |draft| {
-            match draft.entry()?.feed.added_ms == feed.added_ms {
-                true => edit(draft),
-                false => Err(Error::new(Reason::Conflict, "the feed was added again")),
+            if draft.entry()?.feed.added_ms == feed.added_ms {
+                edit(draft)
+            } else {
+                Err(Error::new(Reason::Conflict, "the feed was added again"))
             }
         })
     }

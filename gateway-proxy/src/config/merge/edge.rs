@@ -108,9 +108,10 @@ impl<'a> EdgeMerge<'a> {
         let Some((other, remedy)) = self.listener_conflict(route) else {
             return Ok(());
         };
-        let place = match other < self.file_routes {
-            true => "gateway.toml",
-            false => "the cluster",
+        let place = if other < self.file_routes {
+            "gateway.toml"
+        } else {
+            "the cluster"
         };
         let other = &self.config.routes[other];
         Err(format!(

@@ -91,9 +91,10 @@ impl ForwardToCore {
                         .get_or_insert(format!("{id}: {why}").into());
                     // No request was sent to the core, and it is not known to be unreachable.
                     let is_crowd = matches!(error, DialError::Congested);
-                    return match is_crowd && core.pool.connector().rank() < HealthRank::Away {
-                        true => AttemptOutcome::Congested,
-                        false => AttemptOutcome::Unreached,
+                    return if is_crowd && core.pool.connector().rank() < HealthRank::Away {
+                        AttemptOutcome::Congested
+                    } else {
+                        AttemptOutcome::Unreached
                     };
                 }
             };
@@ -187,11 +188,14 @@ fn update_health(pool: &TunnelPool, report: &FlowResult, made: TunnelGeneration,
         pool.connector().set_expired(made, is_expired);
     }
     match &report.ending {
-        FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer if !report.answered => match reused {
-            true => pool.lost(),
-            // It may not take the device's certificate, while another core does.
-            false => pool.connector().takes_flows(false),
-        },
+        FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer if !report.answered => {
+            if reused {
+                pool.lost()
+            } else {
+                // It may not take the device's certificate, while another core does.
+                pool.connector().takes_flows(false)
+            }
+        }
         FlowEnd::Rejected { retryable, .. } => pool.connector().takes_flows(!retryable),
         FlowEnd::Finished
         | FlowEnd::LocalLost(_)

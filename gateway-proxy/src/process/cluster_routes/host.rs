@@ -85,9 +85,10 @@ impl<S: CertificateSource + Clone + PartialEq> Tried<S> {
         if let Some((_, result)) = self.0.iter().find(|(tried, _)| tried == source) {
             return result.clone();
         }
-        let result = match in_use.contains(source) {
-            true => Ok(()),
-            false => source.make().map(drop).map_err(|error| with_causes(&error)),
+        let result = if in_use.contains(source) {
+            Ok(())
+        } else {
+            source.make().map(drop).map_err(|error| with_causes(&error))
         };
         self.0.push((source.clone(), result.clone()));
         result

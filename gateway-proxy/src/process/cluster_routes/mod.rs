@@ -258,9 +258,10 @@ impl ClusterRoutes {
     /// Ends the flows that were ordered to, and says what is still under way.
     fn progress(&mut self, devices: &DeviceTable) -> RouteProgress {
         // An order is about the table that it came with.
-        let to_end = match self.has_new_table {
-            true => BTreeSet::new(),
-            false => std::mem::take(&mut self.end_flows),
+        let to_end = if self.has_new_table {
+            BTreeSet::new()
+        } else {
+            std::mem::take(&mut self.end_flows)
         };
         let entries = [self.handovers.table(), &self.current.in_force];
         let waiting = self.awaiting_cores().into_iter();

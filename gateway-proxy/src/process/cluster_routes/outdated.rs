@@ -38,12 +38,13 @@ pub(super) fn end_and_count(
             return true;
         }
         let service = service.to_owned();
-        let entry = match is_of_service {
-            true => EntryName::Service(service),
-            false => EntryName::Route {
+        let entry = if is_of_service {
+            EntryName::Service(service)
+        } else {
+            EntryName::Route {
                 device: device.to_owned(),
                 service,
-            },
+            }
         };
         if to_end.contains(&entry) {
             return false;

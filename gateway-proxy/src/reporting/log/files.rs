@@ -91,14 +91,18 @@ impl LogFolder {
             // Cuts off what a crash or a failed write has left.
             file.set_len(segment.bytes + bytes.len() as u64)?;
             sys::durable::sync_data(&file)?;
-            match is_new {
-                true => sys::file::sync_dir(&self.path),
-                false => Ok(()),
+            if is_new {
+                sys::file::sync_dir(&self.path)
+            } else {
+                Ok(())
             }
         };
-        write().inspect_err(|_| match is_new {
-            true => self.remove(segment),
-            false => file.set_len(segment.bytes).unwrap_or_default(),
+        write().inspect_err(|_| {
+            if is_new {
+                self.remove(segment)
+            } else {
+                file.set_len(segment.bytes).unwrap_or_default()
+            }
         })
     }
 
@@ -121,9 +125,10 @@ impl LogFolder {
         let save = || {
             let file = open_for_writing(&self.path.join(ACKNOWLEDGED), true)?;
             file.write_all_at(&cursor(log_id, sequence), 0)?;
-            match is_synced {
-                true => sys::durable::sync_data(&file),
-                false => Ok(()),
+            if is_synced {
+                sys::durable::sync_data(&file)
+            } else {
+                Ok(())
             }
         };
         save().unwrap_or_default();
@@ -133,9 +138,10 @@ impl LogFolder {
     pub(super) fn mark_running(&self, is_running: bool) -> bool {
         let path = self.path.join("running");
         let was_running = path.exists();
-        match is_running {
-            true => drop(open_for_writing(&path, true)),
-            false => drop(fs::remove_file(&path)),
+        if is_running {
+            drop(open_for_writing(&path, true))
+        } else {
+            drop(fs::remove_file(&path))
         }
         was_running
     }

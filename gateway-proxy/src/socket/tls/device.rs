@@ -90,14 +90,18 @@ async fn listen(
     segment: &Arc<DeviceTlsAcceptor>,
 ) -> Result<DetectedTls, DeviceTlsError> {
     let settings = segment.source();
-    let weak = |offer| match settings.refuses_weak() {
-        true => Err(DeviceTlsError::Weak(offer)),
-        false => Ok(DetectedTls::Weak(offer)),
+    let weak = |offer| {
+        if settings.refuses_weak() {
+            Err(DeviceTlsError::Weak(offer))
+        } else {
+            Ok(DetectedTls::Weak(offer))
+        }
     };
     // Whoever speaks TLS speaks first, and at once. A device in clear may wait for its server.
-    let limit = match settings.also_plain {
-        true => PLAINTEXT_DETECTION_TIMEOUT,
-        false => Duration::MAX,
+    let limit = if settings.also_plain {
+        PLAINTEXT_DETECTION_TIMEOUT
+    } else {
+        Duration::MAX
     };
     let (beginning, hello) = begin(tcp, limit).await?;
     match beginning {
@@ -173,9 +177,10 @@ async fn begin(tcp: &TcpStream, limit: Duration) -> Result<(FirstRecord, Vec<u8>
             return Ok((FirstRecord::Unfinished, Vec::new()));
         };
         seen = more.map_err(|error| {
-            match seen == 0 && matches!(error.kind(), UnexpectedEof | ConnectionReset) {
-                true => DeviceTlsError::PortCheck,
-                false => DeviceTlsError::Failed(error),
+            if seen == 0 && matches!(error.kind(), UnexpectedEof | ConnectionReset) {
+                DeviceTlsError::PortCheck
+            } else {
+                DeviceTlsError::Failed(error)
             }
         })?;
         match parse(&buffer[..seen]) {
@@ -195,9 +200,10 @@ async fn more(tcp: &TcpStream, buffer: &mut [u8], seen: usize) -> io::Result<usi
         let ready = tcp.ready(Interest::READABLE).await?;
         let peeked = tcp.try_io(Interest::READABLE, || {
             let (_, count) = rustix::net::recv(tcp, &mut *buffer, RecvFlags::PEEK)?;
-            match count > seen {
-                true => Ok(count),
-                false => Err(io::ErrorKind::WouldBlock.into()),
+            if count > seen {
+                Ok(count)
+            } else {
+                Err(io::ErrorKind::WouldBlock.into())
             }
         });
         match peeked {

@@ -47,9 +47,10 @@ impl CertificateSource for ServerTls {
     fn make(&self) -> Result<ClientConfig, FilesError> {
         let provider = net::crypto_provider::provider();
         let algorithms = provider.signature_verification_algorithms;
-        let versions = match self.only_tls13 {
-            true => vec![&TLS13],
-            false => vec![&TLS13, &TLS12],
+        let versions = if self.only_tls13 {
+            vec![&TLS13]
+        } else {
+            vec![&TLS13, &TLS12]
         };
         let builder = ClientConfig::builder_with_provider(provider);
         let builder = builder.with_protocol_versions(&versions)?;

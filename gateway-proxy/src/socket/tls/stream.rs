@@ -84,9 +84,10 @@ impl TlsStream {
 
     /// Which TLS both ends have agreed on.
     pub fn version(&self) -> &'static str {
-        match self.session.version() == Some(ProtocolVersion::TLSv1_3) {
-            true => "1.3",
-            false => "1.2",
+        if self.session.version() == Some(ProtocolVersion::TLSv1_3) {
+            "1.3"
+        } else {
+            "1.2"
         }
     }
 

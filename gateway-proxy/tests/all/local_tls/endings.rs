@@ -126,9 +126,10 @@ fn every_byte_before_an_end_without_close_notify_arrives() {
             let mut server = hospital.server(accept(&pair.server), &own, &VERSIONS, false);
             pass(&mut device, &mut server, b"question");
             pass(&mut server, &mut device, b"answer");
-            let (arrived, end) = match from_device {
-                true => send_and_cut(device, server, &sent),
-                false => send_and_cut(server, device, &sent),
+            let (arrived, end) = if from_device {
+                send_and_cut(device, server, &sent)
+            } else {
+                send_and_cut(server, device, &sent)
             };
             assert!(
                 arrived == sent,

@@ -147,13 +147,12 @@ impl Hospital {
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(versions)
             .unwrap();
-        let builder = match verifies_clients {
-            false => builder.with_no_client_auth(),
-            true => {
-                let roots = Arc::new(self.roots());
-                let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider);
-                builder.with_client_cert_verifier(verifier.build().unwrap())
-            }
+        let builder = if verifies_clients {
+            let roots = Arc::new(self.roots());
+            let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider);
+            builder.with_client_cert_verifier(verifier.build().unwrap())
+        } else {
+            builder.with_no_client_auth()
         };
         let own = SingleCertAndKey::from(certified(own).unwrap());
         let config = builder.with_cert_resolver(Arc::new(own));

@@ -223,11 +223,11 @@ impl Received {
     fn store(&mut self, request: ReportRequest) {
         self.activity.extend(request.activity);
         for bytes in request.records {
-            match self.known.insert(bytes.clone()) {
-                true => self
-                    .records
-                    .push((v1::Record::decode(&bytes[..]).unwrap(), bytes)),
-                false => self.repeated += 1,
+            if self.known.insert(bytes.clone()) {
+                self.records
+                    .push((v1::Record::decode(&bytes[..]).unwrap(), bytes))
+            } else {
+                self.repeated += 1
             }
         }
     }

@@ -86,9 +86,10 @@ impl Shared {
 
 impl MockState {
     fn index(&self) -> Result<u64, Status> {
-        match self.is_down {
-            true => Err(Status::unavailable("the mock node is down")),
-            false => Ok(self.generation.first_index() + 1),
+        if self.is_down {
+            Err(Status::unavailable("the mock node is down"))
+        } else {
+            Ok(self.generation.first_index() + 1)
         }
     }
 

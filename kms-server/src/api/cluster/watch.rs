@@ -232,9 +232,10 @@ impl Watcher {
                 let key = index.key(key_id)?;
                 Some(Message::KeyChanged(KeyChanged {
                     key_id: Bytes::copy_from_slice(key_id.as_bytes()),
-                    name: match self.sees_names {
-                        true => key.name.clone(),
-                        false => String::new(),
+                    name: if self.sees_names {
+                        key.name.clone()
+                    } else {
+                        String::new()
                     },
                     state: convert::key_state(key.state).into(),
                     primary_version: key.primary,

@@ -81,12 +81,13 @@ pub(super) fn authorize(
     ];
     for action in actions.into_iter().flatten() {
         decide(action, reason).map_err(|denied| {
-            match reason.is_empty() && decide(action, "any").is_ok() {
-                true => ApiError {
+            if reason.is_empty() && decide(action, "any").is_ok() {
+                ApiError {
                     denied_by: denied.denied_by,
                     ..ApiError::new(Reason::Denied, NEEDS_REASON)
-                },
-                false => denied,
+                }
+            } else {
+                denied
             }
         })?;
     }

@@ -87,9 +87,10 @@ pub(crate) async fn generate_data_key(
     let mut record = begin_record(call, Action::GenerateDataKey, &order.context);
     record.count = order.count;
     let key = request.key.as_ref();
-    let expected = match early_record::is_worthwhile(call) && order.is_certain_to_be_accepted() {
-        true => early_record::expect(call, key, order.attributes(), &record),
-        false => None,
+    let expected = if early_record::is_worthwhile(call) && order.is_certain_to_be_accepted() {
+        early_record::expect(call, key, order.attributes(), &record)
+    } else {
+        None
     };
     let decided = pin!(async {
         let made = make(call, key, &order, &mut record).await;

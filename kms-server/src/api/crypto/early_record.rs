@@ -77,9 +77,10 @@ pub(super) async fn finish<T>(
     record.request_id = request_id;
     let is_recorded = early.1.take().is_some_and(|it| *it == record) && made.is_ok();
     count(is_recorded);
-    match is_recorded {
-        true => Ok((made?, durable?)),
-        false => call.finish(record, made).await,
+    if is_recorded {
+        Ok((made?, durable?))
+    } else {
+        call.finish(record, made).await
     }
 }
 
@@ -99,9 +100,10 @@ impl Drop for Unconfirmed<'_> {
 }
 
 fn count(is_confirmed: bool) {
-    let outcome = match is_confirmed {
-        true => "confirmed",
-        false => "superseded",
+    let outcome = if is_confirmed {
+        "confirmed"
+    } else {
+        "superseded"
     };
     metrics::counter!("ward_audit_early_records_total", "outcome" => outcome).increment(1);
 }

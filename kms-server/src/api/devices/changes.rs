@@ -35,10 +35,13 @@ pub(crate) async fn enroll(
     let mut record = call.record(action.name(), &request.device_id);
     record.order = request.anew.then(|| "anew".to_owned());
     let key_id = KeyId::random();
-    let decide = |_barrier: &_| match request.anew {
-        true => decide_replacement(call, &request),
-        false => decide_enrollment(call, &request, key_id)
-            .map(|(authorized, command)| (authorized, Command::EnrollDevice(command))),
+    let decide = |_barrier: &_| {
+        if request.anew {
+            decide_replacement(call, &request)
+        } else {
+            decide_enrollment(call, &request, key_id)
+                .map(|(authorized, command)| (authorized, Command::EnrollDevice(command)))
+        }
     };
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, decide).await;
     let (made, _durable) = call.finish(record, made).await?;

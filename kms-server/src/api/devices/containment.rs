@@ -193,9 +193,10 @@ impl ContainmentRequest<'_> {
         let made = self
             .propose(call, intent, &mut record, &mut restores_access)
             .await;
-        let made = match restores_access {
-            true => call.finish(record, made).await?.0,
-            false => finish_revocation(&call.node, record, made).await?,
+        let made = if restores_access {
+            call.finish(record, made).await?.0
+        } else {
+            finish_revocation(&call.node, record, made).await?
         };
         Ok(made.index)
     }

@@ -101,9 +101,10 @@ pub(crate) async fn retire(
         Ok((authorized, Command::RetireDevice(command)))
     });
     let made = made.await;
-    let text_recorded = match may_be_applied(&made) && !removed.is_empty() {
-        true => record_text(&call.node, &record, &removed).await,
-        false => Ok(()),
+    let text_recorded = if may_be_applied(&made) && !removed.is_empty() {
+        record_text(&call.node, &record, &removed).await
+    } else {
+        Ok(())
     };
     let (made, _durable) = call.finish(record, made).await?;
     text_recorded?;

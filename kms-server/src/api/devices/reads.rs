@@ -78,9 +78,12 @@ pub(crate) async fn list(
         .node
         .replica
         .read(|index| page.take(index.devices(page.after()).cloned()));
-    let devices = records.iter().map(|record| match to_gateway {
-        true => Ok(unopened(call, record)),
-        false => opened(call, record),
+    let devices = records.iter().map(|record| {
+        if to_gateway {
+            Ok(unopened(call, record))
+        } else {
+            opened(call, record)
+        }
     });
     let devices = devices.collect::<Result<Vec<_>, ApiError>>()?;
     let (devices, next_page_token) = page.finish(devices, |device| &device.device_id);

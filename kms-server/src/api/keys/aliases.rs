@@ -44,9 +44,10 @@ pub(crate) async fn put(
         let former = put.former.as_ref().map(|former| former.name.clone());
         loses.resource = former.unwrap_or_default();
     }
-    let noted = match loses.resource.is_empty() {
-        true => None,
-        false => Some(write_record(&call.node, loses, made.as_ref().err()).await),
+    let noted = if loses.resource.is_empty() {
+        None
+    } else {
+        Some(write_record(&call.node, loses, made.as_ref().err()).await)
     };
     let (put, _durable) = call.finish(gets, made).await?;
     noted.transpose()?;
@@ -228,10 +229,11 @@ fn authorize_removal(
 }
 
 fn check_name(name: &str) -> Result<(), ApiError> {
-    match is_alias(name) {
-        true => Ok(()),
-        false => Err(ApiError::invalid(
+    if is_alias(name) {
+        Ok(())
+    } else {
+        Err(ApiError::invalid(
             "an alias is `alias/` and a name of letters, digits and `/ - . _`, at most 128 in all",
-        )),
+        ))
     }
 }

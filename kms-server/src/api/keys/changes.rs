@@ -76,9 +76,10 @@ impl<F: Fn(&RequestContext, &ResolvedKey) -> Result<Command, ApiError>> KeyChang
             // A repetition is not decided again, and so has found no key.
             record.resource.clone_from(&key.name);
         }
-        match self.revokes {
-            true => finish_revocation(&call.node, record, made).await,
-            false => Ok(call.finish(record, made).await?.0),
+        if self.revokes {
+            finish_revocation(&call.node, record, made).await
+        } else {
+            Ok(call.finish(record, made).await?.0)
         }
     }
 }
@@ -179,11 +180,12 @@ pub(crate) async fn set_labels(
 }
 
 fn check_removed(remove: &[String]) -> Result<(), ApiError> {
-    match remove.len() <= LABELS_MAX && remove.iter().all(|key| is_id(key)) {
-        true => Ok(()),
-        false => Err(ApiError::invalid(
+    if remove.len() <= LABELS_MAX && remove.iter().all(|key| is_id(key)) {
+        Ok(())
+    } else {
+        Err(ApiError::invalid(
             "at most 16 labels are removed, each named as it was set",
-        )),
+        ))
     }
 }
 

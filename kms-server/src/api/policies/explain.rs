@@ -35,15 +35,15 @@ pub(crate) async fn explain(
     let draft = draft.map(|draft| engine_with(call, draft)).transpose()?;
     refresh(&call.node)?;
     let engine = draft.as_ref().unwrap_or(&call.node.policies);
-    let (decision, policies) = match [CONNECT, CONNECT_PLAIN].contains(&&*request.action) {
-        true => explain_flow(call, engine, request)?,
-        false => {
-            let explained = ExplainedRequest::read(call, request)?;
-            let is_read = explained.action == Action::ReadSecret;
-            match is_read && is_registered_collector(&call.node, &explained.principal)? {
-                true => (Decision::Impossible, Vec::new()),
-                false => explain_request(engine, &explained.request()),
-            }
+    let (decision, policies) = if [CONNECT, CONNECT_PLAIN].contains(&&*request.action) {
+        explain_flow(call, engine, request)?
+    } else {
+        let explained = ExplainedRequest::read(call, request)?;
+        let is_read = explained.action == Action::ReadSecret;
+        if is_read && is_registered_collector(&call.node, &explained.principal)? {
+            (Decision::Impossible, Vec::new())
+        } else {
+            explain_request(engine, &explained.request())
         }
     };
     Ok(ExplainDecisionResponse {
@@ -240,9 +240,10 @@ fn explain_flow(
             now_ms => now_ms,
         },
     };
-    let decision = match request.action == CONNECT_PLAIN {
-        true => policies.decide_plain(&flow),
-        false => policies.decide(&flow),
+    let decision = if request.action == CONNECT_PLAIN {
+        policies.decide_plain(&flow)
+    } else {
+        policies.decide(&flow)
     };
     let ruling = match decision.ruling {
         DecisionOutcome::Allowed => Decision::Allowed,

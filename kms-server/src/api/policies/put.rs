@@ -132,13 +132,12 @@ pub(crate) async fn delete(
         Some(sealed) => record_deleted(call, &record, &sealed).await,
         None => Ok(()),
     };
-    let made = match plaintext::is_order_id(&request.policy_id) {
-        true => finish_revocation(&call.node, record, made).await?,
-        false => {
-            let (made, _durable) = call.finish(record, made).await?;
-            text_recorded?;
-            made
-        }
+    let made = if plaintext::is_order_id(&request.policy_id) {
+        finish_revocation(&call.node, record, made).await?
+    } else {
+        let (made, _durable) = call.finish(record, made).await?;
+        text_recorded?;
+        made
     };
     Ok(DeletePolicyResponse {
         applied: convert::applied(made.index),
@@ -185,9 +184,10 @@ impl From<PutError> for ApiError {
 /// all.
 fn check_format(id: &str, text: &str, format: u32) -> Result<PolicySet, ApiError> {
     let set = PolicySet::with(&[PolicyText { name: id, text }], 0).map_err(PutError::Refused)?;
-    match set.format().map_err(PutError::Refused)? <= format {
-        true => Ok(set),
-        false => Err(Refusal::FormatNewer.into()),
+    if set.format().map_err(PutError::Refused)? <= format {
+        Ok(set)
+    } else {
+        Err(Refusal::FormatNewer.into())
     }
 }
 
@@ -220,12 +220,13 @@ fn check_author_can_undo(call: &RequestContext, set: PolicySet) -> Result<(), Ap
         facts: RequestAttributes::None,
         circumstances: now(false),
     });
-    match alone.is_ok() || has_approver(call, &engine) {
-        true => Ok(()),
-        false => Err(ApiError::invalid(
+    if alone.is_ok() || has_approver(call, &engine) {
+        Ok(())
+    } else {
+        Err(ApiError::invalid(
             "with this policy you need a second operator, and there is none who could approve: let \
              one join whom you did not invite yourself",
-        )),
+        ))
     }
 }
 

@@ -49,9 +49,10 @@ async fn finish(
     made: Result<Applied, ApiError>,
     text: &str,
 ) -> Result<ChangeRoutesResponse, ApiError> {
-    let text_recorded = match may_be_applied(&made) && !text.is_empty() {
-        true => record_text(&call.node, &record, text).await,
-        false => Ok(()),
+    let text_recorded = if may_be_applied(&made) && !text.is_empty() {
+        record_text(&call.node, &record, text).await
+    } else {
+        Ok(())
     };
     let (made, _durable) = call.finish(record, made).await?;
     text_recorded?;
@@ -135,9 +136,10 @@ fn describe(index: &Index, entries: &[ChangedEntry]) -> String {
 
 /// Names the entry only where its name is well formed: an error never repeats arbitrary input.
 fn refusal(reason: Reason, error: &EntryError) -> ApiError {
-    match checked_key((&error.entry).into()).is_some() {
-        true => ApiError::new(reason, error.to_string()),
-        false => ApiError::new(reason, error.message.clone()),
+    if checked_key((&error.entry).into()).is_some() {
+        ApiError::new(reason, error.to_string())
+    } else {
+        ApiError::new(reason, error.message.clone())
     }
 }
 

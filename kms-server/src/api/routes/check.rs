@@ -325,9 +325,10 @@ impl Checker<'_> {
 
     /// Whether an entry is named for the first time and is right by itself.
     fn is_acceptable(&mut self, name: &EntryName, checked: Result<(), String>) -> bool {
-        let once = match self.named.insert(name.clone()) {
-            true => Ok(()),
-            false => Err("it is named twice; leave one out".to_owned()),
+        let once = if self.named.insert(name.clone()) {
+            Ok(())
+        } else {
+            Err("it is named twice; leave one out".to_owned())
         };
         let checked = once.and(checked);
         let is_acceptable = checked.is_ok();

@@ -85,9 +85,10 @@ fn matchable(route: &Route) -> Result<(), String> {
 }
 
 fn id(field: &str, text: &str) -> Result<(), String> {
-    match is_id(text) {
-        true => Ok(()),
-        false => Err(format!("`{field}` has 1 to 64 of a-z 0-9 - . _")),
+    if is_id(text) {
+        Ok(())
+    } else {
+        Err(format!("`{field}` has 1 to 64 of a-z 0-9 - . _"))
     }
 }
 
@@ -97,8 +98,9 @@ fn protocol(text: &str) -> Result<(), String> {
 }
 
 fn size(message: &impl Message) -> Result<(), String> {
-    match message.encoded_len() <= ROUTE_ENTRY_BYTES_MAX {
-        true => Ok(()),
-        false => Err("it has more than 4 KiB; shorten its lists".into()),
+    if message.encoded_len() <= ROUTE_ENTRY_BYTES_MAX {
+        Ok(())
+    } else {
+        Err("it has more than 4 KiB; shorten its lists".into())
     }
 }

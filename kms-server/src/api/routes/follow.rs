@@ -52,17 +52,19 @@ pub(crate) async fn table(
     call.check_caller()?;
     let applied = convert::applied(replica.applied_index());
     replica.read(|index| {
-        let (routes, services) = match is_known(index) {
-            true => Default::default(),
-            false => entries_of(index, call.caller.id.id())?,
+        let (routes, services) = if is_known(index) {
+            Default::default()
+        } else {
+            entries_of(index, call.caller.id.id())?
         };
         // An edge that waits for its cores must be able to report that.
         let has_changing = index.format_version() >= FORMAT_ROUTE_PROGRESS
             && (request.with_changing || !is_known(index));
         let known = request.known_revision.unwrap_or(u64::MAX);
-        let changing = match has_changing {
-            true => changing_routes(index, call.caller.id.id(), known)?,
-            false => Vec::new(),
+        let changing = if has_changing {
+            changing_routes(index, call.caller.id.id(), known)?
+        } else {
+            Vec::new()
         };
         let orders = index.flow_end_orders().iter();
         let orders = orders.filter(|(_, revision)| *revision > known);
@@ -127,16 +129,15 @@ pub(crate) async fn report(
     if format < FORMAT_ROUTES {
         return Err(Refusal::FormatNewer.into());
     }
-    let index = match is_stored {
-        true => replica.applied_index(),
-        false => {
-            let caller = ForwardedCaller::of(&call.caller, call.peer);
-            let write = match progress {
-                Some(progress) => ForwardedWrite::ReportRouteProgress(caller, report, progress),
-                None => ForwardedWrite::ReportRoutes(caller, report),
-            };
-            forward::to_leader(&call.node, write).await?.1
-        }
+    let index = if is_stored {
+        replica.applied_index()
+    } else {
+        let caller = ForwardedCaller::of(&call.caller, call.peer);
+        let write = match progress {
+            Some(progress) => ForwardedWrite::ReportRouteProgress(caller, report, progress),
+            None => ForwardedWrite::ReportRoutes(caller, report),
+        };
+        forward::to_leader(&call.node, write).await?.1
     };
     Ok(ReportRoutesResponse {
         applied: convert::applied(index),

@@ -121,9 +121,10 @@ pub(super) fn changing_routes(
         let Some((service, revision, cores)) = service else {
             continue;
         };
-        let others = match is_core {
-            true => std::slice::from_ref(&entry.edge),
-            false => cores.as_slice(),
+        let others = if is_core {
+            std::slice::from_ref(&entry.edge)
+        } else {
+            cores.as_slice()
         };
         let revision = entry.revision.max(*revision);
         let EntryStatus {
@@ -150,9 +151,10 @@ fn cores_of(index: &Index, service: &v1::Service) -> Vec<String> {
     }
     let cores = gateways(index).filter(|it| it.role == GatewayRole::Core);
     let cores: Vec<_> = cores.map(|it| it.gateway_id.clone()).collect();
-    match cores.is_empty() {
-        true => vec![String::new()],
-        false => cores,
+    if cores.is_empty() {
+        vec![String::new()]
+    } else {
+        cores
     }
 }
 

@@ -93,9 +93,10 @@ impl Fixture {
     /// key.
     fn may(&self, action: Action, key: usize) -> Authorized {
         let principal = Principal {
-            kind: match action == Action::RewrapDataKeys {
-                true => PrincipalKind::Gateway(Some(GatewayRole::Core)),
-                false => PrincipalKind::Operator(crate::state::OperatorRoles::ADMINISTRATOR),
+            kind: if action == Action::RewrapDataKeys {
+                PrincipalKind::Gateway(Some(GatewayRole::Core))
+            } else {
+                PrincipalKind::Operator(crate::state::OperatorRoles::ADMINISTRATOR)
             },
             id: "me".to_owned(),
         };
@@ -113,12 +114,13 @@ impl Fixture {
                     device,
                     labels: None,
                 },
-                facts: match action.has_context() {
-                    false => RequestAttributes::None,
-                    true => RequestAttributes::Use {
+                facts: if action.has_context() {
+                    RequestAttributes::Use {
                         encryption: &encryption,
                         count: 1,
-                    },
+                    }
+                } else {
+                    RequestAttributes::None
                 },
                 circumstances: RequestEnvironment::default(),
             })

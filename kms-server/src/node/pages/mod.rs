@@ -114,9 +114,10 @@ impl Ops {
 
 /// A node whose replica has ended is about to end itself; until then `/live` reports it.
 async fn live(State(ops): State<Ops>) -> (StatusCode, &'static str) {
-    match ops.has_stopped() {
-        true => (StatusCode::SERVICE_UNAVAILABLE, "stopped\n"),
-        false => (StatusCode::OK, "live\n"),
+    if ops.has_stopped() {
+        (StatusCode::SERVICE_UNAVAILABLE, "stopped\n")
+    } else {
+        (StatusCode::OK, "live\n")
     }
 }
 

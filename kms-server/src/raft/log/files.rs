@@ -85,11 +85,12 @@ impl Watch {
     /// An error once a sync has failed. Nothing is written after that: a later one that succeeds
     /// says nothing about what this one lost.
     pub(super) fn check(&self) -> io::Result<()> {
-        match self.failed.load(Ordering::Acquire) {
-            true => Err(io::Error::other(
+        if self.failed.load(Ordering::Acquire) {
+            Err(io::Error::other(
                 "the log could not be made durable; what is on disk is unknown",
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 

@@ -258,9 +258,10 @@ fn rpc_error(status: Status) -> RPCError<TypeConfig> {
         status.code(),
         Code::Unavailable | Code::FailedPrecondition | Code::Unauthenticated
     );
-    match unreachable {
-        true => RPCError::Unreachable(Unreachable::from_string(text)),
-        false => RPCError::Network(NetworkError::from_string(text)),
+    if unreachable {
+        RPCError::Unreachable(Unreachable::from_string(text))
+    } else {
+        RPCError::Network(NetworkError::from_string(text))
     }
 }
 

@@ -91,9 +91,10 @@ impl PeerChannels {
     /// Notes whether a peer's disk is full, as reported with its last response to this leader.
     pub(super) fn note_full(&self, node: NodeId, is_full: bool) {
         let mut full = self.full.lock().unwrap_or_else(PoisonError::into_inner);
-        match is_full {
-            true => full.insert(node),
-            false => full.remove(&node),
+        if is_full {
+            full.insert(node)
+        } else {
+            full.remove(&node)
         };
     }
 

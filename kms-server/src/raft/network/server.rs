@@ -60,11 +60,12 @@ impl PeerApi {
     /// requests that Raft needs to remove it.
     fn check_stays<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
         let from = self.check(request)?;
-        match self.replica.is_member(from) {
-            true => Ok(from),
-            false => Err(Status::permission_denied(
+        if self.replica.is_member(from) {
+            Ok(from)
+        } else {
+            Err(Status::permission_denied(
                 "only members that are not being removed may request this",
-            )),
+            ))
         }
     }
 
@@ -96,11 +97,12 @@ impl PeerApi {
                 Err(error) if UnsupportedSnapshot::of(&error).is_some() => return Ok(file),
                 loaded => loaded?,
             };
-            match found == described {
-                true => Ok(file),
-                false => Err(std::io::Error::other(
+            if found == described {
+                Ok(file)
+            } else {
+                Err(std::io::Error::other(
                     "it is not the one that was announced",
-                )),
+                ))
             }
         })
         .await?;
@@ -238,9 +240,10 @@ impl PeerService for PeerApi {
         request: Request<GetNodeStatusRequest>,
     ) -> Result<Response<GetNodeStatusResponse>, Status> {
         self.check(&request)?;
-        let fitness = match self.replica.may_vote() {
-            true => self.handler.fitness(),
-            false => LeaderFitness::Unable,
+        let fitness = if self.replica.may_vote() {
+            self.handler.fitness()
+        } else {
+            LeaderFitness::Unable
         };
         Ok(Response::new(GetNodeStatusResponse {
             status: Some(self.handler.node_status()),
@@ -297,9 +300,10 @@ fn io_status(error: &std::io::Error) -> Status {
 
 /// An address goes into the membership, and with it into every snapshot.
 fn bounded(address: String) -> Result<String, Status> {
-    match address.len() <= ADDRESS_BYTES_MAX {
-        true => Ok(address),
-        false => Err(Status::invalid_argument("an address is too long")),
+    if address.len() <= ADDRESS_BYTES_MAX {
+        Ok(address)
+    } else {
+        Err(Status::invalid_argument("an address is too long"))
     }
 }
 

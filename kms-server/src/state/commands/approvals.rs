@@ -199,9 +199,10 @@ fn check_capacity(
     let mut counted: Vec<_> = index.approvals(now_ms).collect();
     counted.retain(|it| is_order(&it.message, &it.resource) == new_is_order);
     let own = counted.iter().filter(|it| it.proposer == proposer);
-    match own.count() >= APPROVALS_OF_ONE_MAX || counted.len() >= APPROVALS_MAX {
-        true => Err(Refusal::ApprovalsFull),
-        false => Ok(()),
+    if own.count() >= APPROVALS_OF_ONE_MAX || counted.len() >= APPROVALS_MAX {
+        Err(Refusal::ApprovalsFull)
+    } else {
+        Ok(())
     }
 }
 

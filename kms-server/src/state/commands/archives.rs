@@ -215,9 +215,10 @@ impl ReportArchive {
             let is_reason_byte = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_';
             report.reason.len() <= REASON_BYTES_MAX && report.reason.bytes().all(is_reason_byte)
         };
-        match fits && self.keys.iter().all(ordered) && self.rewraps.iter().all(worded) {
-            true => Ok(()),
-            false => Err(Refusal::TooLarge),
+        if fits && self.keys.iter().all(ordered) && self.rewraps.iter().all(worded) {
+            Ok(())
+        } else {
+            Err(Refusal::TooLarge)
         }
     }
 
@@ -395,9 +396,10 @@ impl StartRewrap {
             return Err(Refusal::RewrapsFull);
         }
         let nobody = is_complete(context.index);
-        let (state, ended_ms) = match nobody {
-            true => (RewrapState::Complete, context.leader_time_ms),
-            false => (RewrapState::Running, 0),
+        let (state, ended_ms) = if nobody {
+            (RewrapState::Complete, context.leader_time_ms)
+        } else {
+            (RewrapState::Running, 0)
         };
         Ok(RewrapRecord {
             key_id: self.key_id,

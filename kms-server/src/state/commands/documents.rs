@@ -34,15 +34,14 @@ impl WriteDocument {
             return Err(Refusal::Conflict);
         }
         let former_sealed = former.map(|it| &it.sealed);
-        let sealed = match self.sealed.is_empty() {
-            true => Sealed {
+        let sealed = if self.sealed.is_empty() {
+            Sealed {
                 revision: former_sealed.ok_or(Refusal::Conflict)?.revision,
                 record: Vec::new(),
-            },
-            false => {
-                let path = RecordPath::document(&self.key);
-                check_sealed(context.cluster_id, &path, former_sealed, &self.sealed)?
             }
+        } else {
+            let path = RecordPath::document(&self.key);
+            check_sealed(context.cluster_id, &path, former_sealed, &self.sealed)?
         };
         let document = DocumentRecord {
             revision: self.expected_revision + 1,

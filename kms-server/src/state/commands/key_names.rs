@@ -89,9 +89,10 @@ pub(crate) fn check_put(
 pub(crate) fn check_delete(alias: Option<&AliasRecord>, expected: u64) -> Result<KeyId, Refusal> {
     let alias = alias.ok_or(Refusal::AliasNotFound)?;
     let key_id = alias.key_id.ok_or(Refusal::AliasNotFound)?;
-    match alias.revision == expected {
-        true => Ok(key_id),
-        false => Err(Refusal::Conflict),
+    if alias.revision == expected {
+        Ok(key_id)
+    } else {
+        Err(Refusal::Conflict)
     }
 }
 
@@ -170,17 +171,19 @@ impl SetKeyLabels {
 /// What a key may be labelled with.
 pub(super) fn check_labels(labels: &Labels) -> Result<(), Refusal> {
     let fit = labels.iter().all(|(key, value)| is_label(key, value));
-    match fit && labels.len() <= LABELS_MAX {
-        true => Ok(()),
-        false => Err(Refusal::LabelsInvalid),
+    if fit && labels.len() <= LABELS_MAX {
+        Ok(())
+    } else {
+        Err(Refusal::LabelsInvalid)
     }
 }
 
 /// Stores labels, or nothing if there are none.
 pub(super) fn put_labels(context: &mut ApplyContext<'_>, key_id: KeyId, labels: Labels) {
     let id = RecordId::KeyLabels(key_id);
-    match labels.is_empty() {
-        true => context.writes.remove(id),
-        false => context.writes.put(id, Record::KeyLabels(labels)),
+    if labels.is_empty() {
+        context.writes.remove(id)
+    } else {
+        context.writes.put(id, Record::KeyLabels(labels))
     }
 }

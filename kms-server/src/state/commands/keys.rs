@@ -143,9 +143,10 @@ pub(super) fn check_public_key(key_type: KeyType, public_key: &[u8]) -> Result<(
     if public_key.len() > PUBLIC_KEY_BYTES_MAX {
         return Err(Refusal::TooLarge);
     }
-    match key_type.algorithm().is_some() == public_key.is_empty() {
-        true => Err(Refusal::RecordUnfit),
-        false => Ok(()),
+    if key_type.algorithm().is_some() == public_key.is_empty() {
+        Err(Refusal::RecordUnfit)
+    } else {
+        Ok(())
     }
 }
 

@@ -77,9 +77,10 @@ fn stricter(held: &OrderContainment, stored: &ContainmentRecord) -> Option<Order
     }
     let mut services = stored.services.clone();
     services.retain(|service| held.services.contains(service));
-    let level = match services.is_empty() {
-        true => ContainLevel::Isolate,
-        false => ContainLevel::Restrict,
+    let level = if services.is_empty() {
+        ContainLevel::Isolate
+    } else {
+        ContainLevel::Restrict
     };
     (services != stored.services).then(|| OrderContainment {
         level,

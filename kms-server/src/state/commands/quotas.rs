@@ -73,9 +73,10 @@ pub(crate) fn check_limits(role: Role, limits: &[QuotaLimit]) -> Result<(), Refu
     kinds.sort_unstable();
     kinds.dedup();
     let count_fits = (1..=LIMITS_MAX).contains(&limits.len()) && kinds.len() == limits.len();
-    match role.has_quotas() && count_fits && limits.iter().all(fits) {
-        true => Ok(()),
-        false => Err(Refusal::QuotaInvalid),
+    if role.has_quotas() && count_fits && limits.iter().all(fits) {
+        Ok(())
+    } else {
+        Err(Refusal::QuotaInvalid)
     }
 }
 

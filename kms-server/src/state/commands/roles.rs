@@ -52,8 +52,9 @@ pub(super) fn check_administrator_remains(
     id: &str,
     roles: OperatorRoles,
 ) -> Result<(), Refusal> {
-    match !roles.contains(OperatorRole::Administrator) && index.is_last_administrator(id) {
-        true => Err(Refusal::LastAdministrator),
-        false => Ok(()),
+    if !roles.contains(OperatorRole::Administrator) && index.is_last_administrator(id) {
+        Err(Refusal::LastAdministrator)
+    } else {
+        Ok(())
     }
 }

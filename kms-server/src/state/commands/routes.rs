@@ -53,9 +53,10 @@ impl ChangeRoutes {
         for device in &self.moves {
             apply_apart(context, |context| device.assign(context))?;
         }
-        let revision = match self.entries.is_empty() {
-            true => self.checked_revision,
-            false => next_revision(context),
+        let revision = if self.entries.is_empty() {
+            self.checked_revision
+        } else {
+            next_revision(context)
         };
         for entry in &self.entries {
             let id = RecordId::RouteEntry(entry.key.clone());

@@ -54,9 +54,10 @@ impl SetTimeBack {
     }
 
     fn move_policies(&self, context: &mut ApplyContext<'_>) {
-        let from_ms = match self.measured {
-            true => context.now_ms,
-            false => context.now_ms.saturating_add(context.now_ms - self.to_ms),
+        let from_ms = if self.measured {
+            context.now_ms
+        } else {
+            context.now_ms.saturating_add(context.now_ms - self.to_ms)
         };
         let (index, writes) = (context.index, &mut context.writes);
         for (ends_ms, id) in index.ended_policies(u64::MAX) {

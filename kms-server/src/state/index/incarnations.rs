@@ -17,9 +17,10 @@ impl Index {
     pub fn ended_incarnation(&self, role: Role, id: &str) -> u32 {
         let known = self.incarnation(role, id);
         let identity = self.identity(role, id);
-        match identity.is_some_and(|identity| identity.state == IdentityState::Revoked) {
-            true => known.current,
-            false => known.ended,
+        if identity.is_some_and(|identity| identity.state == IdentityState::Revoked) {
+            known.current
+        } else {
+            known.ended
         }
     }
 

@@ -39,9 +39,10 @@ impl Index {
         prefix: &'a str,
         after: &str,
     ) -> impl Iterator<Item = &'a AliasRecord> {
-        let start = match after < prefix {
-            true => Bound::Included(RecordId::Alias(prefix.to_owned())),
-            false => Bound::Excluded(RecordId::Alias(after.to_owned())),
+        let start = if after < prefix {
+            Bound::Included(RecordId::Alias(prefix.to_owned()))
+        } else {
+            Bound::Excluded(RecordId::Alias(after.to_owned()))
         };
         self.range((start, Bound::Unbounded))
             .map_while(|(_, record)| {

@@ -39,9 +39,10 @@ impl Index {
         prefix: &'a str,
         after: &str,
     ) -> impl Iterator<Item = (&'a str, &'a SecretRecord)> {
-        let start = match after < prefix {
-            true => Included(RecordId::Secret(prefix.to_owned())),
-            false => Excluded(RecordId::Secret(after.to_owned())),
+        let start = if after < prefix {
+            Included(RecordId::Secret(prefix.to_owned()))
+        } else {
+            Excluded(RecordId::Secret(after.to_owned()))
         };
         self.range((start, Unbounded)).map_while(move |found| {
             let (RecordId::Secret(name), Record::Secret(secret)) = found else {

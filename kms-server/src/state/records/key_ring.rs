@@ -68,9 +68,10 @@ impl KeyRingRecord {
 
     /// The term below which a node has confirmed the erasure of all terms.
     pub fn erased_below_at(&self, node: NodeId) -> u32 {
-        match self.erased_by.contains(&node) {
-            true => self.oldest_term,
-            false => self.erased_below,
+        if self.erased_by.contains(&node) {
+            self.oldest_term
+        } else {
+            self.erased_below
         }
     }
 }

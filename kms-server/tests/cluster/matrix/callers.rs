@@ -112,9 +112,10 @@ impl Holder {
         if path.starts_with("/ward.v1.JoinService/") {
             return self.join.clone();
         }
-        match path.starts_with("/ward.peer.") {
-            true => self.peer.clone(),
-            false => self.api.clone(),
+        if path.starts_with("/ward.peer.") {
+            self.peer.clone()
+        } else {
+            self.api.clone()
         }
     }
 

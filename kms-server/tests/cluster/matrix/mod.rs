@@ -177,9 +177,10 @@ async fn check_all(
     let (mut tried, mut cell) = (Tried::default(), 0);
     for Case { row, keys } in cases.iter() {
         // A caller whose connection is refused sends no request, so one key is enough.
-        let keys = match holder.is_let_in() {
-            true => &keys[..],
-            false => &keys[..1],
+        let keys = if holder.is_let_in() {
+            &keys[..]
+        } else {
+            &keys[..1]
         };
         for key in keys {
             cell += 1;

@@ -405,9 +405,10 @@ fn still_vulnerable<'a>(
     if !is_after || entry.fixes.fixed.iter().any(is_fixed) {
         return None;
     }
-    let (strength, rest) = match version.compare(last)?.is_le() {
-        true => (Strength::Covered, ""),
-        false => (Strength::Open, ", and names no later fix"),
+    let (strength, rest) = if version.compare(last)?.is_le() {
+        (Strength::Covered, "")
+    } else {
+        (Strength::Open, ", and names no later fix")
     };
     let reason = format!("the remediation says that {last} does not fix everything{rest}");
     Some(Outcome {

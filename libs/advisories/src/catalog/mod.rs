@@ -86,9 +86,10 @@ impl Catalog {
             assess(advisory, &hit, &device, is_in_scope)
         };
         let answers: Vec<Assessment> = hits.into_iter().filter_map(answer).collect();
-        match self.revisions.len() == self.advisories.len() {
-            true => answers,
-            false => self.reconcile(&answers),
+        if self.revisions.len() == self.advisories.len() {
+            answers
+        } else {
+            self.reconcile(&answers)
         }
     }
 

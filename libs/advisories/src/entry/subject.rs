@@ -68,10 +68,12 @@ impl Subject {
         names.extend(identifiers.map(|it| Name::new(it, &name, &vendor, Form::Alias)));
         names.retain(|name| name.terms.iter().any(Term::is_key));
         names.truncate(NAMES_MAX);
-        let mut conditions = match listing.text.contains(&listing.name) {
-            _ if listing.is_related => Condition::find(&listing.name),
-            true => Condition::find(&listing.text),
-            false => Condition::find(&format!("{}: {}", listing.name, listing.text)),
+        let mut conditions = if listing.is_related {
+            Condition::find(&listing.name)
+        } else if listing.text.contains(&listing.name) {
+            Condition::find(&listing.text)
+        } else {
+            Condition::find(&format!("{}: {}", listing.name, listing.text))
         };
         if conditions.is_empty() && listing.text == listing.name {
             conditions = Condition::find(&listing.field);

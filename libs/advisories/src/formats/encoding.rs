@@ -49,13 +49,17 @@ fn inflate(content: &[u8]) -> Result<Vec<u8>, ParseError> {
         .and_then(<[u8]>::split_last_chunk::<8>)
         .ok_or_else(damaged)?;
     let inflated = decompress_to_vec_with_limit(stream, FILE_BYTES_MAX);
-    let inflated = inflated.map_err(|error| match error.status == TINFLStatus::HasMoreOutput {
-        true => too_large(),
-        false => damaged(),
+    let inflated = inflated.map_err(|error| {
+        if error.status == TINFLStatus::HasMoreOutput {
+            too_large()
+        } else {
+            damaged()
+        }
     })?;
-    match trailer[..4] == crc32fast::hash(&inflated).to_le_bytes() {
-        true => Ok(inflated),
-        false => Err(damaged()),
+    if trailer[..4] == crc32fast::hash(&inflated).to_le_bytes() {
+        Ok(inflated)
+    } else {
+        Err(damaged())
     }
 }
 

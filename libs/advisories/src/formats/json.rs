@@ -32,11 +32,12 @@ pub(super) fn text(value: &Value, chars_max: usize) -> String {
 /// The id of an advisory, which `field` has.
 pub(super) fn id(value: &Value, field: &str) -> Result<String, ParseError> {
     let id = text(value, ID_CHARS_MAX + 1);
-    match (1..=ID_CHARS_MAX).contains(&id.chars().count()) {
-        true => Ok(id),
-        false => Err(invalid(&format!(
+    if (1..=ID_CHARS_MAX).contains(&id.chars().count()) {
+        Ok(id)
+    } else {
+        Err(invalid(&format!(
             "{field} is missing or longer than {ID_CHARS_MAX} characters"
-        ))),
+        )))
     }
 }
 

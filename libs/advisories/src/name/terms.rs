@@ -228,9 +228,10 @@ fn push_runs(terms: &mut Vec<Term>, piece: &str) {
             (rest, is_joined) = (&rest[run.len()..], true);
             continue;
         }
-        let end = match first.is_ascii_digit() {
-            true => rest.find(|it: char| !it.is_ascii_digit() && it != '.'),
-            false => rest.find(|it: char| it.is_ascii_digit() || it == '.'),
+        let end = if first.is_ascii_digit() {
+            rest.find(|it: char| !it.is_ascii_digit() && it != '.')
+        } else {
+            rest.find(|it: char| it.is_ascii_digit() || it == '.')
         };
         let (run, after) = rest.split_at(end.unwrap_or(rest.len()).max(first.len_utf8()));
         let text = run.trim_end_matches('.');

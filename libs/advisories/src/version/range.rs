@@ -358,9 +358,10 @@ fn continuation(relation: Relation, before: &[&str]) -> Option<Relation> {
 
 fn leading_relation(before: &[&str]) -> Relation {
     let has = |list| before.iter().any(|token| is_among(token, list));
-    let inclusion = match has("including inclusive equal =") {
-        true => Inclusion::Included,
-        false => Inclusion::Excluded,
+    let inclusion = if has("including inclusive equal =") {
+        Inclusion::Included
+    } else {
+        Inclusion::Excluded
     };
     if has("<= =<") || (has("up until") && has("including inclusive")) {
         Relation::High(Inclusion::Included)

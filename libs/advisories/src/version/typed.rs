@@ -29,9 +29,10 @@ impl Typed {
     /// Reads `v2.1`, `Rev. B`, `2,1`, `1.8.4 (no SP)` and the like.
     pub(crate) fn parse(text: &str) -> Self {
         let has_decimal_comma = !text.contains('.') && !text.contains(", ");
-        let text = match has_decimal_comma {
-            true => text.replace(',', "."),
-            false => text.to_owned(),
+        let text = if has_decimal_comma {
+            text.replace(',', ".")
+        } else {
+            text.to_owned()
         };
         let text =
             without_inner_parentheses(&text.replace("64-bit", "x64").replace("32-bit", "x86"));

@@ -181,9 +181,10 @@ impl Version {
 
     /// Whether it is `other` with more detail: `9.33.1` and `9.33 SP1` extend `9.33`.
     pub(crate) fn extends(&self, other: &Self) -> bool {
-        let count = match other.tail.is_empty() {
-            true => other.numbers.len(),
-            false => other.numbers.len().max(self.numbers.len()),
+        let count = if other.tail.is_empty() {
+            other.numbers.len()
+        } else {
+            other.numbers.len().max(self.numbers.len())
         };
         let has_more = self.numbers.len() > count || self.tail.len() > other.tail.len();
         has_more

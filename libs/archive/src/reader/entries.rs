@@ -167,9 +167,12 @@ impl EntryIterator {
     /// Whether a closed segment has lost its end. Cut between two entries it looks whole; its index
     /// has its length.
     fn is_cut(&self, sequence: u64, length: u64) -> Result<bool> {
-        let read = || match self.files.is_stored(sequence)? {
-            true => Index::of(&self.files, sequence),
-            false => Ok(None),
+        let read = || {
+            if self.files.is_stored(sequence)? {
+                Index::of(&self.files, sequence)
+            } else {
+                Ok(None)
+            }
         };
         let path = self.files.path(&index_name(sequence));
         let index = read().map_err(|error| unreadable(&path, error))?;

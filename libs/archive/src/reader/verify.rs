@@ -180,9 +180,10 @@ enum Unchecked {
 
 impl From<Error> for Unchecked {
     fn from(error: Error) -> Self {
-        match is_unanswered(&error) {
-            true => Self::Unavailable(error),
-            false => Self::Damaged(error),
+        if is_unanswered(&error) {
+            Self::Unavailable(error)
+        } else {
+            Self::Damaged(error)
         }
     }
 }

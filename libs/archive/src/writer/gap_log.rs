@@ -86,9 +86,10 @@ impl GapLog {
     fn may_log(&mut self, now: Instant) -> bool {
         self.sum_up(now);
         let has_capacity = self.lines < LINES_MAX;
-        match has_capacity {
-            true => self.lines += 1,
-            false => self.unlogged += 1,
+        if has_capacity {
+            self.lines += 1
+        } else {
+            self.unlogged += 1
         }
         has_capacity
     }

@@ -114,9 +114,10 @@ impl ArchivedStream {
         }
         self.last_byte = context.now;
         let waiting = std::mem::take(&mut self.waiting);
-        let bytes = match waiting.is_empty() {
-            true => Cow::Borrowed(&piece.bytes()[from..]),
-            false => [&waiting, &piece.bytes()[from..]].concat().into(),
+        let bytes = if waiting.is_empty() {
+            Cow::Borrowed(&piece.bytes()[from..])
+        } else {
+            [&waiting, &piece.bytes()[from..]].concat().into()
         };
         let mut at = 0;
         while at < bytes.len() && !self.framer.waits(&bytes[at..]) {

@@ -195,9 +195,10 @@ impl Worker {
 
     /// Why bytes that the queue dropped are missing.
     fn loss(&self) -> GapCause {
-        match self.storage_loss {
-            true => GapCause::Storage,
-            false => GapCause::QueueFull,
+        if self.storage_loss {
+            GapCause::Storage
+        } else {
+            GapCause::QueueFull
         }
     }
 
@@ -214,9 +215,10 @@ impl Worker {
         let (long, fresh): (Vec<_>, Vec<_>) = waiting.partition(|flow| flow.waits_long(now));
         // Most keys arrive at once. Later bytes of the device, in a flow that finds its key, must
         // not be written before.
-        let pause = match fresh.is_empty() {
-            true => QUEUE_POLL_INTERVAL,
-            false => RECHECK_INTERVAL,
+        let pause = if fresh.is_empty() {
+            QUEUE_POLL_INTERVAL
+        } else {
+            RECHECK_INTERVAL
         };
         self.retry_at = now + pause;
         let devices = long.iter().map(|it| it.info().device.as_str().to_owned());

@@ -73,9 +73,10 @@ pub fn check_reason(reason: &str) -> Result<(), Error> {
 }
 
 fn require(holds: bool, message: &str) -> Result<(), Error> {
-    match holds {
-        true => Ok(()),
-        false => Err(Error::new(Reason::InvalidArgument, message)),
+    if holds {
+        Ok(())
+    } else {
+        Err(Error::new(Reason::InvalidArgument, message))
     }
 }
 

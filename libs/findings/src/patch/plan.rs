@@ -383,9 +383,10 @@ fn merged(answer: &Answer, typed: Status, current: &Status) -> Status {
     let has_lost_zeros = current.work_order.trim_start_matches('0') == typed.work_order;
     Status {
         due: choose(&answer.due, typed.due, due),
-        work_order: match has_lost_zeros {
-            true => current.work_order.clone(),
-            false => choose(&answer.work_order, typed.work_order, &current.work_order),
+        work_order: if has_lost_zeros {
+            current.work_order.clone()
+        } else {
+            choose(&answer.work_order, typed.work_order, &current.work_order)
         },
         note: choose(&answer.note, typed.note, &current.note),
         state,

@@ -45,9 +45,10 @@ fn block(block: &Block) -> String {
 
 fn text(text: &Text) -> String {
     let (strong, rest) = (escape(&text.strong), escape(&text.rest));
-    match strong.is_empty() {
-        true => rest,
-        false => format!("<b style=\"color:{}\">{strong}</b> {rest}", rgb(text.tone)),
+    if strong.is_empty() {
+        rest
+    } else {
+        format!("<b style=\"color:{}\">{strong}</b> {rest}", rgb(text.tone))
     }
 }
 

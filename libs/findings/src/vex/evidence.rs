@@ -18,9 +18,10 @@ impl Subject {
     /// What the gateways have observed, a line for each peer.
     pub(super) fn observations(&self) -> String {
         let lines: Vec<_> = self.current_peers().map(observation).collect();
-        match lines.is_empty() {
-            true => "No traffic of the device was observed.".to_owned(),
-            false => lines.join("\n"),
+        if lines.is_empty() {
+            "No traffic of the device was observed.".to_owned()
+        } else {
+            lines.join("\n")
         }
     }
 
@@ -62,9 +63,10 @@ fn observation(peer: &Peer) -> String {
     let Some(it) = &peer.conversation else {
         return format!("{name} ({protocol}): past Ward, last seen {seen}.");
     };
-    let middle = match it.plaintext_fallback {
-        true => "past the tunnel in plain text",
-        false => "tunnel with mutual TLS 1.3",
+    let middle = if it.plaintext_fallback {
+        "past the tunnel in plain text"
+    } else {
+        "tunnel with mutual TLS 1.3"
     };
     format!(
         "{name} ({protocol}): device to {}: {}; from there to {}: {middle}; from there to {}: {}. \
@@ -86,9 +88,12 @@ fn last_metre(peer: &Peer, it: &Conversation) -> String {
              device's own TLS, which Ward does not check."
         );
     }
-    let state = |tls: &str| match tls.starts_with("TLS") {
-        true => format!("has only its own {tls}"),
-        false => "stays in clear".to_owned(),
+    let state = |tls: &str| {
+        if tls.starts_with("TLS") {
+            format!("has only its own {tls}")
+        } else {
+            "stays in clear".to_owned()
+        }
     };
     format!(
         "For {name}, the last metre between the device and {edge} {}, and the link between {} and \
@@ -149,9 +154,10 @@ fn policy_lines(policies: &Policies) -> Vec<String> {
     let own: Vec<_> = own
         .map(|it| format!("{} (revision {})", it.id, it.revision))
         .collect();
-    lines.push(match own.is_empty() {
-        true => "Only the built-in policies decide connections.".to_owned(),
-        false => format!("Policies on connections in force: {}.", own.join(", ")),
+    lines.push(if own.is_empty() {
+        "Only the built-in policies decide connections.".to_owned()
+    } else {
+        format!("Policies on connections in force: {}.", own.join(", "))
     });
     lines
 }

@@ -169,9 +169,10 @@ async fn decisions(client: &Client, row: &Row) -> Result<Vec<ServiceDecision>, E
             service: service.clone(),
             is_allowed: connect.ruling == DecisionOutcome::Allowed,
             deciding: connect.policies,
-            plaintext_orders: match plain.ruling == DecisionOutcome::Allowed {
-                true => plain.policies,
-                false => Vec::new(),
+            plaintext_orders: if plain.ruling == DecisionOutcome::Allowed {
+                plain.policies
+            } else {
+                Vec::new()
             },
         });
     }

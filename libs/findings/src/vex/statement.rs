@@ -63,12 +63,11 @@ impl<'a> Statement<'a> {
             "notes": self.notes(),
             "product_status": {self.status.as_str(): [PRODUCT]},
         });
-        match is_cve(&vulnerability.id) {
-            true => value["cve"] = json!(vulnerability.id),
-            false => {
-                let system = self.sources[0].0.decision_subject();
-                value["ids"] = json!([{"system_name": system, "text": vulnerability.id}]);
-            }
+        if is_cve(&vulnerability.id) {
+            value["cve"] = json!(vulnerability.id)
+        } else {
+            let system = self.sources[0].0.decision_subject();
+            value["ids"] = json!([{"system_name": system, "text": vulnerability.id}]);
         }
         if !vulnerability.title.is_empty() {
             value["title"] = json!(vulnerability.title);

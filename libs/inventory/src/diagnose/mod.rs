@@ -181,9 +181,10 @@ impl Diagnoser<'_> {
         let (id, gateway) = (&row.id, &row.gateway);
         let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
         if !self.is_observed {
-            let routes = match row.routes.is_empty() {
-                true => "the cluster shows no route of it",
-                false => "its routes are in force",
+            let routes = if row.routes.is_empty() {
+                "the cluster shows no route of it"
+            } else {
+                "its routes are in force"
             };
             return Diagnosis::unknown(
                 Cause::NotObserved,
@@ -401,13 +402,15 @@ fn contained(row: &Row, now_ms: u64) -> Option<Diagnosis> {
     let order = order.filter(|_| row.state == State::Contained)?;
     let since = phrases::clock(order.ordered_ms, now_ms);
     let by = order.by.rsplit('/').next().unwrap_or_default();
-    let case = match order.case_id.is_empty() {
-        true => String::new(),
-        false => format!(" (case {})", order.case_id),
+    let case = if order.case_id.is_empty() {
+        String::new()
+    } else {
+        format!(" (case {})", order.case_id)
     };
-    let effect = match order.level == ContainLevel::Restrict {
-        true => format!("it may reach only {}", order.services.join(", ")),
-        false => "gateways refuse the connections that reach them under its id".to_owned(),
+    let effect = if order.level == ContainLevel::Restrict {
+        format!("it may reach only {}", order.services.join(", "))
+    } else {
+        "gateways refuse the connections that reach them under its id".to_owned()
     };
     Some(Diagnosis::bad(
         Cause::Contained,

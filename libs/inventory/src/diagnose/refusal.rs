@@ -31,9 +31,10 @@ pub(super) fn describe(
 ) -> Option<Diagnosis> {
     let refused = event.refused.as_ref()?;
     let route = route_of(row, refused);
-    let (why, advice) = match refused.reason == refusal::SOURCE_NOT_PERMITTED {
-        true => wrong_source(row, route, refused),
-        false => explain(row, route, refused),
+    let (why, advice) = if refused.reason == refusal::SOURCE_NOT_PERMITTED {
+        wrong_source(row, route, refused)
+    } else {
+        explain(row, route, refused)
     };
     let lead = lead(row, event, events, now_ms)?;
     Some(Diagnosis {
@@ -94,9 +95,10 @@ fn lead(row: &Row, event: &v1::Event, events: &[v1::Event], now_ms: u64) -> Opti
     let refused = event.refused.as_ref()?;
     let peers = row.peers.iter().filter(|it| it.conversation.is_some());
     let peers = peers.filter(|peer| refused.service.is_empty() || peer.name == refused.service);
-    let through_ms = match refused.reason == refusal::MESSAGE_REFUSED {
-        true => rules_since_ms(row, refused, now_ms),
-        false => peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0),
+    let through_ms = if refused.reason == refusal::MESSAGE_REFUSED {
+        rules_since_ms(row, refused, now_ms)
+    } else {
+        peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0)
     };
     let others = events.iter().filter(|it| {
         let is_alike = it.gateway == event.gateway && it.device_id == event.device_id;
@@ -151,12 +153,13 @@ fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (
         return (why, "Let the device connect again.".to_owned());
     }
     let permitted = route.map_or(&refused.permitted, |route| &route.from);
-    let why = match permitted.is_empty() {
-        true => format!("it comes from {source}, which its route does not permit"),
-        false => format!(
+    let why = if permitted.is_empty() {
+        format!("it comes from {source}, which its route does not permit")
+    } else {
+        format!(
             "it comes from {source}, its route permits {}",
             permitted.join(", ")
-        ),
+        )
     };
     let edit = how_to_edit(row, route, "--from IP");
     let advice = format!("Change `from` of the route ({edit}), or the device's address.");
@@ -203,8 +206,9 @@ pub(super) fn explain(
 }
 
 fn in_brackets(text: &str) -> String {
-    match text.is_empty() {
-        true => String::new(),
-        false => format!(" ({text})"),
+    if text.is_empty() {
+        String::new()
+    } else {
+        format!(" ({text})")
     }
 }

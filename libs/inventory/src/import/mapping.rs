@@ -65,9 +65,10 @@ impl Mapping {
         };
         for (index, name) in header.iter().enumerate() {
             let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
-            let name = match normal(&name).is_empty() || mapping.position(&name).is_some() {
-                true => format!("{name} column {}", index + 1).trim().to_owned(),
-                false => name,
+            let name = if normal(&name).is_empty() || mapping.position(&name).is_some() {
+                format!("{name} column {}", index + 1).trim().to_owned()
+            } else {
+                name
             };
             mapping.columns.push((name, Target::Ignored));
         }
@@ -84,9 +85,10 @@ impl Mapping {
                 .any(|name| mapping.position(name).is_some())
         };
         let is_netbox = has("site standort") && has("role devicerole rolle geräterolle");
-        let (name, target) = match is_netbox {
-            true => ("name", Target::Device),
-            false => ("id", Target::Field(Field::AssetNumber)),
+        let (name, target) = if is_netbox {
+            ("name", Target::Device)
+        } else {
+            ("id", Target::Field(Field::AssetNumber))
         };
         if !mapping.has(target) {
             mapping.propose_best(name, target);

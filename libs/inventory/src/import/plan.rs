@@ -261,13 +261,14 @@ impl<'a> Devices<'a> {
             return Ok(());
         }
         row.outcome = Outcome::Differs;
-        match device.is_in_service() {
-            true => Ok(()),
-            false => Err(format!(
+        if device.is_in_service() {
+            Ok(())
+        } else {
+            Err(format!(
                 "{0} is {1}: remove the row, or use its id again (ward device enroll {0} --anew)",
                 device.id,
                 device.state.label()
-            )),
+            ))
         }
     }
 
@@ -346,11 +347,12 @@ impl<'a> Devices<'a> {
             let problem = "it has no device, asset number, serial or MAC address that can be an id";
             return Err(problem.to_owned());
         };
-        match self.by_id.contains_key(&*id) {
-            true => Err(format!(
+        if self.by_id.contains_key(&*id) {
+            Err(format!(
                 "the id {id} is another device's: add a column `device`"
-            )),
-            false => Ok(id),
+            ))
+        } else {
+            Ok(id)
         }
     }
 }
@@ -414,9 +416,10 @@ fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
         if after.is_empty() || before == after {
             return false;
         }
-        match KEYS.contains(field) && !before.is_empty() {
-            true => key_text(*field, before) != key_text(*field, after),
-            false => comparable(*field, before) != after,
+        if KEYS.contains(field) && !before.is_empty() {
+            key_text(*field, before) != key_text(*field, after)
+        } else {
+            comparable(*field, before) != after
         }
     };
     let change = |field| Change {

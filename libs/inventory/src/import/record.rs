@@ -108,10 +108,14 @@ impl Record {
     pub(super) fn new_id(&self) -> Option<String> {
         let name = self.name().to_lowercase();
         let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
-        let letters = name.chars().map(|letter| match is_allowed(letter) {
-            true => letter.to_string(),
-            false if "äöüß".contains(letter) => normal(&letter.to_string()),
-            false => " ".to_owned(),
+        let letters = name.chars().map(|letter| {
+            if is_allowed(letter) {
+                letter.to_string()
+            } else if "äöüß".contains(letter) {
+                normal(&letter.to_string())
+            } else {
+                " ".to_owned()
+            }
         });
         let letters: String = letters.collect();
         let id = letters.split_whitespace().collect::<Vec<_>>().join("-");
@@ -136,9 +140,10 @@ pub fn key_text(field: Field, value: &str) -> String {
     let groups: Vec<_> = text.split(['.', ',', ' ']).collect();
     let is_digits = |group: &&str| !group.is_empty() && group.bytes().all(|it| it.is_ascii_digit());
     let is_number = groups.iter().all(is_digits) && groups[1..].iter().all(|it| it.len() == 3);
-    match is_number {
-        true => groups.concat().trim_start_matches('0').to_owned(),
-        false => text,
+    if is_number {
+        groups.concat().trim_start_matches('0').to_owned()
+    } else {
+        text
     }
 }
 

@@ -128,9 +128,10 @@ impl Period {
     }
 
     fn added_or_removed(&self, row: &Row) -> Option<String> {
-        let (label, time_ms) = match row.is_in_service() {
-            true => ("first seen", row.first_seen_ms),
-            false => (row.state.label(), row.containment.as_ref()?.ordered_ms),
+        let (label, time_ms) = if row.is_in_service() {
+            ("first seen", row.first_seen_ms)
+        } else {
+            (row.state.label(), row.containment.as_ref()?.ordered_ms)
         };
         let counts = !self.is_first && time_ms >= self.from_ms;
         counts.then(|| format!("{label} {}", date(time_ms)))

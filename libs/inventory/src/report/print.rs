@@ -9,9 +9,10 @@ impl Report {
     /// The lines above the findings, each with its label.
     #[must_use]
     pub fn heading(&self, signed: Option<&SignedReport>) -> Vec<(&'static str, String)> {
-        let previous = match self.previous.is_empty() {
-            true => "none; this is the first",
-            false => &self.previous,
+        let previous = if self.previous.is_empty() {
+            "none; this is the first"
+        } else {
+            &self.previous
         };
         let counts = Kind::ALL.map(|kind| {
             let title = kind.title().to_lowercase();

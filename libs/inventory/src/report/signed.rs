@@ -189,11 +189,12 @@ fn open(
     let signed = SignedReport::verify(document, proof, own)?;
     // The cluster has accepted the author's certificate when it was written, so the key of a
     // revoked operator cannot sign reports afterwards.
-    match signed.report.name == stored.name && signed.signed_by == stored.author {
-        true => Ok(signed),
-        false => Err(failed(
+    if signed.report.name == stored.name && signed.signed_by == stored.author {
+        Ok(signed)
+    } else {
+        Err(failed(
             "it was stored by another operator, or under another name",
-        )),
+        ))
     }
 }
 

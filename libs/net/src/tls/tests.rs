@@ -321,9 +321,10 @@ fn tunnels_alone_prefer_the_hybrid_key_exchange_where_it_is_built_in() {
         let server = server_config(&node, apps(&authority), ExpiryCheck::Checked, alpn).unwrap();
         let agreed = shake(client, server).1.unwrap();
         let agreed = agreed.negotiated_key_exchange_group().unwrap().name();
-        let expected = match cfg!(feature = "pq") && alpn == ALPN_TUNNEL {
-            true => rustls::NamedGroup::X25519MLKEM768,
-            false => rustls::NamedGroup::X25519,
+        let expected = if cfg!(feature = "pq") && alpn == ALPN_TUNNEL {
+            rustls::NamedGroup::X25519MLKEM768
+        } else {
+            rustls::NamedGroup::X25519
         };
         assert_eq!(agreed, expected);
     }

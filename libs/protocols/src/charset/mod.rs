@@ -64,9 +64,10 @@ impl Charset {
     /// The text; a byte that is no part of a letter is written as `\xfc`.
     #[must_use]
     pub fn decode(self, bytes: &[u8]) -> String {
-        match self.has_escapes {
-            true => iso2022::decode(bytes, self.table),
-            false => self.table.decode(bytes),
+        if self.has_escapes {
+            iso2022::decode(bytes, self.table)
+        } else {
+            self.table.decode(bytes)
         }
     }
 

@@ -139,9 +139,10 @@ impl<'a> Elements<'a> {
             self.open.push(Container {
                 bytes_behind: value.map(|it| rest.len() - it.len()),
                 // A sequence of unknown VR is always implicit (PS3.5, 6.2.2).
-                encoding: match vr == Some(*b"UN") {
-                    true => Encoding::Implicit,
-                    false => encoding,
+                encoding: if vr == Some(*b"UN") {
+                    Encoding::Implicit
+                } else {
+                    encoding
                 },
                 has_fragments: tag == PIXEL_DATA,
             });

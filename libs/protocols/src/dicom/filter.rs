@@ -126,9 +126,10 @@ impl Dicom {
         let name = info.name().filter(|_| !info.is_ambiguous);
         let name = name.ok_or(ParseStop::Malformed)?;
         self.pdu_left = pdu_left;
-        self.state = match data_follows {
-            true => State::Data(context),
-            false => State::Idle,
+        self.state = if data_follows {
+            State::Data(context)
+        } else {
+            State::Idle
         };
         // Answers, and C-CANCEL-RQ, are about a request that was decided, or is the server's.
         if !name.ends_with("-RQ") || name == "C-CANCEL-RQ" {

@@ -237,9 +237,10 @@ impl Dicom {
             info.describe(&mut notes.label);
             notes.label_known = true;
         }
-        match self.messages.is_empty() {
-            true => FramerStep::End(used, Completeness::Complete),
-            false => FramerStep::On(used),
+        if self.messages.is_empty() {
+            FramerStep::End(used, Completeness::Complete)
+        } else {
+            FramerStep::On(used)
         }
     }
 

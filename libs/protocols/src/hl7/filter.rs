@@ -77,9 +77,10 @@ impl Hl7 {
     ) -> Result<FilterStep<'a>, ParseStop> {
         let text = &bytes[at..];
         if !text.starts_with(b"MSH") {
-            return Err(match b"MSH".starts_with(text) {
-                true => ParseStop::Short,
-                false => ParseStop::Malformed,
+            return Err(if b"MSH".starts_with(text) {
+                ParseStop::Short
+            } else {
+                ParseStop::Malformed
             });
         }
         let end = memchr3(b'\r', b'\n', EB, text).ok_or(ParseStop::Short)?;

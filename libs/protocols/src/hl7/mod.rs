@@ -307,10 +307,11 @@ impl Hl7 {
     }
 
     fn message(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
-        let text = match begins(bytes) {
+        let text = if begins(bytes) {
             // The next message begins before this one has ended: this one is incomplete.
-            true => return self.end_unterminated(Completeness::Incomplete, notes),
-            false => usize::from(bytes[0] == SB),
+            return self.end_unterminated(Completeness::Incomplete, notes);
+        } else {
+            usize::from(bytes[0] == SB)
         };
         notes.anomalies.framing += text as u32;
         let mark = memchr2(SB, EB, &bytes[text..]).map(|at| text + at);

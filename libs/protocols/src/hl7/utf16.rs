@@ -129,12 +129,13 @@ pub(super) fn is_start(behind: &[u8]) -> Option<bool> {
         | text => text,
     };
     let names = [b"M\0S\0H\0", b"F\0H\0S\0", b"B\0H\0S\0"];
-    match names
+    if names
         .iter()
         .any(|name| name.iter().zip(text).all(|(own, sent)| own == sent))
     {
-        true => text.get(6).map(u8::is_ascii_punctuation),
-        false => Some(false),
+        text.get(6).map(u8::is_ascii_punctuation)
+    } else {
+        Some(false)
     }
 }
 

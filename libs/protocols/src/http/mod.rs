@@ -257,9 +257,10 @@ impl Exchange {
                 let method = self.answered(status, notes);
                 self.left |= status == 101 || (method == Method::CONNECT && is_success(status));
                 let bodiless = matches!(status, 100..=199 | 204 | 304) || method == Method::HEAD;
-                let body = match bodiless || self.left {
-                    true => Some(Body::Length(0)),
-                    false => body,
+                let body = if bodiless || self.left {
+                    Some(Body::Length(0))
+                } else {
+                    body
                 };
                 (method, Some(status), body)
             }

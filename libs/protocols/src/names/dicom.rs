@@ -136,9 +136,10 @@ fn describe(is_request: bool, body: &[u8], found: &mut dyn FnMut(Finding<'_>)) -
     let (fixed, variable) = body.split_at_checked(FIXED_BYTES)?;
     item(variable, APPLICATION_CONTEXT).and_then(uid)?;
     let (called, calling) = (padded(&fixed[4..20]), padded(&fixed[20..36]));
-    let (own, called) = match is_request {
-        true => (calling, called),
-        false => (called, None),
+    let (own, called) = if is_request {
+        (calling, called)
+    } else {
+        (called, None)
     };
     let user = item(variable, USER_INFORMATION).unwrap_or_default();
     let class = item(user, IMPLEMENTATION_CLASS).and_then(uid);

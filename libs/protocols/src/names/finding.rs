@@ -118,11 +118,12 @@ pub(super) fn text(bytes: &[u8]) -> Option<Cow<'_, str>> {
     if bytes.is_empty() || bytes.len() > NAME_BYTES_MAX {
         return None;
     }
-    match bytes.iter().all(|byte| (b' '..=b'~').contains(byte)) {
-        true => std::str::from_utf8(bytes).ok().map(Cow::Borrowed),
-        false => readable(bytes)
+    if bytes.iter().all(|byte| (b' '..=b'~').contains(byte)) {
+        std::str::from_utf8(bytes).ok().map(Cow::Borrowed)
+    } else {
+        readable(bytes)
             .filter(|name| name.len() <= NAME_BYTES_MAX)
-            .map(Cow::Owned),
+            .map(Cow::Owned)
     }
 }
 

@@ -79,9 +79,10 @@ impl Hl7 {
         let msh = segment(bytes)?;
         let behind = &bytes[msh.len()..];
         let next = &behind[behind.iter().position(|byte| !is_blank(*byte))?..];
-        let sft = match next[0] == b'S' && next.first_chunk()? == b"SFT" {
-            true => segment(next)?,
-            false => &[],
+        let sft = if next[0] == b'S' && next.first_chunk()? == b"SFT" {
+            segment(next)?
+        } else {
+            &[]
         };
         describe(msh, sft, found);
         Some(self.then(Self::Content, msh.len()))
@@ -104,9 +105,10 @@ fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Optio
     }
     let components = |field| split::<3>(field, charset.scheme(), Some(encoding[0]), 0);
     short(components(msh[9])[0])?;
-    let sft: [_; 4] = match sft.get(3) == Some(&separator) {
-        true => split(sft, charset.scheme(), Some(separator), 0),
-        false => [&[]; 4],
+    let sft: [_; 4] = if sft.get(3) == Some(&separator) {
+        split(sft, charset.scheme(), Some(separator), 0)
+    } else {
+        [&[]; 4]
     };
     let [application, universal_id, id_type] = components(msh[3]);
     let hardware = eui64(universal_id, id_type).or_else(|| eui64(application, universal_id));

@@ -22,9 +22,10 @@ impl Grammar for Mqtt {
         let mut ends = 2..=bytes.len().min(HEADER_BYTES_MAX);
         let header = ends.find_map(|end| Some((end, remaining_length(&bytes[1..end])?)));
         let Some((header_bytes, length)) = header else {
-            return match bytes.len() < HEADER_BYTES_MAX {
-                true => Step::Short,
-                false => Step::End,
+            return if bytes.len() < HEADER_BYTES_MAX {
+                Step::Short
+            } else {
+                Step::End
             };
         };
         let Some(hello) = bytes[header_bytes..].first_chunk() else {

@@ -98,9 +98,10 @@ pub fn syncing_at(path: &Path) -> io::Result<()> {
         let fail = state.fail.as_deref();
         fail.is_some_and(|part| name.to_string_lossy().contains(part))
     });
-    match fails {
-        true => Err(io::Error::other("injected: this sync fails")),
-        false => Ok(()),
+    if fails {
+        Err(io::Error::other("injected: this sync fails"))
+    } else {
+        Ok(())
     }
 }
 

@@ -85,9 +85,10 @@ pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failu
             .filter(|it| it.verdict == verdict)
             .count()
     });
-    output::print_note(match assessments.is_empty() {
-        true => format!("{files}: none names this vendor or model; check their spelling"),
-        false => format!("{files}: {affected} affected, {open} ask, {cleared} not affected"),
+    output::print_note(if assessments.is_empty() {
+        format!("{files}: none names this vendor or model; check their spelling")
+    } else {
+        format!("{files}: {affected} affected, {open} ask, {cleared} not affected")
     });
     Ok(())
 }
@@ -234,8 +235,9 @@ impl Output for Entry {
 
 /// An empty model, as from a script's unset variable, would be answered with "not affected".
 fn model(text: &str) -> Result<String, &'static str> {
-    match text.contains(char::is_alphanumeric) {
-        true => Ok(text.to_owned()),
-        false => Err("name the product's model"),
+    if text.contains(char::is_alphanumeric) {
+        Ok(text.to_owned())
+    } else {
+        Err("name the product's model")
     }
 }

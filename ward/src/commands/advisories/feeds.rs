@@ -129,8 +129,9 @@ fn details(feed: &v1::Feed) -> String {
             feed.name
         ));
     }
-    match lines.is_empty() {
-        true => String::new(),
-        false => format!("{}:\n{}\n", feed.name, lines.join("\n")),
+    if lines.is_empty() {
+        String::new()
+    } else {
+        format!("{}:\n{}\n", feed.name, lines.join("\n"))
     }
 }

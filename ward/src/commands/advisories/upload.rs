@@ -63,9 +63,10 @@ pub(super) async fn send(
     if is_folder && summary.has_documents() {
         let (feed, files) = (name.to_owned(), hashes);
         let request = v1::FollowFolderRequest { feed, files };
-        summary.kind = match collector.follow_folder(request).await?.followed {
-            true => Kind::Folder,
-            false => Kind::Copy,
+        summary.kind = if collector.follow_folder(request).await?.followed {
+            Kind::Folder
+        } else {
+            Kind::Copy
         };
     }
     Ok(summary)

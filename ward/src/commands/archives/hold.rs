@@ -32,10 +32,10 @@ pub(crate) fn run(
         .holds()
         .is_ok_and(|held| held.contains_key(&order.device));
     archive.order_hold(&order)?;
-    match held {
-        true => known_devices::check(&archive, &order.device),
-        false if !was_held => print_note(format_args!("warning: {} was not held", order.device)),
-        false => {}
+    if held {
+        known_devices::check(&archive, &order.device);
+    } else if !was_held {
+        print_note(format_args!("warning: {} was not held", order.device));
     }
     if !archive.is_written() {
         print_note(
@@ -92,9 +92,10 @@ impl HoldView {
 impl Output for HoldView {
     fn text(&self) -> String {
         let device = &self.device;
-        match self.held {
-            true => format!("nothing of {device} is deleted until it is released\n"),
-            false => format!("what {device} sent expires as it is configured\n"),
+        if self.held {
+            format!("nothing of {device} is deleted until it is released\n")
+        } else {
+            format!("what {device} sent expires as it is configured\n")
         }
     }
 }

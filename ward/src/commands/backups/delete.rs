@@ -34,9 +34,10 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: DeleteArguments) -> R
         let sentence = "the cluster lists no backup with this id: see `ward backup list`";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     };
-    match arguments.forget {
-        true => client.forget_backup(&backup.id).await?,
-        false => delete(&client, &backup).await?,
+    if arguments.forget {
+        client.forget_backup(&backup.id).await?
+    } else {
+        delete(&client, &backup).await?
     }
     let view = DeletedView {
         backup_id: backup.id,
@@ -98,11 +99,10 @@ struct DeletedView {
 impl Output for DeletedView {
     fn text(&self) -> String {
         let (id, location) = (&self.backup_id, &self.location);
-        match self.files_deleted {
-            true => format!(
-                "backup {id} is deleted from {location}; delete any copies of it yourself\n"
-            ),
-            false => format!("backup {id} is removed from the list; no file was deleted\n"),
+        if self.files_deleted {
+            format!("backup {id} is deleted from {location}; delete any copies of it yourself\n")
+        } else {
+            format!("backup {id} is removed from the list; no file was deleted\n")
         }
     }
 }

@@ -29,9 +29,10 @@ pub(crate) async fn run(
     let home = ProcessFolder::create(&arguments.node.out)?;
     undo_interrupted(&home, &arguments.node)?;
     check(&home, &backup, &arguments)?;
-    let secret = match arguments.shares {
-        true => verify::secret_of_shares(&backup)?,
-        false => secret_on_this_host(&home, &backup, &arguments.node)?,
+    let secret = if arguments.shares {
+        verify::secret_of_shares(&backup)?
+    } else {
+        secret_on_this_host(&home, &backup, &arguments.node)?
     };
     let undone = Undone::find(&backup, &arguments.audit);
     let (marker, undone_file) = (home.join(MARKER), home.join("undone.txt"));

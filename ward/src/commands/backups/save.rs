@@ -62,9 +62,10 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: SaveArguments) -> Res
 /// The path in the location of a backup that was saved by hand.
 pub(super) fn path_of(location: &str) -> Option<&Path> {
     // A restore lists a file that it has found without a host.
-    let path = match location.starts_with('/') {
-        true => location,
-        false => location.split_once(':')?.1,
+    let path = if location.starts_with('/') {
+        location
+    } else {
+        location.split_once(':')?.1
     };
     Some(Path::new(path)).filter(|path| path.is_absolute())
 }
@@ -86,9 +87,10 @@ async fn save(
     beginning: &mut Vec<u8>,
 ) -> Result<FileView, Failure> {
     let mut file = NewFile::create(path)?;
-    let mut stream: BackupStream = match stale {
-        true => client.save_stale_backup().await?,
-        false => client.save_backup(&location_of(path)).await?,
+    let mut stream: BackupStream = if stale {
+        client.save_stale_backup().await?
+    } else {
+        client.save_backup(&location_of(path)).await?
     };
     while let Some(chunk) = stream.next().await? {
         beginning.extend(chunk.iter().take(BEGINNING_BYTES - beginning.len()));

@@ -40,9 +40,10 @@ impl Output for LeaderView {
             Some(number) => format!("node-{number}"),
             None => format!("member {}", self.node_id),
         };
-        match self.moved {
-            true => format!("{who} leads now\n"),
-            false => format!("{who} leads already; nothing was changed\n"),
+        if self.moved {
+            format!("{who} leads now\n")
+        } else {
+            format!("{who} leads already; nothing was changed\n")
         }
     }
 }

@@ -114,9 +114,10 @@ impl Printer {
     fn print(&self, records: impl Iterator<Item = Record>) -> Result<bool, Failure> {
         for record in records.filter(|it| it.number() > self.after) {
             let line = self.format.render(&record);
-            let line = match self.is_quoted {
-                true => output::json(&line)?,
-                false => line,
+            let line = if self.is_quoted {
+                output::json(&line)?
+            } else {
+                line
             };
             if !line_at_once(&line)? {
                 return Ok(false);

@@ -116,9 +116,10 @@ impl Output for Registration {
         } else {
             "was already"
         };
-        let audit = match self.audit {
-            true => "It may read the audit logs",
-            false => "It may not read the audit logs; for a SIEM, add --audit",
+        let audit = if self.audit {
+            "It may read the audit logs"
+        } else {
+            "It may not read the audit logs; for a SIEM, add --audit"
         };
         format!(
             "app:{id} {state} registered at {address}, with the policy `{}`.\n{audit}.\nA gateway \

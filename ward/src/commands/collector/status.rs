@@ -82,9 +82,10 @@ impl Output for StatusView<'_> {
                 grouped(reporter.ignored),
             ]);
         }
-        text += &match status.reporters.is_empty() {
-            true => "No gateway has reported; each needs [collector] in its gateway.toml.\n".into(),
-            false => table.text(),
+        text += &if status.reporters.is_empty() {
+            "No gateway has reported; each needs [collector] in its gateway.toml.\n".into()
+        } else {
+            table.text()
         };
         if !status.reporters.is_empty() {
             for id in &self.never_reported {

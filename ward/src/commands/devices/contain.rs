@@ -47,10 +47,10 @@ pub(super) async fn contain(
     }
     if !arguments.yes {
         let matters = impact::announce(client, ids, &order).await;
-        match arguments.level == Level::Revoke {
-            true => confirm::confirm_devices(global, client, ids).await?,
-            false if matters => impact::confirm(ids)?,
-            false => {}
+        if arguments.level == Level::Revoke {
+            confirm::confirm_devices(global, client, ids).await?;
+        } else if matters {
+            impact::confirm(ids)?;
         }
     }
     let wait = Wait::of(arguments.order.wait);

@@ -149,9 +149,10 @@ impl Serialize for DeviceList<'_> {
 
 impl Output for DeviceList<'_> {
     fn text(&self) -> String {
-        let table = match self.is_observed {
-            true => self.observed_table(),
-            false => self.declared_table(),
+        let table = if self.is_observed {
+            self.observed_table()
+        } else {
+            self.declared_table()
         };
         let shown = self.rows.iter().filter(|row| row.is_enrolled()).count();
         let count = count_line(shown, self.devices.len(), "device");

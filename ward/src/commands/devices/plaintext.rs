@@ -31,21 +31,18 @@ pub(super) struct PlainView {
 pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<PlainView, Failure> {
     let device = arguments.device.id.as_str();
     let policy = plain_order_id(device);
-    let until = match arguments.end {
-        true => {
-            client.delete_policy(&policy).await?;
-            String::new()
-        }
-        false => {
-            // An order for none would be approved by somebody, and permit nothing.
-            client.describe_device(device).await?;
-            let reason = arguments.reason.as_deref().unwrap_or_default();
-            let text = text(&policy, device, reason);
-            let ttl = arguments.ttl.unwrap_or(Duration::ZERO);
-            let put = client.put_ending_policy(&policy, &text, ttl).await?;
-            warn_of_early_end(&put, Some(ttl));
-            put.ends_ms.map(time).unwrap_or_default()
-        }
+    let until = if arguments.end {
+        client.delete_policy(&policy).await?;
+        String::new()
+    } else {
+        // An order for none would be approved by somebody, and permit nothing.
+        client.describe_device(device).await?;
+        let reason = arguments.reason.as_deref().unwrap_or_default();
+        let text = text(&policy, device, reason);
+        let ttl = arguments.ttl.unwrap_or(Duration::ZERO);
+        let put = client.put_ending_policy(&policy, &text, ttl).await?;
+        warn_of_early_end(&put, Some(ttl));
+        put.ends_ms.map(time).unwrap_or_default()
     };
     Ok(PlainView {
         device_id: device.to_owned(),
@@ -82,12 +79,13 @@ fn text(policy: &str, device: &str, reason: &str) -> String {
 impl Output for PlainView {
     fn text(&self) -> String {
         let (device, until) = (&self.device_id, &self.until);
-        match until.is_empty() {
-            true => format!("connections of {device} go in plain text no longer\n"),
-            false => format!(
+        if until.is_empty() {
+            format!("connections of {device} go in plain text no longer\n")
+        } else {
+            format!(
                 "connections of {device} may go in plain text until {until}, while no core can carry \
                  them\nend it: ward device allow-plaintext {device} --end\n"
-            ),
+            )
         }
     }
 }

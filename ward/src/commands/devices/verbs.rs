@@ -68,13 +68,15 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
     let (changes, fields) = (arguments.inventory.changes(), arguments.inventory.fields());
     edit::check(&changes)?;
     let device = new_device(arguments, fields.inventory());
-    let device = match replace_revoked {
-        true => client.reenroll_device(&device).await?,
-        false => client.enroll_device(&device).await?,
+    let device = if replace_revoked {
+        client.reenroll_device(&device).await?
+    } else {
+        client.enroll_device(&device).await?
     };
-    match replace_revoked {
-        true => backup_wait::wait_or_warn(client).await,
-        false => backup_wait::warn_if_failing(client).await,
+    if replace_revoked {
+        backup_wait::wait_or_warn(client).await
+    } else {
+        backup_wait::warn_if_failing(client).await
     }
     if let Some(gateway) = &device.gateway
         && let Ok(status) = client.cluster_status().await

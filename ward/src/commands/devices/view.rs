@@ -297,9 +297,10 @@ impl DeviceView {
 
     /// Its id, and how far it is contained.
     pub(super) fn id_and_level(&self) -> (&str, &str) {
-        match self.retired {
-            true => (&self.device_id, self.state_text),
-            false => (&self.device_id, self.containment.level.as_str()),
+        if self.retired {
+            (&self.device_id, self.state_text)
+        } else {
+            (&self.device_id, self.containment.level.as_str())
         }
     }
 

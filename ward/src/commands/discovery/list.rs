@@ -45,9 +45,12 @@ impl Output for HostList {
         ];
         let mut table = Table::new(&heading);
         for host in &self.hosts {
-            let peers = host.peers.iter().map(|peer| match peer.refused {
-                true => format!("{} (refused)", peer.address),
-                false => peer.address.clone(),
+            let peers = host.peers.iter().map(|peer| {
+                if peer.refused {
+                    format!("{} (refused)", peer.address)
+                } else {
+                    peer.address.clone()
+                }
             });
             table.row([
                 host.address.clone(),
@@ -57,9 +60,10 @@ impl Output for HostList {
                 time::local(host.last_seen_ms),
                 first_few(peers.collect()),
                 first_few(host.open_ports.clone()),
-                match host.device_id.is_empty() {
-                    true => "unknown".to_owned(),
-                    false => host.evidence.trim_start_matches("this ").to_owned(),
+                if host.device_id.is_empty() {
+                    "unknown".to_owned()
+                } else {
+                    host.evidence.trim_start_matches("this ").to_owned()
                 },
             ]);
         }

@@ -84,12 +84,13 @@ pub(super) async fn run(
     let collector = Findings::connect(client).await?;
     let finding = collector.get(number).await?;
     let decided = decide(client, &finding, &choice).await.map_err(|error| {
-        match error.reason() == Reason::ApprovalRequired && choice.outcome == Outcome::Accepted {
-            true => Failure::from(error).and(format_args!(
+        if error.reason() == Reason::ApprovalRequired && choice.outcome == Outcome::Accepted {
+            Failure::from(error).and(format_args!(
                 "on another day, repeat it with --until {}",
                 time(choice.until_ms)
-            )),
-            false => Failure::from(error),
+            ))
+        } else {
+            Failure::from(error)
         }
     })?;
     if let Err(error) = collector.get(number).await {
@@ -185,9 +186,10 @@ impl Output for Decided {
             counted(ids.len() as u64, "device"),
             phrases::first_of(ids, 5),
         );
-        let later = match self.applies_to_later_devices {
-            true => "; also later ones of the same kind and version",
-            false => "",
+        let later = if self.applies_to_later_devices {
+            "; also later ones of the same kind and version"
+        } else {
+            ""
         };
         format!("{} {what} {count}: {ids}{later}\n", self.finding)
     }

@@ -42,8 +42,9 @@ pub(super) fn day(ms: u64) -> String {
 
 /// A text that fits a column.
 pub(super) fn shortened(text: &str, chars_max: usize) -> String {
-    match text.chars().count() > chars_max {
-        true => text.chars().take(chars_max - 1).chain(['…']).collect(),
-        false => text.to_owned(),
+    if text.chars().count() > chars_max {
+        text.chars().take(chars_max - 1).chain(['…']).collect()
+    } else {
+        text.to_owned()
     }
 }

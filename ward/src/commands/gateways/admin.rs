@@ -123,9 +123,10 @@ pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<(), Failure> {
     let within_s = within.as_secs();
     let process = gateway.request(&Request::Upgrade { within_s })?;
     gateway.wait_for(process)?;
-    let former = match settings.archives() {
-        true => format!("has ended, and has reset what was still open after {drain}"),
-        false => format!("ends with its flows, within {}", written(within, "dhm")),
+    let former = if settings.archives() {
+        format!("has ended, and has reset what was still open after {drain}")
+    } else {
+        format!("ends with its flows, within {}", written(within, "dhm"))
     };
     line(format!(
         "process {process} has taken over; the former one {former}"
@@ -166,9 +167,10 @@ impl Output for StatusView {
             ..
         } = &self.now;
         let state = state.replace('_', " ");
-        let current = match self.is_current {
-            true => "",
-            false => ", which has changed since: see `ward gateway diff`",
+        let current = if self.is_current {
+            ""
+        } else {
+            ", which has changed since: see `ward gateway diff`"
         };
         let mut text = format!(
             "{id} is {state}: {role}, version {version}, process {process}\n\
@@ -327,9 +329,10 @@ impl Output for FlowList {
                 flow.local_tls.unwrap_or_default(),
                 flow.source
                     .map_or(String::new(), |source| source.to_string()),
-                match flow.plain {
-                    true => "(plain text)".to_owned(),
-                    false => flow.core.unwrap_or_default(),
+                if flow.plain {
+                    "(plain text)".to_owned()
+                } else {
+                    flow.core.unwrap_or_default()
                 },
                 format!("{} s", flow.lasted_s),
                 flow.to_service.to_string(),
@@ -348,9 +351,10 @@ struct ChangeList(ConfigDiff);
 
 impl Output for ChangeList {
     fn text(&self) -> String {
-        match self.0.is_empty() {
-            true => "nothing differs\n".to_owned(),
-            false => self.0.iter().map(|change| format!("{change}\n")).collect(),
+        if self.0.is_empty() {
+            "nothing differs\n".to_owned()
+        } else {
+            self.0.iter().map(|change| format!("{change}\n")).collect()
         }
     }
 }

@@ -61,9 +61,10 @@ fn wrapped(line: &str) -> String {
     let mut text = format!("  {}", options.next().unwrap_or_default());
     for option in options {
         let width = text.len() - text.rfind('\n').map_or(0, |at| at + 1);
-        text += match width + option.len() > COLUMNS_MAX - " -- \\".len() {
-            true => " \\\n    --",
-            false => " --",
+        text += if width + option.len() > COLUMNS_MAX - " -- \\".len() {
+            " \\\n    --"
+        } else {
+            " --"
         };
         text += option;
     }

@@ -179,9 +179,10 @@ impl RevokedView {
     async fn read(client: &Client, role: Role, id: &str, before: Vec<String>) -> Self {
         let own = client.id();
         // A call with a key that has just revoked itself would open a finding.
-        let after = match before.is_empty() || (own.role(), own.id()) == (role, id) {
-            true => None,
-            false => client.policies_naming(role, id).await.ok(),
+        let after = if before.is_empty() || (own.role(), own.id()) == (role, id) {
+            None
+        } else {
+            client.policies_naming(role, id).await.ok()
         };
         let policies = after.unwrap_or_else(|| before.clone());
         Self {

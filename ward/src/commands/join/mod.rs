@@ -243,9 +243,10 @@ fn host(text: &str) -> Result<String, String> {
         Ok(address) => !address.is_unspecified(),
         Err(_) => !text.is_empty() && text.len() <= HOST_BYTES_MAX && text.chars().all(fit),
     };
-    match usable {
-        true => Ok(text.to_owned()),
-        false => Err("write a name or an address of this host, without a port".to_owned()),
+    if usable {
+        Ok(text.to_owned())
+    } else {
+        Err("write a name or an address of this host, without a port".to_owned())
     }
 }
 

@@ -90,9 +90,10 @@ impl Output for Census {
                     ),
                     version.state.as_str().to_owned(),
                     version.term.to_string(),
-                    match version.at_most {
-                        true => format!("at most {}", version.data_keys),
-                        false => version.data_keys.to_string(),
+                    if version.at_most {
+                        format!("at most {}", version.data_keys)
+                    } else {
+                        version.data_keys.to_string()
                     },
                     gateways.collect::<Vec<_>>().join(" "),
                 ]);

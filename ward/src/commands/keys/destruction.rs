@@ -201,12 +201,13 @@ impl DestructionView {
                 &destruction.backups.join(", "),
             ),
         ];
-        let lines = stages.map(
-            |(stage, name, done, pending)| match destruction.stage >= stage {
-                true => format!("  {name:<20} {done}\n"),
-                false => format!("  {name:<20} {}\n", waits_for(pending)),
-            },
-        );
+        let lines = stages.map(|(stage, name, done, pending)| {
+            if destruction.stage >= stage {
+                format!("  {name:<20} {done}\n")
+            } else {
+                format!("  {name:<20} {}\n", waits_for(pending))
+            }
+        });
         lines.concat()
     }
 
@@ -254,9 +255,10 @@ impl Output for DestructionView {
 
 impl Output for Vec<DestructionView> {
     fn text(&self) -> String {
-        match self.is_empty() {
-            true => "no destruction of this key is scheduled or done\n".to_owned(),
-            false => self.iter().map(Output::text).collect(),
+        if self.is_empty() {
+            "no destruction of this key is scheduled or done\n".to_owned()
+        } else {
+            self.iter().map(Output::text).collect()
         }
     }
 }

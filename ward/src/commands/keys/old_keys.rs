@@ -113,9 +113,10 @@ impl Job<'_> {
 impl Outcome {
     fn view<'a>(&self, key: &'a Key, now_ms: u64) -> OutcomeView<'a> {
         let signs = [KeyType::Ed25519, KeyType::EcdsaP256].contains(&key.key_type);
-        let public_key = match signs {
-            true => "whoever verifies its signatures elsewhere needs the new public key",
-            false => "",
+        let public_key = if signs {
+            "whoever verifies its signatures elsewhere needs the new public key"
+        } else {
+            ""
         };
         let (result, note) = match self {
             Self::Due => ("due", public_key.to_owned()),

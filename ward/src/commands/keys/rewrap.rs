@@ -55,9 +55,10 @@ pub(super) async fn run(
         (false, true) => last(client, name).await?,
         (false, false) => client.start_rewrap(name, arguments.rate).await?,
     };
-    let rewrap = match arguments.watch {
-        true => watch(client, name, rewrap).await?,
-        false => rewrap,
+    let rewrap = if arguments.watch {
+        watch(client, name, rewrap).await?
+    } else {
+        rewrap
     };
     let view = JobView {
         name: name.to_owned(),

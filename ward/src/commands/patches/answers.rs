@@ -87,9 +87,10 @@ pub(super) async fn set(
     let advisory = &arguments.advisory;
     let affected = list.items.iter().filter(|it| it.is_named(advisory));
     let versions: BTreeMap<_, _> = affected.map(|it| (&*it.device, &it.version)).collect();
-    let devices: Vec<_> = match arguments.all {
-        true => versions.keys().copied().collect(),
-        false => arguments.device.iter().map(DeviceName::as_str).collect(),
+    let devices: Vec<_> = if arguments.all {
+        versions.keys().copied().collect()
+    } else {
+        arguments.device.iter().map(DeviceName::as_str).collect()
     };
     let answers = devices.iter().map(|id| Answer {
         device: (*id).to_owned(),

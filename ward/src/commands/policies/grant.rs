@@ -66,9 +66,10 @@ fn text(id: &str, grant: &GrantArguments) -> Result<String, Failure> {
         format!("context.encryption.hasTag({key}) && context.encryption.getTag({key}) == {value}")
     });
     let pairs: Vec<_> = pairs.collect();
-    let condition = match pairs.is_empty() {
-        true => String::new(),
-        false => format!(" when {{\n  {}\n}}", pairs.join(" &&\n  ")),
+    let condition = if pairs.is_empty() {
+        String::new()
+    } else {
+        format!(" when {{\n  {}\n}}", pairs.join(" &&\n  "))
     };
     Ok(format!(
         "@id({})\npermit (\n  principal == Ward::{kind}::{},\n  action in [{actions}],\n  \

@@ -166,9 +166,10 @@ impl Output for SeenList {
         for seen in &self.0 {
             let mark = if seen.is_expected() { "ok" } else { "NOT" };
             let decision = if seen.allowed { "allowed" } else { "denied" };
-            let by = match seen.policies.is_empty() {
-                true => seen.because.to_owned(),
-                false => seen.policies.join(", "),
+            let by = if seen.policies.is_empty() {
+                seen.because.to_owned()
+            } else {
+                seen.policies.join(", ")
             };
             table.row([
                 mark.to_owned(),

@@ -149,9 +149,10 @@ impl Fields for Service {
 
 /// The cores of a service, for people.
 pub(super) fn cores(service: &Service) -> String {
-    match service.cores.is_empty() {
-        true => "all".to_owned(),
-        false => service.cores.join(" "),
+    if service.cores.is_empty() {
+        "all".to_owned()
+    } else {
+        service.cores.join(" ")
     }
 }
 
@@ -165,10 +166,8 @@ pub(super) struct Difference {
 
 impl fmt::Display for Difference {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [before, after] = [&self.before, &self.after].map(|value| match value.is_empty() {
-            true => "(not set)",
-            false => value,
-        });
+        let [before, after] = [&self.before, &self.after]
+            .map(|value| if value.is_empty() { "(not set)" } else { value });
         write!(out, "{} {before} → {after}", self.field)
     }
 }

@@ -64,9 +64,10 @@ pub(super) fn default_edge(list: &RouteList, device: &str) -> Result<String, Str
 
 /// The cores that serve a service.
 pub(super) fn cores(list: &RouteList, service: &Service) -> Vec<String> {
-    match service.cores.is_empty() {
-        true => gateways(list, GatewayRole::Core).map(Into::into).collect(),
-        false => service.cores.clone(),
+    if service.cores.is_empty() {
+        gateways(list, GatewayRole::Core).map(Into::into).collect()
+    } else {
+        service.cores.clone()
     }
 }
 

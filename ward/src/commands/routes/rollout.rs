@@ -91,9 +91,10 @@ impl Change<'_> {
         }: WaitArgument,
     ) -> Result<Rollout, Failure> {
         self.expect_revisions();
-        let stored = match self.changes.expected.is_empty() {
-            true => None,
-            false => Some(client.change_routes(&self.changes).await.map_err(refusal)?),
+        let stored = if self.changes.expected.is_empty() {
+            None
+        } else {
+            Some(client.change_routes(&self.changes).await.map_err(refusal)?)
         };
         if stored.is_some_and(|it| it.enrolled > 0) {
             backup_wait::warn_if_failing(client).await;
@@ -306,17 +307,19 @@ pub(super) async fn warn_of_unconfirmed_rules(client: &Client, list: &RouteList)
 
 /// What a gateway has reported; the id is empty where the cluster misses a gateway.
 pub(super) fn problem(gateway: &str, message: &str) -> String {
-    match gateway.is_empty() {
-        true => message.to_owned(),
-        false => format!("{gateway} cannot apply it: {message}"),
+    if gateway.is_empty() {
+        message.to_owned()
+    } else {
+        format!("{gateway} cannot apply it: {message}")
     }
 }
 
 fn refusal(error: common::error::Error) -> Failure {
     let failure = Failure::from(error);
-    match failure.reason().is(KmsReason::Conflict) {
-        true => failure.of("nothing was stored"),
-        false => failure,
+    if failure.reason().is(KmsReason::Conflict) {
+        failure.of("nothing was stored")
+    } else {
+        failure
     }
 }
 

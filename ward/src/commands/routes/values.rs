@@ -150,18 +150,20 @@ pub(crate) fn allowed(text: &str) -> Result<Vec<String>, String> {
     let values = text.split([',', '\n']).map(str::trim);
     let values = values.filter(|value| !value.is_empty());
     let values: Vec<_> = values.map(|value| value.replace('\0', ",")).collect();
-    match values.is_empty() {
-        true => Err("write what is allowed, separated by commas, or `none`".to_owned()),
-        false => Ok(values),
+    if values.is_empty() {
+        Err("write what is allowed, separated by commas, or `none`".to_owned())
+    } else {
+        Ok(values)
     }
 }
 
 /// The values of a rule as [`allowed`] reads them.
 pub(crate) fn allowed_text(values: &[String]) -> String {
     let escaped: Vec<_> = values.iter().map(|it| it.replace(',', "\\,")).collect();
-    match values.is_empty() {
-        true => NONE.to_owned(),
-        false => escaped.join(", "),
+    if values.is_empty() {
+        NONE.to_owned()
+    } else {
+        escaped.join(", ")
     }
 }
 

@@ -137,9 +137,10 @@ async fn follow_rotation(
     options: RotationOptions,
 ) -> Result<RotationView, Failure> {
     let names = NodeNames::load(&global.data_dir)?;
-    let key_ring = match options.no_wait {
-        true => begun,
-        false => rotation::wait(client, &names).await?,
+    let key_ring = if options.no_wait {
+        begun
+    } else {
+        rotation::wait(client, &names).await?
     };
     // The seals have changed whatever happens here, and the output must report that.
     let may_delete = options.delete_backups || (is_at_terminal() && !options.no_wait);
@@ -175,12 +176,13 @@ struct ProvedView {
 impl Output for ProvedView {
     fn text(&self) -> String {
         let (name, description) = (&self.seal.name, description(&self.seal));
-        match self.added {
-            true => format!(
+        if self.added {
+            format!(
                 "{name} is added and proved: {description}\n\
                  Earlier backups do not open with it. Save a new one: ward backup save FILE\n"
-            ),
-            false => format!("{name} is proved: {description}\n"),
+            )
+        } else {
+            format!("{name} is proved: {description}\n")
         }
     }
 }

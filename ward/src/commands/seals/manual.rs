@@ -31,12 +31,11 @@ struct ManualSealView {
 
 impl Output for ManualSealView {
     fn text(&self) -> String {
-        let text = match self.sealed_by_hand {
-            true => {
-                "the cluster is sealed: no node uses a key until `ward unseal`, and gateways \
+        let text = if self.sealed_by_hand {
+            "the cluster is sealed: no node uses a key until `ward unseal`, and gateways \
                  follow their fail mode\n"
-            }
-            false => "the cluster is not sealed by hand: keys can be used\n",
+        } else {
+            "the cluster is not sealed by hand: keys can be used\n"
         };
         text.to_owned()
     }

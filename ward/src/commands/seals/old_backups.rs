@@ -90,12 +90,11 @@ impl OldBackups {
             text += "Delete each with: ward backup delete ID\n";
         }
         if self.are_the_only_ones {
-            text += match self.old_backups.iter().any(|it| it.scheduled) {
-                true => "warning: no backup has only the present seals until the scheduled one\n",
-                false => {
-                    "warning: no backup has only the present seals; run \
+            text += if self.old_backups.iter().any(|it| it.scheduled) {
+                "warning: no backup has only the present seals until the scheduled one\n"
+            } else {
+                "warning: no backup has only the present seals; run \
                           `ward backup save FILE`\n"
-                }
             };
         }
         text

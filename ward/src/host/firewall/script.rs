@@ -114,9 +114,12 @@ END
 
 /// A table for each gateway of a host, with a name that nft allows.
 fn table(id: &GatewayId) -> String {
-    let clean = |letter: char| match letter.is_ascii_alphanumeric() {
-        true => letter,
-        false => '_',
+    let clean = |letter: char| {
+        if letter.is_ascii_alphanumeric() {
+            letter
+        } else {
+            '_'
+        }
     };
     format!(
         "ward_{}",

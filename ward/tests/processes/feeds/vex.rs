@@ -146,9 +146,10 @@ fn decide(stack: &Stack) {
         let shown = json_of(stack, &format!("advisory show {id}"));
         for finding in shown[0]["findings"].as_array().unwrap() {
             let number = format!("F-{}", finding["number"]);
-            let verb = match finding["rule"] == "advisory" {
-                true => ["accept", &number, "--until=90d", "--device=pump-1"],
-                false => ["answer", &number, "not-affected", "--device=pump-4"],
+            let verb = if finding["rule"] == "advisory" {
+                ["accept", &number, "--until=90d", "--device=pump-1"]
+            } else {
+                ["answer", &number, "not-affected", "--device=pump-4"]
             };
             stack.json(
                 &[

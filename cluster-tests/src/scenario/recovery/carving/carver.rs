@@ -139,9 +139,10 @@ impl Carver {
 
 impl Carved {
     fn open(&self, keys: &[SecretKey]) -> Option<Vec<u8>> {
-        let plaintext_bytes: Vec<usize> = match self.header.purpose == RecordPurpose::KeyRing {
-            true => (1..=TERMS_MAX).map(|it| it * RING_ENTRY_BYTES).collect(),
-            false => vec![SecretKey::BYTES],
+        let plaintext_bytes: Vec<usize> = if self.header.purpose == RecordPurpose::KeyRing {
+            (1..=TERMS_MAX).map(|it| it * RING_ENTRY_BYTES).collect()
+        } else {
+            vec![SecretKey::BYTES]
         };
         let overhead = header_bytes(&self.header) + COMMITMENT_AND_TAG_BYTES;
         let cut = |bytes: usize| self.copies.iter().filter_map(move |it| it.get(..bytes));

@@ -165,9 +165,10 @@ impl Site {
         let arguments = ["backup", "save", &path_text(&file)];
         let has_succeeded = self.interrupt(cut, |it| Some(it.nodes.operator.spawn(&arguments)));
         assert!(file.exists() || !has_succeeded, "a saved backup is lost");
-        let outcome = match file.exists() {
-            true => Outcome::New,
-            false => Outcome::Former,
+        let outcome = if file.exists() {
+            Outcome::New
+        } else {
+            Outcome::Former
         };
         if outcome == Outcome::New {
             self.backup = file;
@@ -211,9 +212,10 @@ impl Site {
         let image = host.disk().image().to_owned();
         drop(host);
         files::remove(&image);
-        match has_succeeded {
-            true => Outcome::New,
-            false => Outcome::Former,
+        if has_succeeded {
+            Outcome::New
+        } else {
+            Outcome::Former
         }
     }
 
@@ -293,9 +295,10 @@ impl Site {
         let has_succeeded = command
             .as_mut()
             .is_some_and(|it| wait_for_success(it, begun));
-        let hosts = match cut.leader_only {
-            true => &mut self.nodes.hosts[leader..=leader],
-            false => &mut self.nodes.hosts[..],
+        let hosts = if cut.leader_only {
+            &mut self.nodes.hosts[leader..=leader]
+        } else {
+            &mut self.nodes.hosts[..]
         };
         hosts.iter_mut().for_each(Host::kill);
         command.into_iter().for_each(kill);

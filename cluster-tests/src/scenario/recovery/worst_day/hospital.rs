@@ -45,9 +45,10 @@ impl Hospital {
     /// `ward` on a host.
     pub(super) fn program(&self, host: &str) -> PathBuf {
         let path = self.root.join(format!("ward-on-{host}"));
-        match path.exists() {
-            true => path,
-            false => launcher(path, &self.network.on(host, &self.ward)),
+        if path.exists() {
+            path
+        } else {
+            launcher(path, &self.network.on(host, &self.ward))
         }
     }
 

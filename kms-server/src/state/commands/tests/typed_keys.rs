@@ -69,9 +69,10 @@ fn a_version_that_signs_has_a_public_key_and_no_other_has() {
     for key_type in TYPES {
         let mut state = State::begun();
         let signs = key_type.algorithm().is_some();
-        let odd = match signs {
-            true => Vec::new(),
-            false => b"public key".to_vec(),
+        let odd = if signs {
+            Vec::new()
+        } else {
+            b"public key".to_vec()
         };
         let mut unfit = create(key_type);
         unfit.public_key.clone_from(&odd);
@@ -85,12 +86,11 @@ fn a_version_that_signs_has_a_public_key_and_no_other_has() {
             .unwrap();
         state.refuse(rotate_signing(key_type, odd), Refusal::RecordUnfit);
         let plain = Command::RotateKey(rotation(key_type, 1, 2));
-        let rotated = match signs {
-            true => {
-                state.refuse(plain, Refusal::RecordUnfit);
-                state.run(rotate_signing(key_type, public_key(key_type, 2)))
-            }
-            false => state.run(plain),
+        let rotated = if signs {
+            state.refuse(plain, Refusal::RecordUnfit);
+            state.run(rotate_signing(key_type, public_key(key_type, 2)))
+        } else {
+            state.run(plain)
         };
         let key_id = key_id(1);
         assert_eq!(rotated, Ok(Outcome::KeyRotated { key_id, version: 2 }));

@@ -151,12 +151,13 @@ fn push<'a>(
     }
     listing.text = text(&product["name"], LINE_CHARS_MAX);
     if listing.name.is_empty() {
-        listing.name = match listing.family.is_empty() {
-            true => clean(
+        listing.name = if listing.family.is_empty() {
+            clean(
                 &listing.text.replacen(&listing.field, "", 1),
                 NAME_CHARS_MAX,
-            ),
-            false => std::mem::take(&mut listing.family),
+            )
+        } else {
+            std::mem::take(&mut listing.family)
         };
     }
     if listing.text.is_empty() {

@@ -46,9 +46,10 @@ impl Signer {
 }
 
 fn failed(error: io::Error) -> Error {
-    let reason = match sys::file::is_full(&error) {
-        true => Reason::StorageFull,
-        false => Reason::Storage,
+    let reason = if sys::file::is_full(&error) {
+        Reason::StorageFull
+    } else {
+        Reason::Storage
     };
     let message = "cannot read a segment or write its signature; check the disk";
     Error::new(reason, message).with_source(error)

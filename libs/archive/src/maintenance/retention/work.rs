@@ -79,9 +79,10 @@ impl Worker for RetentionWorker {
             self.next_expiry = None;
         }
         self.reading = reading;
-        match self.step(self.reading.now_ms) {
-            true => Duration::ZERO,
-            false => PAUSE,
+        if self.step(self.reading.now_ms) {
+            Duration::ZERO
+        } else {
+            PAUSE
         }
     }
 }

@@ -54,9 +54,10 @@ impl Job {
         if holds_older {
             self.clear_since = None;
         }
-        let clear_since = match holds_older {
-            true => now,
-            false => *self.clear_since.get_or_insert(now),
+        let clear_since = if holds_older {
+            now
+        } else {
+            *self.clear_since.get_or_insert(now)
         };
         self.settled = !holds_older && now.saturating_duration_since(clear_since) >= settle;
     }

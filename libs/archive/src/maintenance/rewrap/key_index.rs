@@ -154,16 +154,16 @@ impl WrappedKeyIndex {
             self.note_damage(sequence, again);
             return Ok(());
         };
-        let counts = match is_closed {
-            true => &mut self.in_closed,
-            false => &mut self.in_open,
+        let counts = if is_closed {
+            &mut self.in_closed
+        } else {
+            &mut self.in_open
         };
-        match counts::add(&side_car, counts) {
-            true => {
-                self.damaged.remove(&sequence);
-            }
+        if counts::add(&side_car, counts) {
+            self.damaged.remove(&sequence);
+        } else {
             // What could be read of it was counted.
-            false => self.note_damage(sequence, again),
+            self.note_damage(sequence, again)
         }
         if is_closed {
             self.closed.insert(sequence);

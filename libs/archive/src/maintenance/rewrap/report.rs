@@ -68,9 +68,10 @@ impl CensusReporter {
     /// Notes that the KMS has taken a report.
     pub(super) fn acknowledged(&mut self, report: ArchiveReport, now: Instant) {
         for (key, ranges) in report.keys {
-            match ranges.is_empty() {
-                true => drop(self.keys.remove(&key)),
-                false => drop(self.keys.insert(key, ranges)),
+            if ranges.is_empty() {
+                drop(self.keys.remove(&key))
+            } else {
+                drop(self.keys.insert(key, ranges))
             }
         }
         for reported in report.rewraps {

@@ -271,9 +271,10 @@ impl<K: Kms> RewrapWorker<K> {
     }
 
     fn end_pass(&mut self, now: Instant) {
-        let pause = match self.refused.is_empty() {
-            true => self.delays.busy,
-            false => self.delays.again,
+        let pause = if self.refused.is_empty() {
+            self.delays.busy
+        } else {
+            self.delays.again
         };
         self.next_pass = Some(now + pause);
         self.cursor = None;

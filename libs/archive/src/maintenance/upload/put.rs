@@ -68,9 +68,10 @@ impl UploadWorker {
             return Ok(RemoteCopy::Same);
         }
         if there.get(SEGMENT_ID) != Some(here.segment_id.as_bytes()) {
-            return Err(match self.has_payloads(sequence) {
-                true => self.damaged(&name),
-                false => self.foreign(sequence),
+            return Err(if self.has_payloads(sequence) {
+                self.damaged(&name)
+            } else {
+                self.foreign(sequence)
             });
         }
         match SideCar::decode(&there) {

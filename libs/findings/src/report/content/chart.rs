@@ -13,9 +13,10 @@ pub(super) fn draw(report: &Report) -> Drawing {
     for (index, point) in points.iter().enumerate() {
         let x = LEFT + pitch * (index as f32 + 0.5);
         let is_partial = point.month == report.month && !report.is_past();
-        let detail = match is_partial {
-            true => "so far".to_owned(),
-            false => point.month.format("%Y"),
+        let detail = if is_partial {
+            "so far".to_owned()
+        } else {
+            point.month.format("%Y")
         };
         shapes.push(centred(x, BASE + 11.0, point.month.format("%b"), true));
         shapes.push(centred(x, BASE + 20.0, detail, false));

@@ -79,14 +79,16 @@ fn made(it: &DecisionCounts) -> String {
 
 fn row(report: &Report, it: &Acceptance) -> Vec<Text> {
     let weakness = &it.weakness;
-    let (rating, tone) = match it.is_in_force {
-        true => rating(weakness),
-        false => ("", Tone::Text),
+    let (rating, tone) = if it.is_in_force {
+        rating(weakness)
+    } else {
+        ("", Tone::Text)
     };
     let what = weakness.advisory.is_empty().then(|| plain_title(weakness));
-    let devices = match it.is_in_force {
-        true => which_devices(weakness),
-        false => Text::new("None today", ""),
+    let devices = if it.is_in_force {
+        which_devices(weakness)
+    } else {
+        Text::new("None today", "")
     };
     let [until, decided] = [it.until_ms, it.decided_ms].map(|ms| short_day(&report.zone, ms));
     let owner = excerpt(&it.owner, NAME_CHARS_MAX);

@@ -56,12 +56,13 @@ fn overlap(it: &Exposure) -> String {
         .collect();
     let open = "A weakness is open until it is fixed, or until a named person accepts its risk for \
                 a limited time.";
-    match parts.is_empty() {
-        true => open.to_owned(),
-        false => format!(
+    if parts.is_empty() {
+        open.to_owned()
+    } else {
+        format!(
             "{open} Of the devices in the table, {}.",
             join(&parts, "and")
-        ),
+        )
     }
 }
 

@@ -96,9 +96,10 @@ fn accepted(report: &Report, now: &Exposure) -> Option<String> {
         more => format!(" ({} more than in the previous month)", number(more)),
     };
     let mut in_force = report.acceptances.iter().filter(|it| it.is_in_force);
-    let exploited = match in_force.any(|it| it.weakness.is_exploited()) {
-        true => " Attackers have also used a weakness that is accepted today.",
-        false => "",
+    let exploited = if in_force.any(|it| it.weakness.is_exploited()) {
+        " Attackers have also used a weakness that is accepted today."
+    } else {
+        ""
     };
     let devices = devices(now.accepted);
     (now.accepted > 0).then(|| {
@@ -141,9 +142,10 @@ pub(super) fn requests(report: &Report) -> Section {
         gaps(report),
     ];
     let all: Vec<_> = all.into_iter().flatten().collect();
-    let block = match all.is_empty() {
-        true => Block::Paragraph(Text::plain("To take note. Nothing needs a decision.")),
-        false => Block::Numbered(all),
+    let block = if all.is_empty() {
+        Block::Paragraph(Text::plain("To take note. Nothing needs a decision."))
+    } else {
+        Block::Numbered(all)
     };
     Section {
         title: "What the board is asked to do".to_owned(),

@@ -92,9 +92,10 @@ pub(super) fn which_devices(it: &Weakness) -> Text {
 
 /// What it is, and the names under which staff find it.
 fn describe(it: &Weakness) -> String {
-    let what = match it.advisory.is_empty() {
-        true => plain_title(it),
-        false => consequence(&it.cvss_vector),
+    let what = if it.advisory.is_empty() {
+        plain_title(it)
+    } else {
+        consequence(&it.cvss_vector)
     };
     format!("{what} {}", reference(it))
 }
@@ -112,9 +113,10 @@ pub(super) fn reference(it: &Weakness) -> String {
     let names = [&it.finding, &it.advisory].into_iter();
     let names = names.filter(|it| !it.is_empty());
     let names: Vec<_> = names.map(|it| excerpt(it, NAME_CHARS_MAX)).collect();
-    match names.is_empty() {
-        true => String::new(),
-        false => format!("(Ref.\u{a0}{})", names.join(", ")),
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!("(Ref.\u{a0}{})", names.join(", "))
     }
 }
 

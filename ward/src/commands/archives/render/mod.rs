@@ -114,9 +114,10 @@ fn astm(bytes: &[u8]) -> Lines<'_> {
 }
 
 fn text_or_hex_dump(bytes: &[u8]) -> Lines<'_> {
-    match is_text(bytes) {
-        true => text(bytes),
-        false => hex_dump(bytes),
+    if is_text(bytes) {
+        text(bytes)
+    } else {
+        hex_dump(bytes)
     }
 }
 

@@ -142,9 +142,10 @@ impl Answers {
             return self.answer_object(answer, code);
         }
         self.has_unnamed = true;
-        let text = match id.is_empty() {
-            true => code.to_owned(),
-            false => format!("{code} (with another control id)"),
+        let text = if id.is_empty() {
+            code.to_owned()
+        } else {
+            format!("{code} (with another control id)")
         };
         let index = self.next_of(self.object_start..self.sent.len(), answer);
         index.is_some_and(|index| self.answer(index, answer, &text))
@@ -177,13 +178,15 @@ impl Answers {
             return false;
         }
         self.answers_twice |= is_second;
-        message.outstanding = match is_first && answer.is_positive() {
-            true => outstanding_after(answer, &message.request),
-            false => Outstanding::Nothing,
+        message.outstanding = if is_first && answer.is_positive() {
+            outstanding_after(answer, &message.request)
+        } else {
+            Outstanding::Nothing
         };
-        match answer.is_positive() {
-            true => self.set(index, Outcome::Accepted, text),
-            false => self.set(index, Outcome::Refused, text),
+        if answer.is_positive() {
+            self.set(index, Outcome::Accepted, text)
+        } else {
+            self.set(index, Outcome::Refused, text)
         }
         true
     }

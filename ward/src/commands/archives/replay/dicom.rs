@@ -189,11 +189,10 @@ impl OpenAssociation {
 
 /// Names the option that helps where an association has failed after its first image.
 fn with_advice(failure: Failure, is_reused: bool) -> Failure {
-    match is_reused {
-        true => {
-            failure.and("a receiver that closes after each image needs --connection-per-message")
-        }
-        false => failure,
+    if is_reused {
+        failure.and("a receiver that closes after each image needs --connection-per-message")
+    } else {
+        failure
     }
 }
 

@@ -83,10 +83,15 @@ impl<'a> Hl7Sender<'a> {
             Some(connection) => connection,
             None => self.connect().await.map_err(SendError::NotSent)?,
         };
-        let unconfirmed = |failure: Failure| match is_reused {
-            _ if message.is_batch() => SendError::Unconfirmed(failure.and(BATCH_ADVICE)),
-            true => SendError::Unconfirmed(failure.and(CONNECTION_ADVICE)),
-            false => SendError::Unconfirmed(failure.and(NO_ANSWERS_ADVICE)),
+        let unconfirmed = |failure: Failure| {
+            let advice = if message.is_batch() {
+                BATCH_ADVICE
+            } else if is_reused {
+                CONNECTION_ADVICE
+            } else {
+                NO_ANSWERS_ADVICE
+            };
+            SendError::Unconfirmed(failure.and(advice))
         };
         self.answers.begin(at, &message, !self.arguments.no_answers);
         connection

@@ -144,15 +144,14 @@ pub(super) async fn run(
 }
 
 fn confirm() -> Result<(), Failure> {
-    let sentence = match is_at_terminal() {
-        true if prompt("To send them, type yes: ")?
-            .trim()
-            .eq_ignore_ascii_case("yes") =>
-        {
+    let sentence = if is_at_terminal() {
+        let answer = prompt("To send them, type yes: ")?;
+        if answer.trim().eq_ignore_ascii_case("yes") {
             return Ok(());
         }
-        true => "nothing was sent: the answer was not yes",
-        false => "nothing was sent: there is no terminal to ask at; add --yes to send this",
+        "nothing was sent: the answer was not yes"
+    } else {
+        "nothing was sent: there is no terminal to ask at; add --yes to send this"
     };
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }
@@ -181,8 +180,9 @@ fn parse_rate(text: &str) -> Result<Duration, &'static str> {
 fn parse_title(text: &str) -> Result<String, &'static str> {
     let title = text.trim();
     let is_allowed = |byte: u8| matches!(byte, b' '..=b'~') && byte != b'\\';
-    match (1..=16).contains(&title.len()) && title.bytes().all(is_allowed) {
-        true => Ok(title.to_owned()),
-        false => Err("a title has 1 to 16 characters of ASCII, and no backslash"),
+    if (1..=16).contains(&title.len()) && title.bytes().all(is_allowed) {
+        Ok(title.to_owned())
+    } else {
+        Err("a title has 1 to 16 characters of ASCII, and no backslash")
     }
 }

@@ -99,9 +99,12 @@ fn detail(row: &PlannedRow) -> String {
                       field,
                       before,
                       after,
-                  }: &Change| match before.is_empty() {
-        true => format!("{} {after}", field.as_str()),
-        false => format!("{} {before} → {after}", field.as_str()),
+                  }: &Change| {
+        if before.is_empty() {
+            format!("{} {after}", field.as_str())
+        } else {
+            format!("{} {before} → {after}", field.as_str())
+        }
     };
     let observed = |it: &Change| format!("observed {} is {}", it.field.as_str(), it.before);
     let by_mac = (row.matched_by == "observed_mac").then(|| "matched by its observed MAC".into());

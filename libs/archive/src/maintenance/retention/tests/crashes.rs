@@ -67,9 +67,12 @@ fn a_deletion_is_tried_again_after_a_disk_error_at_any_point() {
             &["mon-1", "ct-1", "mon-1"],
         );
         let mut work = worker(&rig);
-        work.reached = Box::new(move |reached| match reached == point {
-            true => Err(io::ErrorKind::StorageFull.into()),
-            false => Ok(()),
+        work.reached = Box::new(move |reached| {
+            if reached == point {
+                Err(io::ErrorKind::StorageFull.into())
+            } else {
+                Ok(())
+            }
         });
         run_until_done(&mut work, 11);
         let found = rig.reader().verify_structure().unwrap();

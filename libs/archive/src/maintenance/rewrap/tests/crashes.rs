@@ -75,9 +75,12 @@ fn a_disk_error_at_any_point_loses_no_data_key_and_the_move_is_tried_again() {
         kms.script().jobs = vec![job(2, 1_000)];
         let mut work = work(rig.running().segments(), &kms);
         work.delays.blocked = Duration::from_secs(3_600);
-        work.reached = Box::new(move |reached| match reached == point {
-            true => Err(error.into()),
-            false => Ok(()),
+        work.reached = Box::new(move |reached| {
+            if reached == point {
+                Err(error.into())
+            } else {
+                Ok(())
+            }
         });
         for _ in 0..3 {
             work.run_once();

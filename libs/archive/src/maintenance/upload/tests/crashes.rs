@@ -59,12 +59,13 @@ fn uploads_are_tried_again_after_any_failed_request() {
             let store = Memory::new();
             run_retention(&rig, 0);
             let count = Arc::new(AtomicUsize::new(0));
-            store.answers(
-                move |_| match count.fetch_add(1, Ordering::SeqCst) == failing {
-                    true => answer,
-                    false => Answer::Done,
-                },
-            );
+            store.answers(move |_| {
+                if count.fetch_add(1, Ordering::SeqCst) == failing {
+                    answer
+                } else {
+                    Answer::Done
+                }
+            });
             let mut work = worker(&rig, &store, Some(30));
             run_pass(&mut work, 31);
             run_pass(&mut work, 31);

@@ -101,9 +101,12 @@ fn files_under_object_lock_are_removed_once_the_lock_ends() {
         run_retention(&rig, 0);
         run_pass(&mut work, 0);
         let locked = kind.name(1);
-        store.answers(move |name| match name == locked {
-            true => Answer::Hidden,
-            false => Answer::Done,
+        store.answers(move |name| {
+            if name == locked {
+                Answer::Hidden
+            } else {
+                Answer::Done
+            }
         });
         run_retention(&rig, 41);
         // Once more, as an hour later.
