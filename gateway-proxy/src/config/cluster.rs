@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ::routes::{self, FROM_ANY};
+use ::routes::FROM_ANY;
 use protocols::protocol::Protocol;
 
 use super::cores::Cores;
@@ -61,7 +61,7 @@ impl ClusterSettings {
     }
 
     /// Whether the profile of a route makes it transparent.
-    pub(crate) fn is_transparent(&self, route: &route::Route) -> bool {
+    pub(crate) fn is_transparent(&self, route: &::routes::Route) -> bool {
         let profile = route
             .profile
             .as_ref()
@@ -70,7 +70,7 @@ impl ClusterSettings {
     }
 
     /// A route at an edge. `cores` are those of its service; all when empty.
-    pub(super) fn route(&self, route: &route::Route, cores: &[String]) -> Result<Route, String> {
+    pub(super) fn route(&self, route: &::routes::Route, cores: &[String]) -> Result<Route, String> {
         let profile = profile(&self.route_profiles, "route", route.profile.as_ref())?;
         let written = file::Route {
             device: route.device.clone(),
@@ -101,7 +101,7 @@ impl ClusterSettings {
     }
 
     /// A service at a core, without devices.
-    pub(super) fn service(&self, service: &route::Service) -> Result<Service, String> {
+    pub(super) fn service(&self, service: &::routes::Service) -> Result<Service, String> {
         let profile = profile(&self.service_profiles, "service", service.profile.as_ref())?;
         let written = file::Service {
             name: service.name.clone(),
@@ -155,11 +155,11 @@ impl ClusterSettings {
 }
 
 /// The addresses that the device of a route may have.
-pub(super) fn sources(route: &route::Route) -> Result<AllowedSources, String> {
+pub(super) fn sources(route: &::routes::Route) -> Result<AllowedSources, String> {
     listen::networks("from", &written_from(route)?).map_err(|error| error.to_string())
 }
 
-fn written_from(route: &route::Route) -> Result<Vec<String>, String> {
+fn written_from(route: &::routes::Route) -> Result<Vec<String>, String> {
     match &route.from[..] {
         // In a settings file this would mean every address.
         [] => Err(format!("from: give the device's address, or `{FROM_ANY}`")),

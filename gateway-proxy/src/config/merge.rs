@@ -20,7 +20,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use net::address::HostPort;
-use routes::{self, EntryName, RouteTable};
+use routes::{EntryName, RouteTable};
 use serde::{Deserialize, Serialize};
 
 use super::{Bounds, Config, RoleConfig, ServerTls, TlsProfile};
@@ -31,7 +31,7 @@ pub struct Entries {
     /// By device and service.
     pub routes: Vec<RouteEntry>,
     /// By name; an edge has none.
-    pub services: Vec<route::Service>,
+    pub services: Vec<routes::Service>,
     /// Of the entries that are requested of an edge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub handovers: Vec<Handover>,
@@ -64,7 +64,7 @@ pub enum CoresState {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct RouteEntry {
     /// As the cluster has it.
-    pub route: route::Route,
+    pub route: routes::Route,
     /// At an edge: the cores of its service; all when empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cores: Vec<String>,
@@ -110,7 +110,7 @@ impl Entries {
         let is_edge = matches!(config.role, RoleConfig::Edge(_));
         let services = table.services.iter().filter(|_| is_edge);
         let services: BTreeMap<_, _> = services.map(|it| (&it.name, it)).collect();
-        let entry = |route: route::Route| {
+        let entry = |route: routes::Route| {
             let service = services.get(&route.service);
             RouteEntry {
                 cores: service.map(|it| it.cores.clone()).unwrap_or_default(),
@@ -188,7 +188,7 @@ pub(crate) fn merge(
             let mut core = core::CoreMerge::new(config, &file.cluster, bounds, host);
             core.set_unchanged(requested, before);
             let services = [&requested.services[..], &before.services];
-            let add = |service: &route::Service| core.add_service(service);
+            let add = |service: &routes::Service| core.add_service(service);
             in_force.services = choose(services, &[], refusals, add);
             let add = |entry: &RouteEntry| core.add_route(&entry.route);
             in_force.routes = choose(routes, &[], refusals, add);
@@ -199,13 +199,13 @@ pub(crate) fn merge(
 }
 
 /// The version of a route's flows at its edge.
-pub(crate) fn route_version(route: &route::Route) -> u64 {
+pub(crate) fn route_version(route: &routes::Route) -> u64 {
     version_of(route)
 }
 
 /// The version of a service's flows at a core. Which other cores serve it does not concern them.
-pub(crate) fn service_version(service: &route::Service) -> u64 {
-    let route::Service {
+pub(crate) fn service_version(service: &routes::Service) -> u64 {
+    let routes::Service {
         name: _,
         cores: _,
         protocol,
@@ -236,7 +236,7 @@ impl Entry for RouteEntry {
     }
 }
 
-impl Entry for route::Service {
+impl Entry for routes::Service {
     fn name(&self) -> EntryName {
         EntryName::Service(self.name.clone())
     }

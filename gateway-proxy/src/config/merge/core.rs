@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use common::ids::DeviceId;
 use net::address::HostPort;
-use routes::{self, EntryName, RouteGraph};
+use routes::{EntryName, RouteGraph};
 
 use super::{Entries, Host, Refusal, service_version};
 use crate::config::{Bounds, ClusterSettings, CoreConfig, Service, cluster};
@@ -54,7 +54,7 @@ impl<'a> CoreMerge<'a> {
         }
     }
 
-    pub(super) fn add_service(&mut self, entry: &route::Service) -> Result<(), Refusal> {
+    pub(super) fn add_service(&mut self, entry: &routes::Service) -> Result<(), Refusal> {
         let name = entry.name.clone();
         match self.service(entry) {
             Ok(service) => {
@@ -65,7 +65,7 @@ impl<'a> CoreMerge<'a> {
         }
     }
 
-    pub(super) fn add_route(&mut self, route: &route::Route) -> Result<(), Refusal> {
+    pub(super) fn add_route(&mut self, route: &routes::Route) -> Result<(), Refusal> {
         let Some(service) = self.added.get_mut(&route.service) else {
             let unknown = || Refusal::from("this core does not serve it".to_owned());
             let refusal = self.refused.get(&route.service).cloned();
@@ -102,7 +102,7 @@ impl<'a> CoreMerge<'a> {
         self.config.services.extend(self.added.into_values());
     }
 
-    fn service(&mut self, entry: &route::Service) -> Result<Service, Refusal> {
+    fn service(&mut self, entry: &routes::Service) -> Result<Service, Refusal> {
         let upstream = entry.upstream.parse();
         self.check_bounds(&upstream.map_err(|error| format!("upstream: {error}"))?)?;
         let mut in_file = self.config.services.iter();

@@ -80,7 +80,7 @@ impl Host for TestHost {
 }
 
 fn route(device: &str, port: u16, from: &str) -> RouteEntry {
-    let route = route::Route {
+    let route = routes::Route {
         device: device.into(),
         service: "lab".into(),
         protocol: "hl7".into(),
@@ -104,8 +104,8 @@ fn with(mut entry: RouteEntry, change: impl FnOnce(&mut RouteEntry)) -> RouteEnt
     entry
 }
 
-fn service(name: &str, upstream: &str, profile: Option<&str>) -> route::Service {
-    route::Service {
+fn service(name: &str, upstream: &str, profile: Option<&str>) -> routes::Service {
+    routes::Service {
         name: name.into(),
         protocol: "hl7".into(),
         upstream: upstream.into(),
@@ -115,7 +115,7 @@ fn service(name: &str, upstream: &str, profile: Option<&str>) -> route::Service 
     }
 }
 
-fn entries(routes: &[RouteEntry], services: &[route::Service]) -> Entries {
+fn entries(routes: &[RouteEntry], services: &[routes::Service]) -> Entries {
     Entries {
         routes: routes.into(),
         services: services.into(),
