@@ -146,7 +146,7 @@ impl Ingest<'_> {
             let message = format!("{device_id} is seen for the first time.");
             self.push(self.event(event::DEVICE_NEW, device_id, message), [""; 3]);
         }
-        let message = if reverse {
+        let message = if *reverse {
             format!("{service} connects to {device_id} ({protocol}) for the first time.")
         } else {
             format!("{device_id} talks to {service} ({protocol}) for the first time.")

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::Finding;
+use crate::Violation;
 use crate::modules::Crate;
 use crate::source::Path;
 use crate::tree::File;
@@ -12,18 +12,18 @@ use crate::tree::File;
 type Imports = BTreeMap<String, BTreeMap<String, (String, Path)>>;
 
 /// Finds cycles in every folder of every library.
-pub fn check(files: &[File]) -> Vec<Finding> {
+pub fn check(files: &[File]) -> Vec<Violation> {
     let libraries = files
         .iter()
         .filter_map(|file| file.path.strip_suffix("/src/lib.rs"))
         // Stands in for a published crate, whose traits name each other.
-        .filter(|folder| *folder != "openraft-rt");
+        .filter(|folder| *folder != "tools/openraft-rt");
     libraries
         .flat_map(|folder| check_crate(&Crate::read(folder, files)))
         .collect()
 }
 
-fn check_crate(library: &Crate) -> Vec<Finding> {
+fn check_crate(library: &Crate) -> Vec<Violation> {
     let mut folders: BTreeMap<Path, Imports> = BTreeMap::new();
     for (from, module) in &library.modules {
         for (to, named) in library.named_by(from) {
@@ -42,9 +42,9 @@ fn check_crate(library: &Crate) -> Vec<Finding> {
     folders.values().flat_map(cycles).collect()
 }
 
-/// One finding for each group of entries that reach each other.
-fn cycles(imports: &Imports) -> Vec<Finding> {
-    let mut findings = Vec::new();
+/// One violation for each group of entries that reach each other.
+fn cycles(imports: &Imports) -> Vec<Violation> {
+    let mut violations = Vec::new();
     let mut seen = BTreeSet::new();
     for entry in imports.keys() {
         let reached = reached(imports, entry);
@@ -56,9 +56,9 @@ fn cycles(imports: &Imports) -> Vec<Finding> {
             .filter(|other| self::reached(imports, other).contains(entry))
             .collect();
         seen.extend(group.iter().cloned());
-        findings.push(finding(imports, &group));
+        violations.push(violation(imports, &group));
     }
-    findings
+    violations
 }
 
 fn reached(imports: &Imports, entry: &str) -> BTreeSet<String> {
@@ -75,7 +75,7 @@ fn reached(imports: &Imports, entry: &str) -> BTreeSet<String> {
     reached
 }
 
-fn finding(imports: &Imports, group: &BTreeSet<String>) -> Finding {
+fn violation(imports: &Imports, group: &BTreeSet<String>) -> Violation {
     let mut lines = Vec::new();
     let mut path = "";
     for from in group {
@@ -95,7 +95,7 @@ fn finding(imports: &Imports, group: &BTreeSet<String>) -> Finding {
         names.join(", "),
         lines.concat()
     );
-    Finding::new(path, 1, message)
+    Violation::new(path, 1, message)
 }
 
 #[cfg(test)]

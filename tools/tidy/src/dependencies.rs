@@ -1,14 +1,14 @@
 //! Every dependency of the workspace has a line that says why it is there.
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 const SECTION: &str = "[workspace.dependencies]";
 
 /// Finds dependencies without a reason, and those that no crate uses.
-pub fn check(files: &[File]) -> Vec<Finding> {
+pub fn check(files: &[File]) -> Vec<Violation> {
     let Some(root) = files.iter().find(|file| file.path == "Cargo.toml") else {
-        return vec![Finding::new(
+        return vec![Violation::new(
             "Cargo.toml",
             1,
             "there is no root manifest; restore it",
@@ -18,10 +18,11 @@ pub fn check(files: &[File]) -> Vec<Finding> {
         .iter()
         .filter(|file| file.path.ends_with("/Cargo.toml"))
         .collect();
-    let mut findings = Vec::new();
+    let mut violations = Vec::new();
     for dependency in dependencies(&root.text) {
         let name = dependency.name;
-        let mut found = |message| findings.push(Finding::new(&root.path, dependency.line, message));
+        let mut found =
+            |message| violations.push(Violation::new(&root.path, dependency.line, message));
         if !dependency.has_reason {
             found(format!(
                 "say in a comment above `{name}` what it is needed for"
@@ -31,7 +32,7 @@ pub fn check(files: &[File]) -> Vec<Finding> {
             found(format!("no crate uses `{name}`; remove it"));
         }
     }
-    findings
+    violations
 }
 
 struct Dependency<'a> {
@@ -84,8 +85,8 @@ mod tests {
             File::new("Cargo.toml", root),
             File::new("a/Cargo.toml", user),
         ];
-        let findings = check(&files);
-        findings
+        let violations = check(&files);
+        violations
             .iter()
             .map(|it| format!("{} {}", it.line, it.message))
             .collect()

@@ -2,18 +2,18 @@
 
 use std::collections::HashMap;
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 /// Where terms are defined, as `* **Term**: …`.
 const GLOSSARY: &str = "docs/reference/glossary.md";
 
 /// Finds terms that are defined again.
-pub fn check(files: &[File]) -> Vec<Finding> {
+pub fn check(files: &[File]) -> Vec<Violation> {
     let glossary = files.iter().find(|file| file.path == GLOSSARY);
     let lines = glossary.into_iter().flat_map(|file| file.text.lines());
     let mut known = HashMap::new();
-    let mut findings = Vec::new();
+    let mut violations = Vec::new();
     for (line, term) in (1..)
         .zip(lines)
         .filter_map(|(at, line)| Some((at, term(line)?)))
@@ -21,10 +21,10 @@ pub fn check(files: &[File]) -> Vec<Finding> {
         if let Some(first) = known.insert(term.to_lowercase(), line) {
             let message =
                 format!("{term} is defined on line {first} too; give one a name of its own");
-            findings.push(Finding::new(GLOSSARY, line, message));
+            violations.push(Violation::new(GLOSSARY, line, message));
         }
     }
-    findings
+    violations
 }
 
 fn term(line: &str) -> Option<&str> {

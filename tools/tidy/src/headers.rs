@@ -1,16 +1,16 @@
 //! Every Rust file opens with `//!`: what it does and who calls it. `ls` is the table of contents.
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 /// Finds files that do not say what they are.
-pub fn check(files: &[File]) -> Vec<Finding> {
+pub fn check(files: &[File]) -> Vec<Violation> {
     let silent = files
         .iter()
         .filter(|file| file.is_rust() && !opens_with_doc(&file.text));
     let message = "open the file with `//!` and a sentence: what it does, and who calls it";
     silent
-        .map(|file| Finding::new(&file.path, 1, message))
+        .map(|file| Violation::new(&file.path, 1, message))
         .collect()
 }
 

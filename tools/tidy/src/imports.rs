@@ -1,5 +1,4 @@
-//! Dependencies point one way, from the manifests and from the paths in the code; and what only one
-//! place may use is used there alone.
+//! What only one place may use is used there alone, and code that only computes does nothing else.
 
 use std::collections::BTreeSet;
 
@@ -8,137 +7,13 @@ use quote::ToTokens;
 
 use crate::source::{Path, paths, tokens};
 use crate::tree::File;
-use crate::{Finding, modules};
-
-/// What each of our crates may know of the others, in its product code.
-const MAY_KNOW: [(&str, &[&str]); 21] = [
-    ("proto", &["common"]),
-    ("envelope", &[]),
-    ("sys", &[]),
-    ("tidy", &[]),
-    ("testkit", &["sys"]),
-    ("openraft-rt", &[]),
-    ("common", &["envelope", "sys"]),
-    ("protocols", &["envelope"]),
-    // `testkit` only with the feature `testing`.
-    (
-        "archive",
-        &["common", "envelope", "protocols", "sys", "testkit"],
-    ),
-    (
-        "kms-client",
-        &["archive", "common", "envelope", "sys", "ward-proto"],
-    ),
-    (
-        "kms-server",
-        &[
-            "archive",
-            "common",
-            "envelope",
-            "protocols",
-            "sys",
-            "ward-proto",
-        ],
-    ),
-    ("collector-api", &["common", "sys"]),
-    (
-        "collector",
-        &[
-            "advisories",
-            "collector-api",
-            "common",
-            "findings",
-            "inventory",
-            "kms-client",
-            "sys",
-        ],
-    ),
-    ("advisories", &[]),
-    ("spreadsheet", &[]),
-    (
-        "findings",
-        &[
-            "collector-api",
-            "common",
-            "inventory",
-            "kms-client",
-            "spreadsheet",
-            "sys",
-        ],
-    ),
-    (
-        "inventory",
-        &[
-            "collector-api",
-            "common",
-            "kms-client",
-            "spreadsheet",
-            "sys",
-        ],
-    ),
-    (
-        "web-console",
-        &[
-            "collector-api",
-            "common",
-            "findings",
-            "inventory",
-            "kms-client",
-            "sys",
-        ],
-    ),
-    (
-        "gateway-proxy",
-        &[
-            "archive",
-            "collector-api",
-            "common",
-            "envelope",
-            "kms-client",
-            "protocols",
-            "sys",
-        ],
-    ),
-    (
-        "ward",
-        &[
-            "archive",
-            "common",
-            "envelope",
-            "sys",
-            "kms-client",
-            "kms-server",
-            "gateway-proxy",
-            "protocols",
-            "collector",
-            "collector-api",
-            "web-console",
-            "inventory",
-            "advisories",
-            "findings",
-            "spreadsheet",
-        ],
-    ),
-    (
-        "cluster-tests",
-        &[
-            "archive",
-            "common",
-            "envelope",
-            "kms-client",
-            "sys",
-            "testkit",
-            "ward",
-            "collector-api",
-        ],
-    ),
-];
+use crate::{Violation, layers, modules};
 
 /// Names that only some files may use, and why.
-const RESERVED: [Reserved; 10] = [
+const RESERVED: &[Reserved] = &[
     Reserved {
         names: &["ring::aead", "ring::hkdf"],
-        homes: &["envelope/"],
+        homes: &["libs/envelope/"],
         why: "only `envelope` touches the AEAD and HKDF; seal through its formats",
     },
     Reserved {
@@ -157,7 +32,7 @@ const RESERVED: [Reserved; 10] = [
         homes: &[
             "kms-server/src/raft/",
             "kms-server/src/stored/",
-            "openraft-rt/",
+            "tools/openraft-rt/",
         ],
         why: "the rest of the server knows `raft::Raft`, so that openraft can be replaced",
     },
@@ -188,13 +63,13 @@ const RESERVED: [Reserved; 10] = [
     },
     Reserved {
         names: &["libc", "std::os::raw"],
-        homes: &["sys/"],
+        homes: &["libs/sys/"],
         why: "`sys` is the one door to the operating system",
     },
     Reserved {
         names: &["ward_proto"],
         homes: &[
-            "proto/",
+            "proto/src/",
             "kms-client/",
             "kms-server/",
             "cluster-tests/tests/all/released/contract.rs",
@@ -210,7 +85,7 @@ struct Reserved {
 }
 
 /// Product code that computes and does nothing else; and what it may use all the same.
-const PURE: [(&str, &[&str]); 4] = [
+const PURE: &[(&str, &[&str])] = &[
     ("libs/advisories/src/", &[]),
     // Each encryption begins with a new salt.
     ("libs/envelope/src/", &["ring::rand"]),
@@ -236,50 +111,16 @@ const IMPURE: [&str; 14] = [
     "getrandom",
 ];
 
-/// Finds dependencies in the wrong direction, and names that are used where they must not be.
-pub fn check(files: &[File]) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for file in files {
-        if file.path.ends_with("/Cargo.toml") {
-            findings.extend(manifest(file));
-        } else if file.is_rust() {
-            findings.extend(source_file(file));
-        }
-    }
-    findings
+/// Finds names that are used where they must not be.
+pub fn check(files: &[File]) -> Vec<Violation> {
+    let crates: Vec<&str> = layers::crates(files).into_keys().collect();
+    let sources = files.iter().filter(|file| file.is_rust());
+    sources
+        .flat_map(|file| source_file(file, &crates))
+        .collect()
 }
 
-fn may_know(folder: &str) -> Option<&'static [&'static str]> {
-    let mut crates = MAY_KNOW.iter();
-    crates.find_map(|(name, known)| (*name == folder).then_some(*known))
-}
-
-fn manifest(file: &File) -> Vec<Finding> {
-    if file.path.contains("/fuzz/") || file.path.contains("/interop/") {
-        return Vec::new();
-    }
-    let Some(allowed) = may_know(file.folder()) else {
-        let message =
-            "add the crate to MAY_KNOW in tools/tidy/src/imports.rs, with what it may know";
-        return vec![Finding::new(&file.path, 1, message)];
-    };
-    let mut findings = Vec::new();
-    let mut in_product = false;
-    for (at, line) in file.text.lines().enumerate() {
-        if line.starts_with('[') {
-            in_product = line == "[dependencies]";
-        }
-        let name = line.split(['.', ' ', '=']).next().unwrap_or_default();
-        let is_ours = crates().any(|ours| ours == name);
-        if in_product && is_ours && !allowed.contains(&name) {
-            let message = wrong_direction(file.folder(), name);
-            findings.push(Finding::new(&file.path, at + 1, message));
-        }
-    }
-    findings
-}
-
-fn source_file(file: &File) -> Vec<Finding> {
+fn source_file(file: &File, crates: &[&str]) -> Vec<Violation> {
     let tokens = tokens(&file.text);
     let product = if file.is_test() {
         Vec::new()
@@ -287,18 +128,18 @@ fn source_file(file: &File) -> Vec<Finding> {
         product_paths(tokens.clone())
     };
     let all = paths(tokens).into_iter().filter_map(|(path, line)| {
-        let found = reserved(&file.path, &path).or_else(|| not_for_examples(file, &path));
+        let found = reserved(&file.path, &path).or_else(|| not_for_examples(file, &path, crates));
         Some((line, found?))
     });
     let product = product.into_iter().filter_map(|(path, line)| {
-        let found = impure(&file.path, &path).or_else(|| direction(file.folder(), &path));
+        let found = impure(&file.path, &path);
         Some((line, found?))
     });
     // A group of imports is one mistake.
     let found: BTreeSet<(usize, String)> = all.chain(product).collect();
     let found = found.into_iter();
     found
-        .map(|(line, message)| Finding::new(&file.path, line, message))
+        .map(|(line, message)| Violation::new(&file.path, line, message))
         .collect()
 }
 
@@ -313,10 +154,10 @@ fn product_paths(tokens: TokenStream) -> Vec<(Path, usize)> {
 
 fn reserved(file: &str, path: &Path) -> Option<String> {
     let is_used = |name: &&&str| begins_with(path, name);
-    RESERVED.iter().find_map(|it| {
-        let name = it.names.iter().find(is_used)?;
-        let is_home = it.homes.iter().any(|home| file.starts_with(home));
-        (!is_home).then(|| format!("`{name}` is not for here: {}", it.why))
+    RESERVED.iter().find_map(|rule| {
+        let name = rule.names.iter().find(is_used)?;
+        let is_home = rule.homes.iter().any(|home| file.starts_with(home));
+        (!is_home).then(|| format!("`{name}` is not for here: {}", rule.why))
     })
 }
 
@@ -328,32 +169,11 @@ fn impure(file: &str, path: &Path) -> Option<String> {
 }
 
 /// People copy the examples of the client library into projects that depend on it alone.
-fn not_for_examples(file: &File, path: &Path) -> Option<String> {
+fn not_for_examples(file: &File, path: &Path, crates: &[&str]) -> Option<String> {
     let name = path.first()?.replace('_', "-");
-    let is_foreign = name != "kms-client" && crates().any(|ours| ours == name);
+    let is_foreign = name != "kms-client" && crates.contains(&name.as_str());
     let is_example = file.path.starts_with("kms-client/examples/");
     (is_example && is_foreign).then(|| format!("`{name}`: use what `kms_client` re-exports"))
-}
-
-fn direction(folder: &str, path: &Path) -> Option<String> {
-    let allowed = may_know(folder)?;
-    let name = path.first()?.replace('_', "-");
-    let is_known = name == folder || allowed.contains(&name.as_str());
-    let is_ours = crates().any(|ours| ours == name);
-    (is_ours && !is_known).then(|| wrong_direction(folder, &name))
-}
-
-fn wrong_direction(folder: &str, name: &str) -> String {
-    format!("`{folder}` must not know `{name}`: dependencies point one way (ARCHITECTURE.md)")
-}
-
-/// Our crates as their users name them.
-fn crates() -> impl Iterator<Item = &'static str> {
-    let folders = MAY_KNOW.iter().map(|(folder, _)| *folder);
-    folders.map(|folder| match folder {
-        "proto" => "ward-proto",
-        other => other,
-    })
 }
 
 /// Says whether a path from a crate's root begins with the names in `start`.
@@ -369,54 +189,8 @@ mod tests {
     use super::*;
 
     fn check_one(path: &str, text: &str) -> usize {
-        check(&[File::new(path, text)]).len()
-    }
-
-    #[test]
-    fn manifests_point_one_way() {
-        let uses = |name: &str| format!("[dependencies]\n{name}.workspace = true\n");
-        assert_eq!(check_one("kms-client/Cargo.toml", &uses("envelope")), 0);
-        assert_eq!(check_one("envelope/Cargo.toml", &uses("kms-client")), 1);
-        assert_eq!(
-            check_one("kms-server/Cargo.toml", &uses("gateway-proxy")),
-            1
-        );
-        assert_eq!(
-            check_one("gateway-proxy/Cargo.toml", &uses("ward-proto")),
-            1
-        );
-        let for_tests = uses("kms-server").replace("[dep", "[dev-dep");
-        assert_eq!(check_one("gateway-proxy/Cargo.toml", &for_tests), 0);
-        assert_eq!(check_one("new-crate/Cargo.toml", ""), 1);
-    }
-
-    #[test]
-    fn use_lines_point_one_way() {
-        assert_eq!(
-            check_one("libs/envelope/src/lib.rs", "use kms_client::Client;"),
-            1
-        );
-        assert_eq!(
-            check_one("gateway-proxy/src/lib.rs", "use kms_client::Client;"),
-            0
-        );
-        assert_eq!(
-            check_one("gateway-proxy/src/lib.rs", "fn f() { kms_server::run(); }"),
-            1
-        );
-        assert_eq!(
-            check_one(
-                "gateway-proxy/tests/all/main.rs",
-                "fn f() { kms_server::run(); }"
-            ),
-            0
-        );
-        assert_eq!(
-            check_one("gateway-proxy/src/a.rs", "// see kms_server::run"),
-            0
-        );
-        let tested = "fn a() {}\n#[cfg(test)]\nmod tests { use kms_server::run; }";
-        assert_eq!(check_one("gateway-proxy/src/lib.rs", tested), 0);
+        let list = File::new(layers::LIST, "common:\nkms-client: common\n");
+        check(&[list, File::new(path, text)]).len()
     }
 
     #[test]

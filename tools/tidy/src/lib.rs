@@ -1,21 +1,24 @@
 //! The repository checks itself: `cargo test -p tidy`, and so every run of the tests.
 //!
-//! Each module is one check. It takes the files of the repository and returns its findings; every
-//! finding says where it is and how to mend it. `tests/tidy.rs` runs them over the repository, and
+//! Each module is one check. It takes the files of the repository and returns its violations; every
+//! violation says where it is and how to mend it. `tests/tidy.rs` runs them over the repository, and
 //! each module's own tests over planted mistakes.
 
+pub mod commands;
 pub mod cycles;
 pub mod dependencies;
 pub mod glossary;
 pub mod headers;
 pub mod imports;
+pub mod layers;
 pub mod lines;
 pub mod links;
 pub mod metrics;
+pub mod module_names;
 pub mod modules;
-pub mod shared_crate;
 pub mod sizes;
 pub mod source;
+pub mod style;
 pub mod terms;
 pub mod tree;
 pub mod unfinished;
@@ -24,7 +27,7 @@ use std::fmt;
 
 /// Something that must be mended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finding {
+pub struct Violation {
     /// The file, relative to the root.
     pub path: String,
     /// The line, from 1.
@@ -33,8 +36,8 @@ pub struct Finding {
     pub message: String,
 }
 
-impl Finding {
-    /// Makes a finding.
+impl Violation {
+    /// Makes a violation.
     pub fn new(path: &str, line: usize, message: impl Into<String>) -> Self {
         Self {
             path: path.to_owned(),
@@ -44,7 +47,7 @@ impl Finding {
     }
 }
 
-impl fmt::Display for Finding {
+impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}: {}", self.path, self.line, self.message)
     }

@@ -1,25 +1,25 @@
 //! Lines are at most 100 characters, also in comments, which rustfmt leaves alone.
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 /// Most characters of a line.
 pub const COLUMNS_MAX: usize = 100;
 
 /// Finds lines that are too long.
-pub fn check(files: &[File]) -> Vec<Finding> {
-    let mut findings = Vec::new();
+pub fn check(files: &[File]) -> Vec<Violation> {
+    let mut violations = Vec::new();
     for file in files.iter().filter(|file| is_checked(&file.path)) {
         for (at, line) in file.text.lines().enumerate() {
             let columns = line.chars().count();
             // A link cannot be broken, and rustfmt does not break a long literal.
             if columns > COLUMNS_MAX && !line.contains("://") && !is_literal(line) {
                 let message = format!("{columns} columns; break the line at {COLUMNS_MAX}");
-                findings.push(Finding::new(&file.path, at + 1, message));
+                violations.push(Violation::new(&file.path, at + 1, message));
             }
         }
     }
-    findings
+    violations
 }
 
 fn is_checked(path: &str) -> bool {

@@ -2,22 +2,22 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 /// Finds relative links that are dead.
-pub fn check(files: &[File]) -> Vec<Finding> {
+pub fn check(files: &[File]) -> Vec<Violation> {
     let tree = Tree::new(files);
-    let mut findings = Vec::new();
+    let mut violations = Vec::new();
     for file in files.iter().filter(|file| file.path.ends_with(".md")) {
         for (line, link) in links(&file.text) {
-            findings.extend(tree.problem(&file.path, link).map(|problem| {
+            violations.extend(tree.problem(&file.path, link).map(|problem| {
                 let message = format!("link `{link}`: {problem}; correct or remove it");
-                Finding::new(&file.path, line, message)
+                Violation::new(&file.path, line, message)
             }));
         }
     }
-    findings
+    violations
 }
 
 /// What a link can lead to.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 /// The HELP texts of each kind of process, with the crates whose metrics it serves.
@@ -10,7 +10,7 @@ const TEXTS: [(&str, &[&str]); 3] = [
     ("kms-server/src/node/pages/metrics.txt", &["kms-server"]),
     (
         "gateway-proxy/src/process/metrics.txt",
-        &["gateway-proxy", "archive"],
+        &["gateway-proxy", "libs/archive"],
     ),
     ("collector/src/process/metrics.txt", &["collector"]),
 ];
@@ -20,8 +20,8 @@ const RULE_TESTS: &str = "deploy/monitoring/ward.rules.test.yml";
 const MANUAL: &str = "docs/operate/monitoring.md";
 
 /// Finds metrics without a text, names without a metric, and alarms without a tested rule.
-pub fn check(files: &[File]) -> Vec<Finding> {
-    let (mut findings, mut known) = (Vec::new(), BTreeSet::new());
+pub fn check(files: &[File]) -> Vec<Violation> {
+    let (mut violations, mut known) = (Vec::new(), BTreeSet::new());
     for (path, crates) in TEXTS {
         let described = lines(files, path).filter_map(|(at, line)| {
             let name = line.split_once(' ')?.0;
@@ -29,40 +29,42 @@ pub fn check(files: &[File]) -> Vec<Finding> {
         });
         let described: Vec<_> = described.collect();
         let mut recorded = BTreeSet::new();
-        let sources = files.iter().filter(|it| crates.contains(&it.folder()));
+        let sources = files
+            .iter()
+            .filter(|it| crates.iter().any(|folder| it.path.starts_with(folder)));
         for file in sources.filter(|it| it.is_rust() && !it.is_test()) {
             for (at, name) in literals(&file.text) {
                 if recorded.insert(name) && !described.iter().any(|(_, it)| *it == name) {
                     let message = format!("give {name} a HELP text in {path}");
-                    findings.push(Finding::new(&file.path, at, message));
+                    violations.push(Violation::new(&file.path, at, message));
                 }
             }
         }
         for (at, name) in described.iter().filter(|(_, it)| !recorded.contains(it)) {
             let message = format!("no code records {name}; remove its line");
-            findings.push(Finding::new(path, *at, message));
+            violations.push(Violation::new(path, *at, message));
         }
         known.extend(recorded);
     }
-    findings.extend(unknown_names(files, &known));
-    findings.extend(missing_rules(files));
-    findings
+    violations.extend(unknown_names(files, &known));
+    violations.extend(missing_rules(files));
+    violations
 }
 
-fn unknown_names(files: &[File], known: &BTreeSet<&str>) -> Vec<Finding> {
+fn unknown_names(files: &[File], known: &BTreeSet<&str>) -> Vec<Violation> {
     let is_known = |name: &str| {
         let suffixes = ["", "_bucket", "_sum", "_count"].into_iter();
         let mut bare = suffixes.filter_map(|suffix| name.strip_suffix(suffix));
         bare.any(|name| known.contains(name))
     };
-    let mut findings = Vec::new();
+    let mut violations = Vec::new();
     for file in files
         .iter()
         .filter(|it| it.path.starts_with("deploy/monitoring/"))
     {
         for (at, line) in (1..).zip(file.text.lines()) {
             for name in names(line).filter(|name| !is_known(name)) {
-                findings.push(Finding::new(
+                violations.push(Violation::new(
                     &file.path,
                     at,
                     format!("no code records {name}"),
@@ -70,12 +72,12 @@ fn unknown_names(files: &[File], known: &BTreeSet<&str>) -> Vec<Finding> {
             }
         }
     }
-    findings
+    violations
 }
 
 /// An alarm is the first cell of a row in the manual's table of alarms, or what follows "an alarm"
 /// on a line of any page.
-fn missing_rules(files: &[File]) -> Vec<Finding> {
+fn missing_rules(files: &[File]) -> Vec<Violation> {
     let in_rules = lines(files, RULES).flat_map(|(_, line)| names(line));
     let in_rules: BTreeSet<_> = in_rules.collect();
     let table = lines(files, MANUAL).skip_while(|(_, line)| !line.starts_with("| Alarm when"));
@@ -85,10 +87,10 @@ fn missing_rules(files: &[File]) -> Vec<Finding> {
         let lines = (1..).zip(file.text.lines());
         lines.filter_map(|(at, line)| Some((&*file.path, at, line.split_once("an alarm ")?.1)))
     });
-    let mut findings = Vec::new();
+    let mut violations = Vec::new();
     for (path, at, alarm) in table.chain(sentences) {
         for name in names(alarm).filter(|name| !in_rules.contains(name)) {
-            findings.push(Finding::new(
+            violations.push(Violation::new(
                 path,
                 at,
                 format!("give {name} an alert in {RULES}"),
@@ -99,14 +101,14 @@ fn missing_rules(files: &[File]) -> Vec<Finding> {
         if let Some((_, alert)) = line.split_once("- alert: ")
             && !lines(files, RULE_TESTS).any(|(_, it)| it.contains(&format!("\"{alert}\"")))
         {
-            findings.push(Finding::new(
+            violations.push(Violation::new(
                 RULES,
                 at,
                 format!("let {alert} fire in {RULE_TESTS}"),
             ));
         }
     }
-    findings
+    violations
 }
 
 /// The string literals that are names of metrics, with their lines.
@@ -157,8 +159,8 @@ mod tests {
             "let A fire",
         ];
         assert_eq!(found.len(), expected.len(), "{found:?}");
-        for (finding, message) in found.iter().zip(expected) {
-            assert!(finding.message.starts_with(message), "{finding}");
+        for (violation, message) in found.iter().zip(expected) {
+            assert!(violation.message.starts_with(message), "{violation}");
         }
     }
 }

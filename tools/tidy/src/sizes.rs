@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use crate::tree::File;
-use crate::{Finding, source};
+use crate::{Violation, source};
 
 /// Most lines of a file.
 pub const FILE_LINES_MAX: usize = 600;
@@ -50,12 +50,12 @@ pub fn functions(files: &[File]) -> Vec<Size> {
 }
 
 /// Finds what is too large, and exceptions that are no longer needed as large as they are.
-pub fn check(all: &[File]) -> Vec<Finding> {
+pub fn check(all: &[File]) -> Vec<Violation> {
     let ratchet = all.iter().find(|file| file.path == RATCHET);
     let exceptions = ratchet
         .map(|file| exceptions(&file.text))
         .unwrap_or_default();
-    let mut findings = Vec::new();
+    let mut violations = Vec::new();
     let mut largest: HashMap<String, usize> = HashMap::new();
     for (sizes, max) in [
         (files(all), FILE_LINES_MAX),
@@ -69,7 +69,7 @@ pub fn check(all: &[File]) -> Vec<Finding> {
                 let message = format!(
                     "{name} has {lines} lines, {allowed} are allowed; split it by noun or verb"
                 );
-                findings.push(Finding::new(path, size.at, message));
+                violations.push(Violation::new(path, size.at, message));
             }
             let entry = largest.entry(size.name).or_default();
             *entry = size.lines.max(*entry);
@@ -82,10 +82,10 @@ pub fn check(all: &[File]) -> Vec<Finding> {
                 0 => format!("{name} is within its limit now; remove this line"),
                 _ => format!("{name} has {now} lines now; lower this line from {lines}"),
             };
-            findings.push(Finding::new(RATCHET, at, message));
+            violations.push(Violation::new(RATCHET, at, message));
         }
     }
-    findings
+    violations
 }
 
 /// Returns the size that `percent` in 100 do not exceed.

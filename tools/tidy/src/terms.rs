@@ -3,7 +3,7 @@
 
 use syn::visit::{self, Visit};
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 /// Where the list is.
@@ -11,9 +11,9 @@ pub const LIST: &str = "tools/tidy/words.txt";
 
 /// Finds modules, types, functions, constants, fields, variables and import aliases that are named
 /// by a listed word. Functions of tests are sentences, and left out.
-pub fn check(files: &[File]) -> Vec<Finding> {
+pub fn check(files: &[File]) -> Vec<Violation> {
     let Some(list) = files.iter().find(|file| file.path == LIST) else {
-        return vec![Finding::new(LIST, 1, "the list of words is missing")];
+        return vec![Violation::new(LIST, 1, "the list of words is missing")];
     };
     let list = List::read(&list.text);
     let sources = files.iter().filter(|file| file.is_rust());
@@ -78,7 +78,7 @@ fn split(name: &str) -> Vec<String> {
     parts
 }
 
-fn check_file(list: &List, file: &File) -> Vec<Finding> {
+fn check_file(list: &List, file: &File) -> Vec<Violation> {
     let mut names = Names::default();
     if let Ok(syntax) = syn::parse_file(&file.text) {
         names.visit_file(&syntax);
@@ -87,7 +87,7 @@ fn check_file(list: &List, file: &File) -> Vec<Finding> {
     let stem = (stem.trim_end_matches(".rs").to_owned(), 1);
     let names = [stem].into_iter().chain(names.0);
     names
-        .filter_map(|(name, line)| Some(Finding::new(&file.path, line, list.fault(&name)?)))
+        .filter_map(|(name, line)| Some(Violation::new(&file.path, line, list.fault(&name)?)))
         .collect()
 }
 
@@ -194,7 +194,7 @@ mod tests {
     fn check_one(text: &str) -> Vec<String> {
         let list = "# A comment = none\ntold = reported\ngo on = resume\nallow told_before\n";
         let files = [File::new(LIST, list), File::new("a/src/lib.rs", text)];
-        check(&files).iter().map(Finding::to_string).collect()
+        check(&files).iter().map(Violation::to_string).collect()
     }
 
     #[test]

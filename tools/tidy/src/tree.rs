@@ -44,17 +44,15 @@ impl File {
                 .iter()
                 .any(|folder| self.path.contains(&format!("/{folder}")))
     }
-
-    /// Returns the crate's folder: the first part of the path.
-    pub fn folder(&self) -> &str {
-        self.path.split('/').next().unwrap_or_default()
-    }
 }
 
 /// Returns the root of the repository.
 pub fn root() -> PathBuf {
     let tidy = Path::new(env!("CARGO_MANIFEST_DIR"));
-    tidy.parent().map(Path::to_owned).unwrap_or_default()
+    tidy.ancestors()
+        .nth(2)
+        .map(Path::to_owned)
+        .unwrap_or_default()
 }
 
 /// Reads every text file below `root`, sorted by path.

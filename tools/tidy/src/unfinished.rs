@@ -1,26 +1,26 @@
 //! Nothing that is still to do is committed: the issue tracker is the place for it. Clippy refuses
 //! unfinished code, and tests that are ignored without a reason.
 
-use crate::Finding;
+use crate::Violation;
 use crate::tree::File;
 
 /// What comments announce work with.
 const MARKERS: [&str; 4] = ["TODO", "FIXME", "XXX", "HACK"];
 
 /// Finds what is not finished.
-pub fn check(files: &[File]) -> Vec<Finding> {
-    let mut findings = Vec::new();
+pub fn check(files: &[File]) -> Vec<Violation> {
+    let mut violations = Vec::new();
     let files = files.iter();
-    for file in files.filter(|file| file.is_rust() && file.folder() != "tidy") {
+    for file in files.filter(|file| file.is_rust() && !file.path.starts_with("tools/tidy/")) {
         for (at, line) in file.text.lines().enumerate() {
             let mut names = line.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
             if let Some(found) = names.find(|name| MARKERS.contains(name)) {
                 let message = format!("`{found}`: do it, or open an issue and say why it is so");
-                findings.push(Finding::new(&file.path, at + 1, message));
+                violations.push(Violation::new(&file.path, at + 1, message));
             }
         }
     }
-    findings
+    violations
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
-//! Runs every check over the repository. A finding says how to mend it.
+//! Runs every check over the repository. A violation says how to mend it.
 
 use std::sync::LazyLock;
 
 use tidy::sizes::{self, FILE_LINES_P95, FUNCTION_LINES_P95, Size};
 use tidy::tree::{self, File};
 use tidy::{
-    Finding, cycles, dependencies, glossary, headers, imports, lines, links, metrics, shared_crate,
-    terms, unfinished,
+    Violation, commands, cycles, dependencies, glossary, headers, imports, layers, lines, links,
+    metrics, module_names, style, terms, unfinished,
 };
 
 /// The files of the repository, read once for all tests.
@@ -18,9 +18,12 @@ fn repository() -> &'static [File] {
     &FILES
 }
 
-fn check(find: impl Fn(&[File]) -> Vec<Finding>) {
-    let findings: Vec<String> = find(repository()).iter().map(Finding::to_string).collect();
-    assert!(findings.is_empty(), "\n\n{}\n", findings.join("\n"));
+fn check(find: impl Fn(&[File]) -> Vec<Violation>) {
+    let violations: Vec<String> = find(repository())
+        .iter()
+        .map(Violation::to_string)
+        .collect();
+    assert!(violations.is_empty(), "\n\n{}\n", violations.join("\n"));
 }
 
 #[test]
@@ -40,6 +43,11 @@ fn lines_fit_the_screen() {
 
 #[test]
 fn dependencies_point_one_way() {
+    check(layers::check);
+}
+
+#[test]
+fn reserved_names_stay_in_their_places() {
     check(imports::check);
 }
 
@@ -100,8 +108,18 @@ fn names_are_made_of_standard_terms() {
 }
 
 #[test]
-fn common_is_a_closed_list_of_modules() {
-    check(shared_crate::check);
+fn modules_are_named_after_what_they_do() {
+    check(module_names::check);
+}
+
+#[test]
+fn code_is_written_plainly() {
+    check(style::check);
+}
+
+#[test]
+fn commands_use_helpers_only() {
+    check(commands::check);
 }
 
 #[test]
