@@ -71,12 +71,13 @@ bench-archive:
 fuzz seconds="60":
     .ci/fuzz {{ seconds }}
 
-# Fuzz one, a target of libs/envelope/fuzz or, with crate=gateway-proxy, of gateway-proxy/fuzz, with the
-# address sanitizer (needs nightly and cargo-fuzz).
+# Fuzz one, a target of libs/envelope/fuzz or, with crate=gateway-proxy, of gateway-proxy/fuzz, with
+# the address sanitizer (needs nightly and cargo-fuzz).
 fuzz-one target seconds="60" crate="libs/envelope":
     cd {{ crate }} && cargo +nightly fuzz run {{ target }} -- -max_total_time={{ seconds }}
 
-# The tables and the plot of docs/reference/performance.md, with the program of the packages (over an hour).
+# The tables and the plot of docs/reference/performance.md, with the program of the packages (over
+# an hour).
 bench:
     deploy/package/compile
     cargo build --release -p cluster-tests --bins --features bench

@@ -13,20 +13,15 @@ use crate::process::ports::free_address;
 use crate::process::service::{is_alive, signal};
 use crate::process::{files, wait};
 
-/// What to start.
 #[derive(Clone)]
 pub struct Plan {
-    /// The tool.
     pub ward: PathBuf,
-    /// The data directory.
     pub dir: PathBuf,
-    /// KMS nodes.
     pub nodes: usize,
     /// `DEVICE:PROTOCOL@LISTEN=UPSTREAM` each.
     pub routes: Vec<String>,
     /// `DEVICE:PROTOCOL@LISTEN=DEVICE_ADDRESS` each.
     pub reverse_routes: Vec<String>,
-    /// Whether objects are archived.
     pub archive: bool,
     /// Whether a collector runs, and the gateways report to it.
     pub collector: bool,
@@ -158,7 +153,6 @@ pub struct Stack {
 }
 
 impl Stack {
-    /// The data directory.
     pub fn dir(&self) -> &Path {
         &self.plan.dir
     }

@@ -29,12 +29,10 @@ pub struct ConfigFile {
     pub oui_file: Option<PathBuf>,
     /// `/metrics`, `/live` and `/ready`; none without it.
     pub ops: Option<OpsSection>,
-    /// The tables `[[siem]]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub siem: Vec<SiemSection>,
 }
 
-/// The table `[ops]`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OpsSection {
@@ -45,7 +43,6 @@ pub struct OpsSection {
     pub any_address: bool,
 }
 
-/// The checked settings.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Where gateways, the tool and the console connect.

@@ -23,11 +23,9 @@ pub const SOCKET: &str = "admin.sock";
 /// How the sockets of processes begin that end their flows after an upgrade.
 const PREDECESSOR: &str = "predecessor-";
 
-/// A request.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// How it is: [`Status`].
     Status,
     /// The flows that it forwards: a list of [`FlowState`](crate::flow::FlowState).
     Flows,
@@ -41,7 +39,6 @@ pub enum Request {
     /// To accept nothing more. Returns how many flows are left, once there are none or after this
     /// time.
     Drain {
-        /// In seconds.
         within_s: u64,
     },
     /// To start its program again as a successor. Returns the process id of the successor once it
@@ -56,19 +53,14 @@ pub enum Request {
     TakeOver,
     /// For the new process: whether an order is executed here, which is waited for a moment.
     Obeys {
-        /// Whom it is against.
         device: String,
-        /// Which order it is.
         epoch: u64,
     },
     /// The same for an order of a restored cluster. A request of its own, because a process that
     /// knows no generations must not answer it.
     EnforcesIn {
-        /// The cluster's generation.
         generation: u32,
-        /// Whom it is against.
         device: String,
-        /// Which order it is.
         epoch: u64,
     },
 }
@@ -77,35 +69,27 @@ pub enum Request {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AdminResponse<T> {
-    /// It is done.
     Done(T),
     /// It is not, and nothing has changed.
     Refused {
-        /// For programs.
         reason: String,
         /// What happened, and what to do.
         sentence: String,
     },
 }
 
-/// How a gateway is.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Status {
-    /// The gateway's id.
     pub id: String,
     /// `edge` or `core`.
     pub role: String,
-    /// Of its program.
     pub version: String,
-    /// The process's id.
     pub process: u32,
     /// `starting`, `ready`, `not_ready` or `stopping`, as in `/ready`.
     pub state: String,
-    /// Its settings file.
     pub file: PathBuf,
     /// For how long it has run.
     pub running_s: u64,
-    /// Flows there are now.
     pub flows: usize,
     /// Those of an edge that go in plain text.
     #[serde(default)]
@@ -146,7 +130,6 @@ pub struct TimeLeft {
     pub devices: usize,
     /// The one that is cut first.
     pub first_device: String,
-    /// The seconds until then.
     pub first_s: u64,
     /// The seconds until the last one is cut.
     pub last_s: u64,
@@ -180,7 +163,6 @@ pub struct RoutesState {
     pub routes: usize,
     /// How many services are, at a core.
     pub services: usize,
-    /// What it cannot apply.
     pub errors: Vec<EntryError>,
 }
 
@@ -193,11 +175,9 @@ pub struct Fault {
     pub effect: String,
     /// What is wrong, and what to do.
     pub sentence: String,
-    /// How many devices.
     pub devices: usize,
     /// Some of them, ten at most.
     pub names: Vec<String>,
-    /// For how long.
     pub for_s: u64,
 }
 
@@ -221,13 +201,11 @@ impl Fault {
 /// How much memory flows have.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct MemoryState {
-    /// All of them.
     pub bytes: usize,
     /// How much they may have.
     pub max_bytes: usize,
     /// The device whose flows have most of it, if any has some.
     pub device: Option<String>,
-    /// How much those have.
     pub device_bytes: usize,
 }
 
@@ -278,14 +256,12 @@ pub(crate) fn draining_socket(state_dir: &Path) -> PathBuf {
 /// How long a gateway may take to answer a request that changes nothing.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// One line.
 pub(crate) fn line(value: &impl Serialize) -> io::Result<Vec<u8>> {
     let mut line = serde_json::to_vec(value)?;
     line.push(b'\n');
     Ok(line)
 }
 
-/// What a line says.
 pub(crate) fn read<T: DeserializeOwned>(line: &[u8]) -> io::Result<T> {
     if line.is_empty() {
         let problem = "the gateway has ended before it answered";

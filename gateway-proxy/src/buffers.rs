@@ -44,12 +44,10 @@ impl Buffer {
         }
     }
 
-    /// What is in it.
     pub fn filled(&self) -> &[u8] {
         &self.bytes[self.start..self.end]
     }
 
-    /// Whether it is empty.
     pub fn is_empty(&self) -> bool {
         self.start == self.end
     }
@@ -89,13 +87,11 @@ impl Buffer {
         self.end += count;
     }
 
-    /// Appends bytes.
     pub fn push(&mut self, bytes: &[u8]) {
         self.spare_capacity(bytes.len())[..bytes.len()].copy_from_slice(bytes);
         self.advance(bytes.len());
     }
 
-    /// Drops bytes in front.
     pub fn consume(&mut self, count: usize) {
         assert!(count <= self.len(), "more than there is");
         self.start += count;

@@ -7,7 +7,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-/// See the module.
 #[derive(Clone, Debug, Default)]
 pub struct Drain {
     start: CancellationToken,
@@ -15,7 +14,6 @@ pub struct Drain {
 }
 
 impl Drain {
-    /// Starts it.
     pub fn start(&self) {
         self.start.cancel();
     }
@@ -25,7 +23,6 @@ impl Drain {
         self.start.cancelled().await;
     }
 
-    /// Whether it has started.
     pub fn has_started(&self) -> bool {
         self.start.is_cancelled()
     }

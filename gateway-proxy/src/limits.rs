@@ -182,7 +182,6 @@ pub const CORE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// [`CORE_RETRY_MAX`].
 pub const CORE_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// See [`CORE_RETRY_INTERVAL`].
 pub const CORE_RETRY_MAX: Duration = Duration::from_secs(30);
 
 /// Devices return to a core that is there again within this time, each at a moment of its own.
@@ -224,7 +223,6 @@ pub const HEALTH_INTERVAL: Duration = Duration::from_secs(1);
 /// Acknowledgements on their way at a time.
 pub const ACKNOWLEDGEMENTS_MAX: usize = 16;
 
-/// Flows of one process.
 pub const FLOWS_MAX: usize = 50_000;
 
 /// Flows of one device at a time.
@@ -356,7 +354,6 @@ pub const LOCAL_USER_TIMEOUT: Duration = Duration::from_secs(7_200);
 /// The least that a route may say.
 pub const USER_TIMEOUT_SECONDS_MIN: u64 = 10;
 
-/// The most.
 pub const USER_TIMEOUT_SECONDS_MAX: u64 = 7 * 86_400;
 
 /// How long an edge may send nothing before the core takes its tunnel for dead: as long as the
@@ -399,7 +396,6 @@ pub const WORKER_UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
 /// least every [`FLOW_RECORD_INTERVAL_MAX`].
 pub const FLOW_RECORD_FIRST: Duration = Duration::from_secs(60);
 
-/// See [`FLOW_RECORD_FIRST`].
 pub const FLOW_RECORD_INTERVAL_MAX: Duration = Duration::from_secs(3_600);
 
 /// How often the registry is searched for flows to be logged again.

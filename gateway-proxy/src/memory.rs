@@ -22,7 +22,6 @@ struct Budget {
     taken: MemoryUsage,
 }
 
-/// The process's.
 static BUDGET: Budget = Budget::of(MEMORY_DEFAULT_BYTES);
 
 /// What one direction of a flow has of it; given back when dropped.
@@ -49,7 +48,6 @@ pub(crate) fn limit() -> usize {
     BUDGET.limit.load(Ordering::Relaxed)
 }
 
-/// How much they have.
 pub(crate) fn taken() -> usize {
     BUDGET.taken.bytes()
 }

@@ -71,7 +71,6 @@ pub(crate) fn devices(level: ContainLevel, count: u32) {
     gauge!("ward_devices", "level" => level.as_str()).set(count);
 }
 
-/// Whether `/ready` says so.
 pub(crate) fn ready(is_ready: bool) {
     gauge!("ward_ready").set(u8::from(is_ready));
 }

@@ -10,21 +10,14 @@ use crate::limits;
 pub struct Timeouts {
     /// [`limits::HANDSHAKE_TIMEOUT`], for tunnels.
     pub handshake: Duration,
-    /// [`limits::OPEN_TIMEOUT`].
     pub open: Duration,
     /// [`limits::UPSTREAM_CONNECT_TIMEOUT`], at a core.
     pub upstream_connect: Duration,
-    /// [`limits::DEVICE_CONNECT_TIMEOUT`].
     pub device_connect: Duration,
-    /// [`limits::PROXY_HEADER_TIMEOUT`].
     pub proxy_header: Duration,
-    /// [`limits::REFUSAL_TIMEOUT`].
     pub refusal: Duration,
-    /// [`limits::OFFER_TIMEOUT`].
     pub offer: Duration,
-    /// [`limits::OFFER_ANSWER_TIMEOUT`].
     pub offer_answer: Duration,
-    /// [`limits::RESUME_HOLD`].
     pub resume_hold: Duration,
 }
 

@@ -15,7 +15,6 @@ use serde_json::json;
 use crate::admission::ContainmentState;
 use crate::config::merge::Entries;
 
-/// Where the file is.
 #[must_use]
 pub fn path(state_dir: &Path) -> PathBuf {
     state_dir.join("undone.txt")

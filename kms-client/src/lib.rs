@@ -66,6 +66,7 @@
 //! static ALLOCATOR: kms_client::WipingAllocator = kms_client::WipingAllocator;
 //! # fn main() {}
 //! ```
+#![warn(missing_docs)]
 
 pub mod archive;
 pub mod client;

@@ -5810,8 +5810,8 @@ pub struct ApproveRequestRequest {
     /// As returned by DescribeApproval.
     #[prost(uint64, tag = "4")]
     pub expires_ms: u64,
-    /// A signature of the approval statement (docs/reference/formats.md) by the key of the caller's certificate:
-    /// ECDSA over P-256 with SHA-256, ASN.1.
+    /// A signature of the approval statement (docs/reference/formats.md) by the key of the caller's
+    /// certificate: ECDSA over P-256 with SHA-256, ASN.1.
     #[prost(bytes = "bytes", tag = "5")]
     pub signature: ::prost::bytes::Bytes,
     /// The public key of that certificate, a SubjectPublicKeyInfo in DER.
@@ -8440,8 +8440,8 @@ pub mod backup_service_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Streams a backup file (docs/reference/formats.md) without stopping writes. The leader serves it, after a
-        /// read barrier, and adds it to the list of backups before the first byte.
+        /// Streams a backup file (docs/reference/formats.md) without stopping writes. The leader serves
+        /// it, after a read barrier, and adds it to the list of backups before the first byte.
         pub async fn save_backup(
             &mut self,
             request: impl tonic::IntoRequest<super::SaveBackupRequest>,
@@ -8487,8 +8487,8 @@ pub mod backup_service_server {
             >
             + std::marker::Send
             + 'static;
-        /// Streams a backup file (docs/reference/formats.md) without stopping writes. The leader serves it, after a
-        /// read barrier, and adds it to the list of backups before the first byte.
+        /// Streams a backup file (docs/reference/formats.md) without stopping writes. The leader serves
+        /// it, after a read barrier, and adds it to the list of backups before the first byte.
         async fn save_backup(
             &self,
             request: tonic::Request<super::SaveBackupRequest>,

@@ -18,7 +18,6 @@ pub const RPCS: &[&str] = include!("../generated/rpcs.rs");
 /// without knowing it.
 pub const DESCRIPTORS: &[u8] = include_bytes!("../generated/descriptors.bin");
 
-/// Operator verbs.
 pub mod admin {
     /// Version 1 of the operator verbs.
     #[allow(

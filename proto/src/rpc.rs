@@ -9,7 +9,6 @@ pub trait Rpc: Message + Clone + 'static {
     /// `/package.Service/Method`, as it is sent.
     const PATH: &'static str;
 
-    /// What the RPC answers.
     type Response: Message + Default + 'static;
 
     /// The field `write`, where the request has one.

@@ -36,7 +36,6 @@ pub(crate) struct GlobalOptions {
     pub(crate) output: Option<Format>,
 }
 
-/// The default data directory.
 pub(crate) const DATA_DIR: &str = "./ward-data";
 
 impl GlobalOptions {

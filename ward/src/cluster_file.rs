@@ -8,7 +8,6 @@ use crate::error::{Failure, Reason};
 use crate::layout::ProcessName;
 use crate::ports::choose;
 
-/// The whole file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClusterFile {
@@ -19,9 +18,7 @@ pub(crate) struct ClusterFile {
     /// Whether the cluster's genesis and its operator are stored: from then on, nothing in the
     /// directory is ever recreated.
     pub(crate) founded: bool,
-    /// The edge gateway's ports.
     pub(crate) edge: EdgePorts,
-    /// The core gateway's ports.
     pub(crate) core: CorePorts,
     /// The nodes, node-1 first. Their order and number never change.
     #[serde(rename = "node")]

@@ -10,7 +10,6 @@ use std::{fmt, io};
 use common::reason::Reason as KmsReason;
 use common::status::Status;
 
-/// Why a command failed.
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     reason: Reason,
@@ -53,7 +52,6 @@ impl Reason {
     pub(crate) const ALREADY_INITIALISED: Self = Self::named("ALREADY_INITIALISED");
     /// What was to be opened is not whole, not Ward's, or not for this key and context.
     pub(crate) const OPEN_FAILED: Self = Self::named("OPEN_FAILED");
-    /// The disk is full.
     pub(crate) const STORAGE_FULL: Self = Self::named("STORAGE_FULL");
     /// No audit record can be stored.
     pub(crate) const AUDIT_UNAVAILABLE: Self = Self::named("AUDIT_UNAVAILABLE");
@@ -63,13 +61,10 @@ impl Reason {
     pub(crate) const UNAVAILABLE: Self = Self::named("UNAVAILABLE");
     /// The caller is not permitted to do it.
     pub(crate) const DENIED: Self = Self::named("DENIED");
-    /// Something took too long.
     pub(crate) const DEADLINE: Self = Self::named("DEADLINE");
-    /// Reading or writing failed.
     pub(crate) const STORAGE: Self = Self::named("STORAGE");
     /// A signal came before the command was done.
     pub(crate) const INTERRUPTED: Self = Self::named("INTERRUPTED");
-    /// A bug.
     pub(crate) const INTERNAL: Self = Self::named("INTERNAL");
 
     const fn named(name: &'static str) -> Self {
@@ -155,7 +150,6 @@ impl Failure {
         &self.sentence
     }
 
-    /// The machine-readable reason.
     pub(crate) fn reason(&self) -> &Reason {
         &self.reason
     }

@@ -19,7 +19,6 @@ pub(crate) struct HiddenInput {
 }
 
 impl HiddenInput {
-    /// Turns the echo off.
     pub(crate) fn open() -> Result<Self, Failure> {
         let stdin = io::stdin();
         let mut console = Self {

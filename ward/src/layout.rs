@@ -85,12 +85,10 @@ impl Layout {
         self.root.join("seal")
     }
 
-    /// The seal secret.
     pub(crate) fn seal(&self) -> PathBuf {
         self.seal_dir().join("root")
     }
 
-    /// The operator's identity.
     pub(crate) fn operator(&self) -> PathBuf {
         self.root.join("operator")
     }
@@ -100,7 +98,6 @@ impl Layout {
         self.root.join(process.to_string())
     }
 
-    /// A process's settings.
     pub(crate) fn config(&self, process: ProcessName) -> PathBuf {
         let name = match process {
             ProcessName::Node(_) => "node.toml",
@@ -115,7 +112,6 @@ impl Layout {
         self.home(process).join("identity")
     }
 
-    /// The core's archive.
     pub(crate) fn archive(&self) -> PathBuf {
         self.root.join("core").join("archive")
     }

@@ -66,14 +66,12 @@ pub(crate) fn line_at_once(line: &str) -> Result<bool, Failure> {
 
 /// Standard output as a stream of bytes that must arrive whole; a terminal shows them.
 pub(crate) enum Stdout {
-    /// As they are.
     Bytes(io::StdoutLock<'static>),
     /// So that they can be read.
     Shown(Terminal<io::StdoutLock<'static>>),
 }
 
 impl Stdout {
-    /// Takes standard output.
     pub(crate) fn lock() -> Self {
         let out = io::stdout().lock();
         if out.is_terminal() {

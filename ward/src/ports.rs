@@ -28,7 +28,6 @@ impl HeldPort {
         }
     }
 
-    /// Its number.
     pub(crate) fn port(&self) -> u16 {
         self.port
     }

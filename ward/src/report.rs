@@ -9,25 +9,19 @@ use serde::Serialize;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print};
 
-/// How bad it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Level {
-    /// As it should be.
     Ok,
     /// Works, and should not stay so.
     Warn,
-    /// Does not work.
     Fail,
 }
 
-/// One check.
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
     level: Level,
-    /// What was checked.
     subject: String,
-    /// What was found.
     finding: String,
     /// What to do; null when there is nothing to do, or the finding says it.
     remedy: Option<String>,
@@ -55,7 +49,6 @@ impl Report {
         self.push(Level::Warn, subject.into(), finding.into(), remedy);
     }
 
-    /// Adds a failed check.
     pub(crate) fn fail(
         &mut self,
         subject: impl Into<String>,

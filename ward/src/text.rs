@@ -7,7 +7,6 @@ use sys::talk::visible_value;
 pub(crate) struct Table(comfy_table::Table);
 
 impl Table {
-    /// Begins a table.
     pub(crate) fn new(heading: &[&str]) -> Self {
         let mut table = comfy_table::Table::new();
         // Otherwise it asks the terminal about every cell.
@@ -16,7 +15,6 @@ impl Table {
         Self(table)
     }
 
-    /// Adds a row.
     pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = String>) {
         let cells = cells.into_iter();
         self.0

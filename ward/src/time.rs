@@ -105,7 +105,6 @@ impl Period {
         }
     }
 
-    /// Its milliseconds.
     pub(crate) fn range(self) -> Range<u64> {
         self.from_ms.unwrap_or(0)..self.to_ms.unwrap_or(u64::MAX)
     }

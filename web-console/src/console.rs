@@ -30,7 +30,6 @@ pub enum Access {
 /// How a console serves the network.
 #[derive(Clone, Debug)]
 pub struct NetworkOptions {
-    /// Where it listens.
     pub listen: SocketAddr,
     /// `https://HOST[:PORT]`, as people type it.
     pub url: String,
@@ -38,7 +37,6 @@ pub struct NetworkOptions {
     pub certificate: PathBuf,
     /// A PEM file with its private key.
     pub key: PathBuf,
-    /// The login.
     pub oidc: OidcOptions,
 }
 

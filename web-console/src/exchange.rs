@@ -63,7 +63,6 @@ pub(crate) fn json(value: &impl Serialize) -> Result<Response, Error> {
     Ok(content(JSON, body))
 }
 
-/// Adds a `Set-Cookie` header.
 pub(crate) fn with_cookie(mut response: Response, cookie: &str) -> Response {
     if let Ok(cookie) = HeaderValue::from_str(cookie) {
         response.headers_mut().append(SET_COOKIE, cookie);

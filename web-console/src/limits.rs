@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-/// Open connections of browsers.
 pub(crate) const CONNECTIONS_MAX: usize = 1024;
 
 /// Those of one address. A browser opens up to six, and a terminal server runs many browsers.
@@ -32,7 +31,6 @@ pub(crate) const BODY_BYTES_MAX: usize = 64 << 10;
 /// Sessions; one more ends the one that was used least recently.
 pub(crate) const SESSIONS_MAX: usize = 2048;
 
-/// Sessions of one person.
 pub(crate) const SESSIONS_PER_SUBJECT_MAX: usize = 16;
 
 /// How long a printed token can be exchanged for a session.
@@ -41,7 +39,6 @@ pub(crate) const TOKEN_AGE_MAX: Duration = Duration::from_secs(600);
 /// Logins that wait for the provider; one more ends the oldest.
 pub(crate) const PENDING_LOGINS_MAX: usize = 4096;
 
-/// Those of one address.
 pub(crate) const PENDING_LOGINS_PER_ADDRESS_MAX: usize = 32;
 
 /// How long a person has to log in at the provider.
@@ -74,7 +71,6 @@ pub(crate) const PRIVILEGES_INTERVAL: Duration = Duration::from_secs(5);
 /// The pause between requests for the cluster's status.
 pub(crate) const CLUSTER_STATUS_PAUSE: Duration = Duration::from_secs(2);
 
-/// One such request.
 pub(crate) const CLUSTER_STATUS_WAIT: Duration = Duration::from_secs(8);
 
 /// Nothing is read while no page has made a request for this long.
@@ -87,7 +83,6 @@ pub(crate) const OBSERVED_PAUSE_MIN: Duration = Duration::from_secs(2);
 /// a part of the collector's time.
 pub(crate) const OBSERVED_PAUSE_FACTOR: u32 = 10;
 
-/// The longest pause.
 pub(crate) const OBSERVED_PAUSE_MAX: Duration = Duration::from_secs(20);
 
 /// Observations of this age are shown as out of date.

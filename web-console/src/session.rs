@@ -31,7 +31,6 @@ struct Entry {
     session: Arc<Session>,
 }
 
-/// One browser's session.
 pub(crate) struct Session {
     key: SecretHash,
     /// Who logged in at the provider; `None` on loopback.
@@ -46,7 +45,6 @@ pub(crate) struct Person {
     pub(crate) subject: String,
     /// For the audit log: the claims by which the directory knows the person. May be empty.
     pub(crate) account: String,
-    /// For display.
     pub(crate) name: String,
 }
 

@@ -8,7 +8,6 @@ use http::header::{COOKIE, HOST, ORIGIN};
 use http::{HeaderMap, Method};
 use url::Url;
 
-/// The console's one origin.
 pub(crate) struct Site {
     /// `SCHEME://HOST[:PORT]`, as browsers write it.
     origin: String,

@@ -5,7 +5,6 @@ use crate::peers::raw_http;
 
 /// A message that is a bomb.
 pub struct Bomb {
-    /// What it is.
     pub name: &'static str,
     /// The verb that it is for.
     pub path: &'static str,

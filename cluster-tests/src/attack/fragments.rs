@@ -24,9 +24,7 @@ pub enum Cut {
 pub enum FirstReply {
     /// A handshake record: its hello.
     Hello,
-    /// An alert.
     Alert,
-    /// It closed the connection.
     Closed,
 }
 

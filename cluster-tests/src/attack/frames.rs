@@ -128,17 +128,11 @@ const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// Types of frames.
 pub const DATA: u8 = 0;
-/// See [`DATA`].
 pub const HEADERS: u8 = 1;
-/// See [`DATA`].
 pub const RST_STREAM: u8 = 3;
-/// See [`DATA`].
 pub const SETTINGS: u8 = 4;
-/// See [`DATA`].
 pub const PING: u8 = 6;
-/// See [`DATA`].
 pub const WINDOW_UPDATE: u8 = 8;
-/// See [`DATA`].
 pub const CONTINUATION: u8 = 9;
 
 /// The flag of the last frame with headers.

@@ -17,7 +17,6 @@ pub struct Attack {
     round: fn(u32) -> Vec<u8>,
 }
 
-/// All of them.
 pub const ATTACKS: [Attack; 8] = [
     Attack {
         name: "rapid reset (CVE-2023-44487, RUSTSEC-2023-0034)",

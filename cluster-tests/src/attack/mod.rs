@@ -26,7 +26,6 @@ use crate::process::wait;
 
 /// A cluster of one node that is attacked.
 pub struct TargetNode {
-    /// The cluster.
     pub cluster: Cluster,
     client: Client,
 }

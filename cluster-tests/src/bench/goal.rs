@@ -5,9 +5,7 @@ use std::fmt;
 /// A bound for a figure or a ratio.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Goal {
-    /// More is better.
     AtLeast(f64),
-    /// Less is better.
     AtMost(f64),
 }
 

@@ -20,7 +20,6 @@ use crate::process::files;
 /// A mounted disk; unmounted when dropped.
 pub(crate) struct Disk {
     image: PathBuf,
-    /// Where it is mounted.
     at: PathBuf,
     /// Where the file is, when the disk can fail. Unmounted after the disk.
     backing: Option<BackingStore>,

@@ -18,7 +18,6 @@ const STEPS: usize = 20;
 /// Keys of which one ciphertext is returned.
 const SAMPLES: usize = 100;
 
-/// What a caller reports.
 enum Event {
     Created,
     Repeated,
@@ -121,7 +120,6 @@ pub(crate) const LAST: &str = "last";
 pub struct Sample {
     /// The key, and the plaintext.
     pub name: String,
-    /// The ciphertext.
     pub blob: Vec<u8>,
 }
 

@@ -33,7 +33,6 @@ pub(super) struct Network {
 /// The fault of a link.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fault {
-    /// Nothing goes.
     Cut,
     /// Everything is delayed by so much.
     Slow(Duration),

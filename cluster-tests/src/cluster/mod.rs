@@ -34,13 +34,10 @@ use crate::process::service::{Running, Service, signal};
 use crate::process::tool::Tool;
 pub use node_proxy::NodeProxy;
 
-/// What to start.
 pub struct Plan {
-    /// The tool.
     pub ward: PathBuf,
     /// An empty folder for everything.
     pub root: PathBuf,
-    /// Nodes.
     pub nodes: usize,
     /// What can be done to them.
     pub fault_support: FaultSupport,
@@ -63,16 +60,11 @@ pub struct FaultSupport {
     pub snapshot_entries: Option<u64>,
 }
 
-/// Where a node listens.
 #[derive(Clone, Copy)]
 pub struct Listen {
-    /// For clients.
     pub api: SocketAddr,
-    /// For other nodes.
     pub peer: SocketAddr,
-    /// For new members.
     pub join: SocketAddr,
-    /// For health and metrics.
     pub ops: SocketAddr,
 }
 
@@ -198,7 +190,6 @@ impl Cluster {
         self.signal(node, Signal::STOP);
     }
 
-    /// Continues a paused node.
     pub fn resume(&self, node: usize) {
         self.signal(node, Signal::CONT);
     }

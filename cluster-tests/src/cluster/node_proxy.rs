@@ -10,9 +10,7 @@ use kms_client::Client;
 use net::identity::{Endpoint, NodeId};
 use tokio::runtime::Handle;
 
-/// See the module.
 pub struct NodeProxy {
-    /// The node's number.
     pub node: usize,
     pub(super) runtime: Handle,
     pub(super) api: SocketAddr,

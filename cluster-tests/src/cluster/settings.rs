@@ -7,7 +7,6 @@ use super::Listen;
 /// The addresses that a node advertises.
 #[derive(Clone, Copy)]
 pub(super) struct AdvertisedAddresses {
-    /// Where clients reach it.
     pub(super) api: SocketAddr,
     /// Where other nodes reach it.
     pub(super) peer: SocketAddr,

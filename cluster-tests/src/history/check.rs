@@ -27,22 +27,17 @@ pub struct Evidence<'a> {
     pub disks_were_full: bool,
 }
 
-/// What was found.
 #[derive(Debug, Default)]
 pub struct Verdict {
-    /// Revocations that were answered.
     pub revocations: usize,
     /// Those of them after which something was refused.
     pub enforced: usize,
-    /// Orders that were complete.
     pub contained: usize,
-    /// Leases that were granted.
     pub leases: usize,
     /// What must not be, each with the checker that found it.
     pub violations: Vec<(&'static str, String)>,
 }
 
-/// Checks everything.
 #[must_use]
 pub fn check(evidence: &Evidence<'_>) -> Verdict {
     let Evidence {

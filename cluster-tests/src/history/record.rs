@@ -21,21 +21,15 @@ pub enum Subject {
     Lease,
 }
 
-/// The operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Op {
     /// CreateKey, EnrollDevice.
     Create,
-    /// RotateKey.
     Rotate,
-    /// EnableKey.
     Enable,
-    /// DisableKey.
     Disable,
-    /// EnableKeyVersion.
     EnableVersion(u32),
-    /// DisableKeyVersion.
     DisableVersion(u32),
     /// PutPolicy, with a policy that forbids every use of the key.
     Forbid,
@@ -59,13 +53,10 @@ pub enum Op {
     VerifyMac(u32),
     /// ContainDevice, to isolate it.
     Isolate,
-    /// ReleaseDevice.
     Release,
-    /// RevokeDevice.
     Revoke,
     /// AcknowledgeContainment, of this epoch.
     Acknowledge(u64),
-    /// RenewLease.
     Renew,
 }
 
@@ -106,7 +97,6 @@ impl Op {
     }
 }
 
-/// The answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
@@ -119,24 +109,19 @@ pub enum Answer {
     Unknown(#[serde(serialize_with = "reason")] Reason),
 }
 
-/// One call.
 #[derive(Clone, Debug, Serialize)]
 pub struct Call {
     /// Its number in the history.
     pub id: u64,
-    /// The client.
     pub client: usize,
     /// The node that was called.
     pub node: usize,
-    /// What about.
     pub subject: Subject,
-    /// What.
     pub op: Op,
     /// When it was sent, nanoseconds since the history began.
     pub begun: u64,
     /// When it was answered or timed out, on the same clock.
     pub ended: u64,
-    /// The answer.
     pub answer: Answer,
     /// The SHA-256 of its encryption context, hex; empty where it has none.
     pub context: String,
@@ -145,13 +130,10 @@ pub struct Call {
 /// What a call is, known before it is sent.
 #[derive(Clone, Copy, Debug)]
 pub struct Intent {
-    /// The client.
     pub client: usize,
     /// The node that is called.
     pub node: usize,
-    /// What about.
     pub subject: Subject,
-    /// What.
     pub op: Op,
 }
 
@@ -229,7 +211,6 @@ pub struct Recorder {
 
 /// A call that was sent.
 pub struct Begun {
-    /// Its number.
     pub id: u64,
     at: u64,
 }

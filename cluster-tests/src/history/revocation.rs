@@ -6,7 +6,6 @@ use super::record::{Answer, Call, Op, Subject};
 /// A use that succeeded after it was revoked.
 #[derive(Debug)]
 pub struct UseAfterRevocation {
-    /// What revoked it.
     pub revocation: Call,
     /// What succeeded all the same.
     pub used: Call,
@@ -15,7 +14,6 @@ pub struct UseAfterRevocation {
 /// Statistics of revocations, and their violations.
 #[derive(Default)]
 pub struct RevocationStats {
-    /// How many were answered.
     pub answered: usize,
     /// How many refused a use that began after the answer, before anything could permit it again:
     /// where a violation would have been detected.

@@ -1,13 +1,10 @@
 //! The commands of a page of docs/: fenced blocks whose info string is `sh HOST[,HOST…] [USER]`.
 
-/// One block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
-    /// Where it is typed.
     pub host: String,
     /// The user; none for the user of the services.
     pub user: Option<String>,
-    /// What is typed.
     pub script: String,
     /// The page, and the line on which it begins: `docs/start/install.md:37`.
     pub location: String,

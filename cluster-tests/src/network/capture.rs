@@ -36,7 +36,6 @@ impl Ports {
 /// `ETH_P_IP` of packet(7): what is received. On loopback that is all that is sent, once.
 const RECEIVED_IPV4: u16 = 0x0800;
 
-/// A running capture.
 pub struct Capture {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<Vec<Segment>>,

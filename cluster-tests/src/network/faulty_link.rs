@@ -16,7 +16,6 @@ use crate::network::relay;
 
 /// The link, for as long as it is held.
 pub struct Link {
-    /// Where to connect.
     pub address: SocketAddr,
     connections: Arc<Connections>,
     _accepting: AbortOnDrop<()>,

@@ -20,7 +20,6 @@ use crate::process::wait;
 
 /// The relay, for as long as it is held.
 pub struct Relay {
-    /// Where processes connect to.
     pub address: SocketAddr,
     state: Arc<RelayState>,
     _accepting: AbortOnDrop<()>,

@@ -14,18 +14,14 @@ pub struct Authority {
 
 /// A certificate and its key, PEM.
 pub struct Issued {
-    /// The certificate.
     pub chain: String,
-    /// Its private key.
     pub key: String,
 }
 
 /// When a certificate expires: the clocks of a site may be ahead of this machine's.
 #[derive(Clone, Copy)]
 pub enum CertificateExpiry {
-    /// Long after the test.
     Later,
-    /// Long ago.
     Past,
 }
 

@@ -14,7 +14,6 @@ pub const TOOLS: &str = "DCMTK and pydicom (install dcmtk, and pip's pydicom)";
 /// One of pydicom's test files.
 #[derive(Clone, Debug)]
 pub struct TestFile {
-    /// Where it is.
     pub path: PathBuf,
     /// Its transfer syntax, or nothing.
     syntax: String,

@@ -9,7 +9,6 @@ use tokio::task::JoinSet;
 
 /// The server, for as long as it is held.
 pub struct Echo {
-    /// Where it listens.
     pub address: SocketAddr,
     _serving: AbortOnDrop<()>,
 }

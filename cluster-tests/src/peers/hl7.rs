@@ -18,7 +18,6 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An HL7 server that answers each message with an AA and remembers its bytes.
 pub struct AckServer {
-    /// Where it listens.
     pub address: SocketAddr,
     received: Arc<Mutex<Vec<u8>>>,
     connections: Arc<AtomicUsize>,
@@ -185,7 +184,6 @@ pub fn is_timeout(error: &io::Error) -> bool {
 
 /// python-hl7's server, which answers each message with its own ACK.
 pub struct PythonServer {
-    /// Where it listens.
     pub address: SocketAddr,
     child: Child,
 }

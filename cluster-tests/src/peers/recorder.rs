@@ -14,9 +14,7 @@ use crate::stack::Stack;
 /// The bytes of one connection.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Transcript {
-    /// From the client.
     pub from_client: Vec<u8>,
-    /// To the client.
     pub from_server: Vec<u8>,
 }
 
@@ -33,7 +31,6 @@ impl Transcript {
 
 /// Passes connections on and records them.
 pub struct Recorder {
-    /// Where to connect.
     pub address: SocketAddr,
     transcripts: Arc<Mutex<Vec<Transcript>>>,
     /// Each direction that may still transfer something holds a reference.

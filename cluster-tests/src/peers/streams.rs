@@ -14,7 +14,6 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-/// How an end writes.
 #[derive(Clone, Copy)]
 pub struct Pace {
     /// Bytes of one write.
@@ -25,7 +24,6 @@ pub struct Pace {
 
 /// The server behind every route: it knows flows by the number that they begin with.
 pub struct Server {
-    /// Where it listens.
     pub address: SocketAddr,
     numbers: AtomicU64,
     expected: Arc<Expected>,

@@ -15,9 +15,7 @@ use crate::process::wait;
 pub struct Service {
     /// Its name, also in the names of its files.
     pub name: String,
-    /// The tool.
     pub program: PathBuf,
-    /// Its arguments.
     pub arguments: Vec<String>,
     /// What its environment has beside the usual.
     pub environment: Vec<(String, String)>,
@@ -82,7 +80,6 @@ impl Running {
         self.ready.wait(&self.name, &mut self.child, &self.log);
     }
 
-    /// Its process.
     pub fn pid(&self) -> Pid {
         Pid::from_child(&self.child)
     }

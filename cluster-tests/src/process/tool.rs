@@ -9,7 +9,6 @@ use crate::process::wait;
 
 /// The tool under test, with the operator's identity.
 pub struct Tool {
-    /// The program.
     pub program: PathBuf,
     /// The folder of the operator's identity.
     pub operator: PathBuf,

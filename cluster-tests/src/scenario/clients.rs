@@ -23,9 +23,7 @@ pub const TOOLS: &str = "DCMTK, pynetdicom, iperf3 and ssh (install dcmtk, iperf
 /// The result of one client through the pair.
 #[derive(Debug)]
 pub struct Seen {
-    /// Which client.
     pub client: &'static str,
-    /// Its connections.
     pub connections: usize,
     /// Bytes to its server, and back.
     pub bytes: (usize, usize),
@@ -214,7 +212,6 @@ fn iperf_server(address: SocketAddr, log: &Path) -> KillOnDrop {
     server
 }
 
-/// What `getscu` has fetched.
 fn getscu(at: SocketAddr, titles: &[&str], more: &[String], into: &Path) -> (bool, Vec<u8>) {
     if into.exists() {
         fs::remove_dir_all(into).expect("a folder of ours");

@@ -13,10 +13,8 @@ use crate::process::files;
 use crate::process::ports::free_addresses;
 use crate::stack::Plan;
 
-/// The results.
 #[derive(Debug, Default)]
 pub struct Report {
-    /// Files that pydicom has.
     pub files: usize,
     /// Files that `storescu` sent to `storescp`, each arriving as it does without Ward.
     pub stored: usize,

@@ -8,7 +8,6 @@ use kms_client::Client;
 
 use crate::stack::Plan;
 
-/// The results.
 pub struct Report {
     /// How often a Decrypt was tried on another node after DisableKey had answered.
     pub tried: usize,

@@ -16,11 +16,8 @@ use crate::stack::Plan;
 /// How a read side ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum End {
-    /// A FIN.
     Fin,
-    /// A reset.
     Reset,
-    /// Neither, within the deadline.
     Open,
 }
 
@@ -44,11 +41,8 @@ impl fmt::Display for Observed {
 
 /// One ending, direct and through the pair.
 pub struct Row {
-    /// The case.
     pub name: &'static str,
-    /// On one wire.
     pub direct: Observed,
-    /// Through edge and core.
     pub pair: Observed,
 }
 

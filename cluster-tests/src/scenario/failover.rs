@@ -26,11 +26,9 @@ pub enum Loss {
 }
 
 impl Loss {
-    /// All of them.
     pub const ALL: [Self; 3] = [Self::Kill, Self::Pause, Self::Mute];
 }
 
-/// How much is done.
 #[derive(Clone, Copy)]
 pub struct Size {
     /// Rounds of each loss.
@@ -39,14 +37,12 @@ pub struct Size {
     pub keys: usize,
 }
 
-/// The results.
 pub struct Report {
     /// Keys that there were before.
     pub keys: usize,
     /// For each loss, the times until the answer of the first write that began after it, shortest
     /// first.
     pub gaps: Vec<(Loss, Vec<Duration>)>,
-    /// Writes that were answered.
     pub written: usize,
     /// Of these, keys that are missing afterwards.
     pub missing: usize,

@@ -9,7 +9,6 @@ use crate::peers::recorder::{Transcript, assert_archived};
 use crate::process::programs::python_with;
 use crate::stack::Plan;
 
-/// The results.
 pub struct Report {
     /// Messages sent, and answers received.
     pub messages: (usize, usize),

@@ -17,10 +17,8 @@ use crate::stack::Plan;
 /// What has to be installed.
 pub const TOOLS: &str = "curl and Python (install curl and python3)";
 
-/// The results.
 #[derive(Debug)]
 pub struct Report {
-    /// Connections that curl made.
     pub connections: usize,
     /// Objects by method, in responses with the status.
     pub objects: BTreeMap<String, usize>,

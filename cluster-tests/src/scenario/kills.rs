@@ -16,7 +16,6 @@ use crate::stack::{Plan, Stack};
 
 /// What a client saw around one kill.
 pub struct Cut {
-    /// What was killed.
     pub victim: String,
     /// From the kill to the next answered message.
     pub next_message: Duration,
@@ -28,7 +27,6 @@ pub struct Cut {
     pub failed_keys: usize,
 }
 
-/// The results.
 pub struct Report {
     /// One a kill.
     pub cuts: Vec<Cut>,

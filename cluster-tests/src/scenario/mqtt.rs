@@ -16,7 +16,6 @@ use crate::stack::Plan;
 /// What has to be installed.
 pub const TOOLS: &str = "mosquitto (install mosquitto and mosquitto-clients)";
 
-/// The results.
 #[derive(Debug)]
 pub struct Report {
     /// Messages that were published, and that a subscriber received.

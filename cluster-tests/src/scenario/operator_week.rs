@@ -27,7 +27,6 @@ pub struct Size {
     pub messages: usize,
 }
 
-/// One command.
 #[derive(Debug)]
 pub struct Step {
     /// As it is typed, after `ward`.
@@ -40,18 +39,15 @@ pub struct Step {
     pub succeeded: bool,
 }
 
-/// What was done.
 #[derive(Debug)]
 pub struct Report {
     /// Objects in the archive when the queries ran.
     pub objects: usize,
-    /// In their order.
     pub steps: Vec<Step>,
     /// Whether the replay's receiver got the bytes that the device had sent.
     pub replay_is_equal: bool,
 }
 
-/// The operator's terminal.
 struct Terminal {
     tool: Tool,
     dir: PathBuf,

@@ -10,7 +10,6 @@ use crate::peers::hl7::{self, AckServer};
 use crate::process::{files, wait};
 use crate::stack::Plan;
 
-/// The results.
 pub struct Report {
     /// Segments with a planted name between device and edge, and between core and server (the
     /// positive control).

@@ -47,15 +47,12 @@ pub struct Site {
 struct Gateway {
     service: Service,
     running: Option<Running>,
-    /// Where its metrics are.
     ops: SocketAddr,
 }
 
 /// A device of a pair.
 pub struct DevicePort {
-    /// Its id.
     pub device: String,
-    /// Where it connects.
     pub address: SocketAddr,
 }
 

@@ -19,7 +19,6 @@ pub(crate) fn tunnel(listen: SocketAddr) -> String {
     format!("[tunnel]\nlisten = \"{listen}\"\n")
 }
 
-/// Where a core archives.
 pub(crate) fn archive(dir: &Path) -> String {
     format!("[archive]\nmode = \"on\"\ndir = \"{}\"\n", dir.display())
 }

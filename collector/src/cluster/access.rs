@@ -29,7 +29,6 @@ struct Decision {
 }
 
 impl Access {
-    /// Without any decision yet.
     pub(crate) fn new(client: Client) -> Self {
         let decisions = Mutex::default();
         Self { client, decisions }

@@ -63,7 +63,6 @@ struct Reading {
 }
 
 impl Directory {
-    /// Nothing is read yet.
     pub(crate) fn new(client: Client) -> Self {
         Self {
             client,

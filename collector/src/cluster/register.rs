@@ -13,7 +13,6 @@ use serde::Serialize;
 /// A collector that is registered.
 #[derive(Debug, Serialize)]
 pub struct Registration {
-    /// Its id and address.
     #[serde(flatten)]
     pub endpoint: CollectorEndpoint,
     /// The id of its policy.

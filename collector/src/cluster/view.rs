@@ -30,7 +30,6 @@ pub(crate) struct Enrolled {
     pub(crate) ordered_ms: u64,
 }
 
-/// Gateways, services and routes.
 #[derive(Debug, Default)]
 pub(crate) struct Routes {
     /// The gateways that have announced themselves and are not revoked.

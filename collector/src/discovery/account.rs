@@ -18,7 +18,6 @@ pub(super) enum Omission {
     OtherLog(&'static str),
 }
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Account {
     omitted: BTreeMap<Omission, Vec<ImportRows>>,

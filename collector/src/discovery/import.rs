@@ -69,7 +69,6 @@ impl Known {
 }
 
 impl Import {
-    /// Reads a file.
     pub(crate) fn read(
         request: &ImportSightingsRequest,
         known: &Known,

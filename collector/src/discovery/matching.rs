@@ -60,7 +60,6 @@ pub(crate) enum Confidence {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Match<'a> {
     pub(crate) device: Option<(&'a str, Confidence)>,
-    /// For people.
     pub(crate) evidence: String,
 }
 

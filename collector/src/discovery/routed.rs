@@ -7,7 +7,6 @@ use collector_api::fact;
 
 use crate::model::{Observations, Peer};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Routed {
     /// Each device's address with where it connects to, and when it last did.

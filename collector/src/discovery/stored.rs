@@ -18,7 +18,6 @@ pub(crate) struct StoredHosts {
     by_device: HashMap<String, Vec<IpAddr>>,
 }
 
-/// One of them.
 pub(crate) struct StoredHost {
     pub(crate) host: Host,
     /// The device that it certainly is.

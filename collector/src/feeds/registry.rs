@@ -76,7 +76,6 @@ impl Feeds {
             .collect()
     }
 
-    /// One feed.
     pub(crate) fn entry(&self, name: &str) -> Option<Arc<Entry>> {
         locked(&self.entries).get(name).cloned()
     }

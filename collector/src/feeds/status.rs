@@ -49,7 +49,6 @@ impl Entry {
         Status::observed(seen, age_of(self.read_ms(), now_ms), age_max)
     }
 
-    /// What its documents lack.
     fn gap(&self, now_ms: u64) -> Option<String> {
         if self.documents.is_empty() {
             return Some("it has no document".to_owned());

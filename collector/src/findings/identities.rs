@@ -54,7 +54,6 @@ impl Identities {
         }
     }
 
-    /// `FindingAdvisory::qualified_id`.
     pub(super) fn qualified_id(&self, advisory: &Advisory) -> String {
         self.qualified
             .get(&advisory.qualified_id())

@@ -90,7 +90,6 @@ pub(super) fn rate_for<'a>(finding: &mut Finding, devices: impl Iterator<Item = 
     }
 }
 
-/// `Finding::worst` on one device.
 pub(super) fn worst_on<'a>(finding: &'a Finding, device: &Occurrence) -> &'a str {
     let Some(advisory) = finding
         .advisory

@@ -17,7 +17,6 @@ pub(crate) struct Register {
     pub(crate) dropped: usize,
 }
 
-/// One finding.
 #[derive(Debug, Default)]
 pub(crate) struct Entry {
     /// Without what depends on the states of its devices.
@@ -33,7 +32,6 @@ pub(crate) struct Update {
     pub(crate) findings: Vec<Finding>,
     /// New and changed ones, with the number of their finding.
     pub(crate) devices: Vec<(u64, Occurrence)>,
-    /// For the history.
     pub(crate) changes: Vec<Change>,
     /// Devices that were resolved a year ago, with the number of their finding.
     pub(crate) expired: Vec<(u64, String)>,

@@ -19,7 +19,6 @@ pub(crate) struct Rule {
     pub(crate) detect: for<'a> fn(&Input<'a>) -> Vec<Detection<'a>>,
 }
 
-/// All that rules know.
 pub(crate) struct Input<'a> {
     pub(crate) snapshot: &'a Snapshot,
     pub(crate) catalog: &'a Catalog,
@@ -57,7 +56,6 @@ pub(crate) struct AdvisoryDetection {
     pub(crate) advisory: Arc<FindingAdvisory>,
     pub(crate) entry: String,
     pub(crate) patch: PatchState,
-    /// `Occurrence::unfixed_vulnerability_ids`.
     pub(crate) unfixed: Vec<String>,
     pub(crate) is_question: bool,
     /// The answer that has turned a question into a finding.

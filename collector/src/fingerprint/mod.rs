@@ -12,7 +12,6 @@ use ring::digest::{Context, SHA256};
 use crate::equipment;
 use crate::model::Device;
 
-/// See the module.
 pub(crate) struct Fingerprint {
     /// Empty if the device states no such names.
     pub(crate) value: String,

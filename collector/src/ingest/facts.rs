@@ -55,7 +55,6 @@ impl Ingest<'_> {
         })
     }
 
-    /// Adds validated facts.
     pub(super) fn add_facts(
         &mut self,
         device_id: &str,

@@ -6,7 +6,6 @@ use crate::cluster::view::ClusterView;
 use crate::limits::{CONVERSATIONS_MAX, FORMER_EDGES_MAX, MOVE_COUNTERS_MS, MOVE_OVERLAP_MS};
 use crate::model::{Assignment, Changes, FormerEdge, Observations};
 
-/// What one gateway serves.
 pub(super) struct Scope<'a> {
     pub(super) gateway: &'a str,
     pub(super) role: GatewayRole,

@@ -15,7 +15,6 @@ impl Default for ActiveHours {
 }
 
 impl ActiveHours {
-    /// The inverse of [`Self::to_stored`].
     pub(crate) fn from_stored(latest: u64, bits: &[u8]) -> Self {
         let bits = bits.try_into().unwrap_or([0; BYTES]);
         Self { latest, bits }

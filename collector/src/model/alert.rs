@@ -31,7 +31,6 @@ pub(crate) struct Alert {
 }
 
 impl Alert {
-    /// Without times.
     pub(crate) fn new(kind: &str, id: &str, severity: &str) -> Self {
         Self {
             kind: kind.to_owned(),

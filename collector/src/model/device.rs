@@ -54,7 +54,6 @@ pub(crate) struct Conversation {
     pub(crate) recent: Vec<(u64, Traffic)>,
 }
 
-/// Counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Traffic {
     pub(crate) flows: u64,

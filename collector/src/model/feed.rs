@@ -27,7 +27,6 @@ pub(crate) enum FeedSource {
     Copy,
     /// From the folder `origin` on this host.
     Folder,
-    /// By requests.
     Address(FeedAddress),
 }
 
@@ -83,7 +82,6 @@ impl Remark {
         }
     }
 
-    /// As callers see it.
     pub(crate) fn view(&self, file: &str) -> FileRemark {
         FileRemark {
             file: file.to_owned(),

@@ -37,7 +37,6 @@ pub(crate) use watched::Watched;
 
 use crate::limits::{HOSTS_MAX, HOUR_MS};
 
-/// All devices and gateways.
 #[derive(Debug, Default)]
 pub(crate) struct Observations {
     pub(crate) devices: BTreeMap<String, Device>,
@@ -61,7 +60,6 @@ pub(crate) struct Meta {
     pub(crate) deleted_early: String,
 }
 
-/// What one transaction writes.
 #[derive(Debug)]
 pub(crate) struct Changes {
     pub(crate) devices: HashMap<String, Device>,
@@ -85,7 +83,6 @@ pub(crate) struct Changes {
 }
 
 impl Observations {
-    /// Makes committed changes visible.
     pub(crate) fn apply(&mut self, changes: Changes) {
         for (id, device) in changes.devices {
             self.unsaved.remove(&id);
@@ -107,7 +104,6 @@ impl Observations {
 }
 
 impl Changes {
-    /// No changes yet.
     pub(crate) fn to(observations: &Observations) -> Self {
         Self {
             devices: HashMap::new(),
@@ -149,7 +145,6 @@ impl Changes {
         })
     }
 
-    /// Adds a changed device.
     pub(crate) fn put_device(&mut self, id: String, device: Device) {
         self.devices.insert(id, device);
     }

@@ -52,7 +52,6 @@ impl Transport {
 }
 
 impl Port {
-    /// Without times.
     pub(crate) fn new(transport: Transport, number: u16) -> Self {
         Self {
             transport,

@@ -69,7 +69,6 @@ pub(crate) struct FormerEdge {
 }
 
 impl Reporter {
-    /// Whether its reports arrive.
     pub(crate) fn is_reporting(&self, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.last_report_ms) <= REPORT_OVERDUE_MS
             && !is_future(self.last_report_ms, now_ms)

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use super::alert::Alert;
 use super::port::Transport;
 
-/// See the module.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Scan {
     pub(crate) options: Arc<ScanOptions>,

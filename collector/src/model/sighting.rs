@@ -8,7 +8,6 @@ use super::alert::Alert;
 use super::port::{Port, Transport};
 use super::scan::Scan;
 
-/// Who saw a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Source {
@@ -48,7 +47,6 @@ pub(crate) struct Sighting {
     /// In lower case, with colons.
     pub(crate) mac: Option<String>,
     pub(crate) hostname: Option<String>,
-    /// Where it connected to.
     pub(crate) peer: Option<(Transport, SocketAddr)>,
     /// Without their times, like the alerts.
     pub(crate) open_ports: Vec<Port>,

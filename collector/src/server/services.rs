@@ -18,11 +18,9 @@ use crate::limits::{HOURS_RETENTION_MS, RETENTION_MS};
 use crate::state::Collector;
 use crate::summary::Summaries;
 
-/// Implements the services.
 #[derive(Clone)]
 pub(super) struct Api(pub(super) Arc<Collector>);
 
-/// What a handler returns.
 pub(super) type Answer<T> = Result<Response<T>, Status>;
 
 impl Api {
@@ -133,7 +131,6 @@ impl DiscoveryService for Api {
     }
 }
 
-/// The caller.
 pub(super) fn peer<T>(request: &Request<T>) -> Result<Arc<Peer>, Status> {
     let peer = request.extensions().get::<Arc<Peer>>().cloned();
     peer.ok_or_else(|| Status::unauthenticated("no certificate"))

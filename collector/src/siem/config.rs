@@ -78,14 +78,12 @@ pub struct DestinationConfig {
     pub(super) message_bytes_max: Option<usize>,
 }
 
-/// Where records go.
 #[derive(Clone, Debug)]
 pub(super) enum Target {
     Syslog(SyslogConfig),
     File(FileConfig),
 }
 
-/// A receiver of syslog.
 #[derive(Clone, Debug)]
 pub(super) struct SyslogConfig {
     pub(super) address: HostPort,

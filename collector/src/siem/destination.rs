@@ -33,7 +33,6 @@ pub(super) struct Progress {
 }
 
 impl Destination {
-    /// Reads its cursors.
     pub(super) fn open(
         config: DestinationConfig,
         mut reader: Reader,

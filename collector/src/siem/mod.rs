@@ -1,4 +1,5 @@
-//! Sends events, changes of findings and the audit logs to SIEMs (docs/operate/collector.md, ADR 0061).
+//! Sends events, changes of findings and the audit logs to SIEMs (docs/operate/collector.md, ADR
+//! 0061).
 //!
 //! Each destination has a task (`delivery`) that reads `record`s from the store and from the
 //! `audit` logs, and writes them in a `format` to a `sink`. Nothing is queued: the store and the

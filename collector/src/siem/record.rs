@@ -17,7 +17,6 @@ pub struct Record {
     pub(super) body: Body,
 }
 
-/// What a record reports.
 #[derive(Clone, Debug)]
 pub(super) enum Body {
     Event(Box<v1::Event>),
@@ -41,7 +40,6 @@ pub(super) enum Stream {
     Audit(u64),
 }
 
-/// What settings select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum StreamKind {

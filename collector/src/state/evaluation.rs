@@ -54,7 +54,6 @@ struct Reading {
 }
 
 impl Evaluator {
-    /// With the stored findings.
     pub(super) fn new(register: Register) -> Result<Self, Error> {
         Ok(Self {
             worker: Worker::start("findings")?,
@@ -141,7 +140,6 @@ impl Collector {
         self.evaluate_findings(since).await;
     }
 
-    /// Answers ListFindings.
     pub(crate) fn findings(&self, request: &v1::ListFindingsRequest) -> v1::ListFindingsResponse {
         let now_ms = sys::clock::wall_ms();
         let mut warnings = self.evaluator.problems();

@@ -46,7 +46,6 @@ pub(crate) struct Collector {
     observations: RwLock<Observations>,
     /// Dropped before the writer, which then folds the write-ahead log into the file.
     reader: Mutex<Reader>,
-    /// It has readers too.
     siem: Siem,
     writer: Mutex<Writer>,
     health: Mutex<Health>,
@@ -92,13 +91,11 @@ impl Collector {
         })?
     }
 
-    /// What is committed.
     pub(crate) fn observations(&self) -> RwLockReadGuard<'_, Observations> {
         let locked = self.observations.read();
         locked.unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The connection for queries.
     pub(crate) fn reader(&self) -> MutexGuard<'_, Reader> {
         locked(&self.reader)
     }

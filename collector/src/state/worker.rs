@@ -13,7 +13,6 @@ use tokio::sync::{mpsc, oneshot};
 pub(super) struct Worker(mpsc::Sender<Box<dyn FnOnce() + Send>>);
 
 impl Worker {
-    /// Starts the thread.
     pub(super) fn start(name: &str) -> Result<Self, Error> {
         let (jobs, mut queue) = mpsc::channel::<Box<dyn FnOnce() + Send>>(1);
         let thread = std::thread::Builder::new().name(name.to_owned());

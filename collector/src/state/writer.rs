@@ -11,7 +11,6 @@ use crate::limits::REPEATED_EVENT_MS;
 use crate::model::{Changes, Observations, own_event};
 use crate::store::{Store, Usage};
 
-/// The permission to write.
 pub(crate) struct Writer {
     pub(crate) store: Store,
     /// Of the view whose assignments are stored.
@@ -24,7 +23,6 @@ pub(crate) struct Writer {
 #[derive(Clone, Debug)]
 pub(super) struct Health {
     pub(super) usage: Usage,
-    /// Why that write failed.
     pub(super) problem: Option<String>,
 }
 

@@ -15,13 +15,9 @@ use super::{STORE_FILE, check_store, connect, io_failed};
 /// A backup that was written.
 #[derive(Debug, Serialize)]
 pub struct Backup {
-    /// Its path.
     pub file: PathBuf,
-    /// Its size.
     pub bytes: u64,
-    /// The devices in it.
     pub devices: u64,
-    /// The events in it.
     pub events: u64,
 }
 

@@ -9,7 +9,6 @@ use rusqlite::{Row, Transaction, params};
 use super::sql::{from_json, int, json, message, uint};
 use crate::model::{ActiveHours, Changes, Conversation, Device};
 
-/// Reads all devices.
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<String, Device>> {
     let mut select = transaction.prepare("SELECT * FROM devices")?;
     let rows = select.query_map([], |row| Ok((row.get(0)?, read_device(row)?)))?;

@@ -8,7 +8,6 @@ use super::sql::{from_json, json};
 use crate::model::{Feed, FeedChange, FeedFile};
 
 impl Reader {
-    /// All feeds.
     pub(crate) fn feeds(&mut self) -> Result<Vec<Feed>, Error> {
         self.read(|transaction| {
             let mut select = transaction.prepare("SELECT feed FROM feeds")?;

@@ -14,7 +14,6 @@ use crate::findings::register::{Register, Update};
 use crate::limits::{CHANGES_PAGE_BYTES_MAX, CHANGES_PAGE_MAX, DAY_MS, EVENTS_PAGE_DEFAULT};
 
 impl Store {
-    /// Reads all findings.
     pub(crate) fn load_findings(&mut self) -> Result<Register, Error> {
         self.write(|transaction| {
             let mut update = Update::default();

@@ -40,7 +40,6 @@ pub const STORE_FILE: &str = "collector.db";
 /// Held in the data directory for as long as the collector runs.
 pub const LOCK_FILE: &str = "collector.lock";
 
-/// The connection that writes.
 pub(crate) struct Store {
     connection: Connection,
     dir: PathBuf,

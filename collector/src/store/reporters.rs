@@ -27,7 +27,6 @@ impl Store {
     }
 }
 
-/// Reads all gateways.
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<String, Reporter>> {
     let mut select = transaction.prepare("SELECT * FROM reporters")?;
     let rows = select.query_map([], |row| {
@@ -51,7 +50,6 @@ pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<S
     rows.collect()
 }
 
-/// Reads all assignments.
 pub(super) fn load_assignments(
     transaction: &Transaction<'_>,
 ) -> rusqlite::Result<HashMap<String, Assignment>> {

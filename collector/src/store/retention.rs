@@ -28,7 +28,6 @@ pub(crate) struct Usage {
     file_bytes: u64,
 }
 
-/// What can be deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Detail {
     Hours,

@@ -42,7 +42,6 @@ pub struct ContainmentState {
     pub gateway: Option<String>,
 }
 
-/// See the module.
 #[derive(Debug)]
 pub struct DeviceAccess {
     device: DeviceId,
@@ -80,7 +79,6 @@ struct LiveFlow {
     stop: Arc<StopSignal>,
     /// Whose tunnel it goes over, once it has one.
     peer: Option<Arc<Lineage>>,
-    /// See [`FlowGuard::set_version`].
     version: Option<u64>,
 }
 
@@ -122,7 +120,6 @@ impl DeviceAccess {
         &self.memory
     }
 
-    /// The device.
     pub fn device(&self) -> &DeviceId {
         &self.device
     }
@@ -202,7 +199,6 @@ impl DeviceAccess {
         }
     }
 
-    /// See [`super::DeviceTable::retain_routed_flows`].
     pub(super) fn retain_routed_flows(&self, mut retain: impl FnMut(&ServiceName, u64) -> bool) {
         for live in self.state().flows.values() {
             if let (Some(version), None) = (live.version, live.stop.reason())
@@ -388,7 +384,6 @@ impl DeviceAccess {
         containment.is_some_and(|containment| containment.epoch > state.acknowledged)
     }
 
-    /// The KMS knows.
     pub(super) fn acknowledged(&self, generation: Generation, epoch: u64) {
         let mut state = self.state();
         if state.generation == generation {

@@ -42,7 +42,6 @@ impl FlowLimits {
         })
     }
 
-    /// Flows there are now.
     pub fn total(&self) -> usize {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).total
     }

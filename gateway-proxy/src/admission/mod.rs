@@ -91,7 +91,6 @@ impl Admission {
 /// Why a device's bytes are not forwarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DenyReason {
-    /// An order forbids it.
     Contained,
     /// No policy of the cluster permits it, or one forbids it.
     Denied,
@@ -127,7 +126,6 @@ pub(crate) enum Leave {
     Forbidden,
     /// The time for which it could be served without the KMS has elapsed.
     Over,
-    /// It may.
     Given,
 }
 

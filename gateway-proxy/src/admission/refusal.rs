@@ -25,7 +25,6 @@ pub(crate) fn refusal_line(device: &str, reason: RejectReason) -> Option<Line> {
 /// peer.
 #[derive(Debug)]
 pub(crate) struct RejectedFlow<C> {
-    /// Why.
     pub(crate) reason: RejectReason,
     /// The connection that it came on.
     pub(crate) connection: C,
@@ -34,7 +33,6 @@ pub(crate) struct RejectedFlow<C> {
 /// Why a flow is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RejectReason {
-    /// The device is contained.
     DeviceContained,
     /// This gateway does not know the device, or has had no contact with the KMS for too long.
     NoLease,
@@ -44,7 +42,6 @@ pub enum RejectReason {
     ServiceUnknown,
     /// The device may not reach the service, or not with that protocol.
     Denied,
-    /// Too many flows.
     Overloaded,
     /// The service's host refused the connection.
     UpstreamRefused,
@@ -69,7 +66,6 @@ pub enum RejectReason {
 }
 
 impl RejectReason {
-    /// Every reason.
     pub const ALL: [Self; 16] = [
         Self::DeviceContained,
         Self::NoLease,

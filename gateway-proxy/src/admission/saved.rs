@@ -28,7 +28,6 @@ pub struct SavedStateFile {
     boot_id: String,
 }
 
-/// What is saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SavedState {
     /// The generation of the cluster that all of it is from.

@@ -14,7 +14,6 @@ use super::{
     meaningless, named_service, refuse_other_role, routes, tls,
 };
 
-/// See the module.
 #[derive(Clone, Debug)]
 pub struct ClusterSettings {
     /// `None` where the gateway takes nothing from the cluster.
@@ -55,7 +54,6 @@ impl ClusterSettings {
         Ok(settings)
     }
 
-    /// Every `[[core]]`.
     pub(crate) fn cores(&self) -> impl Iterator<Item = &Core> {
         self.cores.iter()
     }

@@ -32,7 +32,6 @@ const LISTS: [(&str, &[&str], &str); 5] = [
     ("reverse_listener", &["device", "service"], "listen"),
 ];
 
-/// See the module.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(transparent)]
 pub struct ConfigDiff(Vec<ConfigChange>);
@@ -40,11 +39,8 @@ pub struct ConfigDiff(Vec<ConfigChange>);
 /// One entry or setting that differs.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct ConfigChange {
-    /// What becomes of it.
     pub kind: ChangeKind,
-    /// Which it is.
     pub subject: String,
-    /// What differs.
     pub details: String,
     /// Whether only a restart takes it up.
     pub needs_restart: bool,
@@ -56,7 +52,6 @@ pub struct ConfigChange {
 pub enum ChangeKind {
     /// It is there from then on.
     Added,
-    /// It was removed.
     Removed,
     /// It is there, and not as before.
     Changed,
@@ -87,7 +82,6 @@ impl ConfigDiff {
         self.0.is_empty()
     }
 
-    /// Each of them.
     pub fn iter(&self) -> impl Iterator<Item = &ConfigChange> {
         self.0.iter()
     }

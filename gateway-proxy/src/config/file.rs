@@ -9,7 +9,6 @@ use std::path::PathBuf;
 use archive::reader::StoreSettings;
 use serde::{Deserialize, Serialize};
 
-/// The whole file.
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConfigFile {
@@ -21,7 +20,6 @@ pub struct ConfigFile {
     pub identity_dir: PathBuf,
     /// Folder for what the gateway keeps: its devices' certificates.
     pub state_dir: PathBuf,
-    /// Metrics and health.
     pub ops: Ops,
     /// Where routes and services of the cluster may make it listen or connect; it takes none of
     /// them when this is not given.
@@ -46,13 +44,11 @@ pub struct ConfigFile {
     /// Edge: the cores that may forward the flows of its routes.
     #[serde(default, rename = "core", skip_serializing_if = "Vec::is_empty")]
     pub cores: Vec<Core>,
-    /// Edge: the device routes.
     #[serde(default, rename = "route")]
     pub routes: Vec<Route>,
     /// Edge: the ways from servers to devices.
     #[serde(default, rename = "reverse_route")]
     pub reverse_routes: Vec<ReverseRoute>,
-    /// Core: the tunnel listener.
     pub tunnel: Option<Tunnel>,
     /// Core: the services behind it.
     #[serde(default, rename = "service")]
@@ -77,13 +73,10 @@ pub struct ConfigFile {
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Beside devices.
     Edge,
-    /// Beside servers.
     Core,
 }
 
-/// `[ops]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ops {
@@ -94,7 +87,6 @@ pub struct Ops {
     pub any_address: bool,
 }
 
-/// `[collector]`
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Collector {
@@ -108,7 +100,6 @@ pub struct Collector {
     pub counters_seconds: Option<u64>,
 }
 
-/// `[bounds]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct BoundsSection {
@@ -123,36 +114,26 @@ pub struct BoundsSection {
     pub ports: Vec<String>,
 }
 
-/// `[route_profile.NAME]`
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct RouteProfile {
-    /// As of a `[[route]]`.
     pub tls: Option<String>,
-    /// As of a `[[route]]`.
     pub plain: Option<String>,
-    /// As of a `[[route]]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept_proxy: Vec<String>,
-    /// As of a `[[route]]`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub transparent: bool,
 }
 
-/// `[service_profile.NAME]`
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceProfile {
-    /// As of a `[[service]]`.
     pub send_proxy: Option<ProxyVersion>,
-    /// As of a `[[service]]`.
     #[serde(default, rename = "keep_source", skip_serializing_if = "Not::not")]
     pub preserve_source: bool,
-    /// As of a `[[service]]`.
     pub tls: Option<ServerTls>,
 }
 
-/// `[[core]]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Core {
@@ -166,13 +147,11 @@ pub struct Core {
     pub priority: Option<u8>,
 }
 
-/// `[[route]]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Route {
     /// The device that connects here.
     pub device: String,
-    /// What it speaks.
     pub protocol: String,
     /// Address the device connects to.
     pub listen: SocketAddr,
@@ -240,13 +219,11 @@ pub struct Allow {
     pub http: Option<Vec<String>>,
 }
 
-/// `[[reverse_route]]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReverseRoute {
     /// The device that is connected to.
     pub device: String,
-    /// What is spoken.
     pub protocol: String,
     /// Where the device listens, `host:port`.
     pub target: String,
@@ -267,13 +244,11 @@ pub struct ReverseRoute {
     pub tcp_user_timeout_seconds: Option<u64>,
 }
 
-/// `[[reverse_listener]]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReverseListener {
     /// The device that is connected to.
     pub device: String,
-    /// What is spoken.
     pub protocol: String,
     /// Address the server connects to.
     pub listen: SocketAddr,
@@ -285,7 +260,6 @@ pub struct ReverseListener {
     pub from: Vec<String>,
     /// What the edge calls the device's server.
     pub service: String,
-    /// As of a `[[route]]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_kib: Option<u16>,
     /// How many seconds the server may be silent, not even answering a probe, before the
@@ -294,24 +268,19 @@ pub struct ReverseListener {
     pub tcp_user_timeout_seconds: Option<u64>,
 }
 
-/// `[tunnel]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tunnel {
-    /// Address edges connect to.
     pub listen: SocketAddr,
     /// Whether `listen` may be every address of this host.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub any_address: bool,
 }
 
-/// `[[service]]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Service {
-    /// What edges call it.
     pub name: String,
-    /// What it speaks.
     pub protocol: String,
     /// The server's address, `host:port`.
     pub upstream: String,
@@ -372,11 +341,9 @@ pub enum LegacyTls {
     #[default]
     #[serde(rename = "carry")]
     Forward,
-    /// The connection is reset.
     Refuse,
 }
 
-/// `[service.tls]`
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServerTls {
@@ -398,7 +365,6 @@ pub enum TlsVersion {
     /// TLS 1.2, with the cipher suites of BCP 195.
     #[serde(rename = "1.2")]
     Tls12,
-    /// TLS 1.3.
     #[serde(rename = "1.3")]
     Tls13,
 }
@@ -413,13 +379,10 @@ pub enum ProxyVersion {
     V2,
 }
 
-/// `[archive]`
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Archive {
-    /// Whether copies are stored.
     pub mode: ArchiveMode,
-    /// Folder of the segments.
     pub dir: PathBuf,
     /// A segment that has so many MiB is followed by another.
     pub segment_mib: Option<u64>,
@@ -451,7 +414,6 @@ pub struct ArchiveStore {
     pub url: String,
     /// Where a store other than Amazon's answers.
     pub endpoint: Option<String>,
-    /// The store's region.
     pub region: Option<String>,
     /// The certificates that the store's one is issued by, PEM.
     pub ca: Option<PathBuf>,
@@ -467,7 +429,6 @@ pub struct ArchiveStore {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeviceArchive {
-    /// The device's id.
     pub id: String,
     /// Most GiB of this device.
     pub capacity_gib: Option<u64>,
@@ -534,12 +495,10 @@ impl ArchiveStore {
     }
 }
 
-/// Whether copies are stored.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum ArchiveMode {
     /// Every payload is encrypted and stored.
     On,
-    /// Nothing is stored.
     Off,
 }

@@ -14,7 +14,6 @@ use super::{Config, ConfigDiff, ConfigError};
 pub struct LoadedConfig {
     path: PathBuf,
     raw: Table,
-    /// What it means.
     pub meant: Config,
 }
 
@@ -37,7 +36,6 @@ impl LoadedConfig {
         Ok(Self { path, raw, meant })
     }
 
-    /// Where it is.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path

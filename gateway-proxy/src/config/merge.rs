@@ -40,7 +40,6 @@ pub struct Entries {
 /// A route that replaces one to another service, or through other cores.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Handover {
-    /// The new route.
     pub route: EntryName,
     /// The one that stays in force until the new one can.
     pub former: EntryName,
@@ -52,11 +51,8 @@ pub struct Handover {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CoresState {
-    /// One does.
     InForce,
-    /// None does yet.
     Pending,
-    /// None can apply it.
     Failed,
 }
 
@@ -127,7 +123,6 @@ impl Entries {
         }
     }
 
-    /// The names of all.
     pub(crate) fn names(&self) -> impl Iterator<Item = EntryName> {
         let services = self.services.iter().map(Entry::name);
         services.chain(self.routes.iter().map(Entry::name))

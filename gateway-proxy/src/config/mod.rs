@@ -45,10 +45,8 @@ use crate::limits::{
     CONFIG_BYTES_MAX, DRAIN_SECONDS_MAX, DRAIN_TIMEOUT, MEMORY_MIN_BYTES, ROUTES_MAX,
 };
 
-/// A checked configuration.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The gateway's own id.
     pub id: GatewayId,
     /// Folder of the gateway's identity.
     pub identity_dir: PathBuf,
@@ -56,7 +54,6 @@ pub struct Config {
     pub state_dir: PathBuf,
     /// Address of metrics and health.
     pub ops_listen: SocketAddr,
-    /// Data threads.
     pub threads: NonZeroUsize,
     /// How long flows may continue when the gateway is stopped.
     pub drain: Duration,
@@ -73,13 +70,10 @@ pub struct Config {
 /// What one half of the pair does.
 #[derive(Clone, Debug)]
 pub enum RoleConfig {
-    /// Beside devices.
     Edge(EdgeConfig),
-    /// Beside servers.
     Core(Box<CoreConfig>),
 }
 
-/// The edge's part.
 #[derive(Clone, Debug)]
 pub struct EdgeConfig {
     /// Routes that share a listener are next to each other: see [`Route::shares_listener`].
@@ -91,11 +85,8 @@ pub struct EdgeConfig {
 /// The edge's part of a way from a server to a device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReverseRoute {
-    /// The device.
     pub device: DeviceId,
-    /// What is spoken.
     pub protocol: Protocol,
-    /// Where the device listens.
     pub target: HostPort,
     /// The core gateway in front of the server. Where there are several, each has an entry.
     pub core: Core,
@@ -108,9 +99,7 @@ pub struct ReverseRoute {
 /// The core's part of a way from a server to a device.
 #[derive(Clone, Debug)]
 pub struct ReverseListener {
-    /// The device.
     pub device: DeviceId,
-    /// What is spoken.
     pub protocol: Protocol,
     /// Address the server connects to.
     pub listen: SocketAddr,
@@ -124,12 +113,10 @@ pub struct ReverseListener {
     pub user_timeout: Duration,
 }
 
-/// One device route.
 #[derive(Clone, Debug)]
 pub struct Route {
     /// The device that connects here.
     pub device: DeviceId,
-    /// What it speaks.
     pub protocol: Protocol,
     /// Address the device connects to.
     pub listen: SocketAddr,
@@ -165,14 +152,11 @@ pub struct Route {
 pub struct Core {
     /// Its id, which its certificate must have.
     pub id: GatewayId,
-    /// Its tunnel listener.
     pub address: HostPort,
 }
 
-/// The core's part.
 #[derive(Clone, Debug)]
 pub struct CoreConfig {
-    /// Address edges connect to.
     pub tunnel_listen: SocketAddr,
     /// The services behind this core.
     pub services: Vec<Service>,
@@ -185,11 +169,8 @@ pub struct CoreConfig {
 /// One service behind a core.
 #[derive(Clone, Debug)]
 pub struct Service {
-    /// What edges call it.
     pub name: ServiceName,
-    /// What it speaks.
     pub protocol: Protocol,
-    /// The server.
     pub upstream: HostPort,
     /// Devices that may reach it.
     pub devices: HashSet<DeviceId>,
@@ -217,21 +198,15 @@ pub enum ConfigError {
     /// The file cannot be read.
     #[error("cannot read {path}: {source}; give the path of a gateway.toml")]
     Unreadable {
-        /// The file.
         path: PathBuf,
-        /// Why.
         source: std::io::Error,
     },
     /// The file is larger than any real configuration.
     #[error("{path} is larger than {CONFIG_BYTES_MAX} bytes; give the path of a gateway.toml")]
-    TooLarge {
-        /// The file.
-        path: PathBuf,
-    },
+    TooLarge { path: PathBuf },
     /// The file is not the TOML that is expected.
     #[error("{path} is not a gateway configuration: {message}")]
     Malformed {
-        /// The file.
         path: PathBuf,
         /// What the parser found, on one line.
         message: String,

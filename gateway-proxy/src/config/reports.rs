@@ -11,7 +11,6 @@ use super::{ConfigError, address, file, meaningless, parse};
 /// Where and how a gateway reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CollectorSettings {
-    /// The collector's listener.
     pub address: HostPort,
     /// The application id that its certificate must have.
     pub id: String,

@@ -11,7 +11,6 @@ use super::{
     replay, user_timeout,
 };
 
-/// The edge's part.
 pub(super) fn routes(
     written: &[file::ReverseRoute],
     cores: &Cores,
@@ -60,7 +59,6 @@ pub(super) fn route(
     Ok(through.collect())
 }
 
-/// The core's part.
 pub(super) fn listeners(
     written: &[file::ReverseListener],
 ) -> Result<Vec<Arc<ReverseListener>>, ConfigError> {

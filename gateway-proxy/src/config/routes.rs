@@ -46,7 +46,6 @@ pub(super) fn edge(written: &ConfigFile) -> Result<EdgeConfig, ConfigError> {
     Ok(EdgeConfig { routes, reverse })
 }
 
-/// One entry.
 pub(super) fn route(
     (index, written): (usize, &file::Route),
     cores: &Cores,

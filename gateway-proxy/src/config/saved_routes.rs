@@ -13,7 +13,6 @@ use super::merge::{Entries, Host, merge};
 use super::{Config, ServerTls, TlsProfile};
 use crate::limits::ROUTES_FILE_BYTES_MAX;
 
-/// The whole file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct SavedRoutes {
     /// What the cluster said last.
@@ -26,7 +25,6 @@ pub struct SavedRoutes {
 }
 
 impl SavedRoutes {
-    /// Where the file is.
     #[must_use]
     pub fn path(state_dir: &Path) -> PathBuf {
         state_dir.join("routes.json")

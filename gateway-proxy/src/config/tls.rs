@@ -14,7 +14,6 @@ use super::{ConfigError, HostPort, Route, meaningless};
 /// How the TLS of a segment's devices ends at the edge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsProfile {
-    /// What routes call it.
     pub name: String,
     /// At least one.
     pub certificates: Vec<CertificateFiles>,
@@ -29,7 +28,6 @@ pub struct TlsProfile {
 /// How a server that speaks TLS is verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerTls {
-    /// The trust anchor.
     pub trust: TrustAnchor,
     /// The name that its certificate must have.
     pub name: ServerName<'static>,
@@ -37,7 +35,6 @@ pub struct ServerTls {
     pub certificate: Option<CertificateFiles>,
     /// Whether TLS 1.2 is refused.
     pub only_tls13: bool,
-    /// The protocol inside TLS.
     pub alpn: Option<&'static [u8]>,
 }
 

@@ -41,7 +41,6 @@ struct CommandQueue(Mutex<(VecDeque<ResumeCommand>, Option<Waker>)>);
 pub(super) enum ResumeCommand {
     /// To resume it on this tunnel.
     Resume(Box<ArrivedTunnel>),
-    /// To end it.
     End,
 }
 

@@ -71,7 +71,6 @@ pub(super) struct ServerFlow {
 pub(super) enum OfferError {
     /// No listener is there for that device and service.
     NoListener,
-    /// There are tunnels enough.
     Enough,
 }
 

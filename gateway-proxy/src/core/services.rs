@@ -22,7 +22,6 @@ use crate::tunnel::frame::Open;
 #[derive(Debug)]
 pub struct Services(ArcSwap<ServiceMap>);
 
-/// See [`Services`].
 pub(super) type ServiceMap = HashMap<ServiceName, ResolvedService>;
 
 /// A service, and how it is verified where it speaks TLS.

@@ -83,7 +83,6 @@ impl CoreHealth {
         })
     }
 
-    /// Which core it is.
     pub(super) fn core(&self) -> &Core {
         &self.core
     }
@@ -239,7 +238,6 @@ impl CoreHealth {
 }
 
 impl Probe<'_> {
-    /// The core has answered.
     pub(super) fn answered(mut self) {
         self.is_settled = true;
         self.health.record_answer();
@@ -282,10 +280,8 @@ impl Ping {
     }
 }
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(super) struct HealthState {
-    /// When it last answered.
     last_answer: Option<Instant>,
     /// A tunnel did not answer. Only the tunnel may be dead: the core is probed on another.
     is_suspected: bool,
@@ -305,13 +301,11 @@ struct Outage {
 /// How good a core is for a device's next flow, the best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum HealthRank {
-    /// It is there.
     Healthy,
     /// It is there again, and this device stays with another for a moment longer.
     Recovering,
     /// It has just refused a flow of this device.
     Rejecting,
-    /// It does not answer.
     Away,
 }
 
@@ -501,9 +495,7 @@ mod tests {
 /// A core gateway, as its edge sees it.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct CoreState {
-    /// Its id.
     pub id: String,
-    /// Its tunnel listener.
     pub address: String,
     /// For how long it has not answered; `None` when it does, or was not probed yet.
     pub away_s: Option<u64>,

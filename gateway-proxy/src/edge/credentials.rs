@@ -26,7 +26,6 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// Replaces the certificate.
     pub fn replace(&self, config: Arc<ClientConfig>) {
         let generation = self.generations.fetch_add(1, Ordering::Relaxed);
         self.current.store(Some(Arc::new(DeviceTls {
@@ -36,7 +35,6 @@ impl Credentials {
         })));
     }
 
-    /// Takes the certificate away.
     pub fn clear(&self) {
         self.current.store(None);
     }
@@ -47,7 +45,6 @@ impl Credentials {
             .is_some_and(|tls| tls.is_expired.load(Ordering::Relaxed))
     }
 
-    /// The certificate in use.
     pub fn current(&self) -> Option<Arc<DeviceTls>> {
         self.current.load_full()
     }

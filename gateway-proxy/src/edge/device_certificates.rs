@@ -47,11 +47,9 @@ struct DeviceCertificate {
     /// Locked while the folder is written. A write outlives its task when the routes change, so the
     /// next configuration has the same lock.
     writing: Arc<tokio::sync::Mutex<()>>,
-    /// Whom it may reach.
     cores: ExpectedPeer,
     /// One for each core the device reaches: its identity is part of the TLS configuration.
     by_core: BTreeMap<GatewayId, Credentials>,
-    /// The certificate in use.
     identity: Mutex<Option<Identity>>,
     age: Mutex<Age>,
     /// The KMS gives it no certificate any more.

@@ -24,7 +24,6 @@ pub(super) struct Hold<'a> {
     guard: &'a FlowGuard,
     /// Since when, and how many bytes.
     left: Option<(Instant, u64)>,
-    /// Until the next try.
     pause: Duration,
 }
 

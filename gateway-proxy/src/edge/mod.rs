@@ -66,7 +66,6 @@ pub struct RouteContext {
     acceptor: Option<Arc<DeviceTlsAcceptor>>,
 }
 
-/// A device's connection.
 pub(crate) struct DeviceConnection {
     local: LocalConnection,
     source: SocketAddr,

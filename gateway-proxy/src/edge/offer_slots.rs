@@ -9,7 +9,6 @@ use tokio::sync::Notify;
 
 use crate::limits::{OFFERS_IDLE_MAX, OFFERS_SPARE_MAX};
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(super) struct OfferSlots {
     idle: AtomicUsize,

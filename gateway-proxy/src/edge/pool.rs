@@ -39,7 +39,6 @@ pub struct CoreConnector {
     timeouts: Timeouts,
 }
 
-/// See the module.
 pub(super) struct TunnelPool {
     connector: Arc<CoreConnector>,
     state: Mutex<State>,
@@ -237,7 +236,6 @@ impl TunnelPool {
         &self.connector.timeouts
     }
 
-    /// Its core.
     pub(super) fn core(&self) -> &Core {
         self.connector.health.core()
     }

@@ -22,7 +22,6 @@ use crate::tunnel::frame::{ControlFrame, Open, Resume, ResumeKey};
 use crate::tunnel::receive::OpenResponse;
 use crate::tunnel::{ResumeError, Tunnel, TunnelError};
 
-/// See the module.
 pub(super) struct ResumeClient {
     pool: Arc<TunnelPool>,
     /// The cores that its device can connect through, if it connects.
@@ -35,7 +34,6 @@ pub(super) struct ResumeClient {
 
 /// Why one attempt has failed.
 enum Failed {
-    /// Another may succeed.
     Once,
     /// Nobody listens there. That is also what a firewall says that restarts.
     Refused,

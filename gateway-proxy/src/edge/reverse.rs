@@ -38,7 +38,6 @@ use crate::tunnel::{Tunnel, TunnelError, TunnelRequest};
 pub struct ReverseContext {
     pub(super) route: Arc<ReverseRoute>,
     pub(super) connector: Arc<CoreConnector>,
-    /// Of its idle tunnels.
     slots: Arc<OfferSlots>,
     health: Arc<ReverseRouteStatus>,
 }
@@ -102,7 +101,6 @@ async fn rest(pause: Duration, drain: &Drain) {
     }
 }
 
-/// One tunnel on offer.
 struct OfferedTunnel {
     shared: EdgeContext,
     reverse: ReverseContext,

@@ -11,7 +11,6 @@ use crate::config::ReverseRoute;
 use crate::limits::{OFFER_RETRY_INTERVAL, OFFER_RETRY_MAX};
 use crate::tunnel::TunnelError;
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(super) struct ReverseRouteStatus(Mutex<State>);
 

@@ -17,14 +17,11 @@ use crate::config::{Core, EdgeConfig};
 use crate::socket::tls::files::FilesError;
 use crate::timeouts::Timeouts;
 
-/// See the module.
 #[derive(Clone, Default)]
 pub struct EdgeRoutes {
     /// Every device that has a route, in either direction.
     pub devices: DeviceCertificates,
-    /// From devices to services.
     pub routes: Vec<RouteContext>,
-    /// From servers to devices.
     pub reverse: Vec<ReverseContext>,
     connectors: Arc<CoreConnectors>,
     segments: Arc<TlsProfiles>,

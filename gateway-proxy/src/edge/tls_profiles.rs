@@ -9,7 +9,6 @@ use crate::socket::tls::device::DeviceTlsAcceptor;
 use crate::socket::tls::files::FilesError;
 use crate::telemetry;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct TlsProfiles(BTreeMap<String, Arc<DeviceTlsAcceptor>>);
 

@@ -13,7 +13,6 @@ use super::{EdgeContext, ReverseContext, RouteContext, listener, reverse};
 use crate::drain::Drain;
 use crate::socket::listener::Listener;
 
-/// See the module.
 pub struct EdgeWorker {
     shared: EdgeContext,
     drain: Drain,
@@ -46,7 +45,6 @@ impl Drop for OwnedPool {
 }
 
 impl EdgeWorker {
-    /// Without routes yet.
     pub fn new(shared: EdgeContext, drain: Drain) -> Self {
         Self {
             shared,

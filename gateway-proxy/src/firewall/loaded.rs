@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 use super::rules::RuleSet;
 use crate::limits::{FIREWALL_CHECK_AGE_MAX, ROUTES_FILE_BYTES_MAX};
 
-/// The whole file.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct LoadedRules {
     /// Rules do not outlast a boot.
@@ -23,12 +22,10 @@ pub struct LoadedRules {
     /// When the printed script has loaded them, on the same clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub loaded_s: Option<u64>,
-    /// The rules.
     pub intercepted: RuleSet,
 }
 
 impl LoadedRules {
-    /// Where the file is.
     #[must_use]
     pub fn path(state_dir: &Path) -> PathBuf {
         state_dir.join("firewall.json")

@@ -38,7 +38,6 @@ pub(crate) enum RulesFault {
     Unconfirmed,
     /// They may work, and count as not loaded: `--follow` has ended, or a script wrote no file.
     Unrecorded,
-    /// They are not loaded.
     Missing,
 }
 

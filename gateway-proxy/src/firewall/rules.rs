@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 pub struct Rule {
     /// `None` at a core.
     pub server: Option<SocketAddr>,
-    /// The devices' addresses.
     pub devices: IpNet,
 }
 

@@ -17,11 +17,9 @@ use net::address::HostPort;
 pub struct FlowState {
     /// The flow's id, the same at both halves and in the archive.
     pub flow: String,
-    /// Whose it is.
     pub device: String,
     /// The service of the flow.
     pub service: String,
-    /// What is spoken.
     pub protocol: String,
     /// Edge: the core gateway that forwards it.
     #[serde(default)]

@@ -11,14 +11,12 @@ use crate::socket::linger::StallLimit;
 use crate::tunnel::frame::FlowNumber;
 use crate::tunnel::{ResumeError, Tunnel, TunnelError};
 
-/// How a flow ended.
 #[derive(Debug)]
 pub enum FlowEnd {
     /// Both directions ended with a FIN and were delivered. The tunnel can carry the next flow.
     Finished,
     /// The core rejected the flow. The tunnel can carry the next one.
     Rejected {
-        /// Why.
         reason: String,
         /// Whether it may succeed later.
         retryable: bool,
@@ -49,7 +47,6 @@ pub(crate) enum LocalSide {
 /// The result of a flow.
 #[derive(Debug)]
 pub struct FlowResult {
-    /// How it ended.
     pub ending: FlowEnd,
     /// Edge: whether the core has answered at all.
     pub answered: bool,

@@ -19,11 +19,9 @@ use crate::limits::ROUTES_MAX;
 /// How to connect for a flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LoopCheck {
-    /// From any port.
     Clear,
     /// From this port, to see whether the flow comes back.
     Trace(u16),
-    /// Not at all.
     Loop,
 }
 

@@ -76,7 +76,6 @@ pub(crate) struct FlowParts<'a> {
     pub(crate) number: FlowNumber,
     /// Asked right before each write.
     pub(crate) guard: &'a FlowGuard,
-    /// As OPEN says.
     pub(crate) replay_kib: u16,
     /// Where the next tunnel comes from.
     pub(crate) next_tunnel: &'a mut dyn TunnelSource,

@@ -67,7 +67,6 @@ impl FlowRecord {
         }))
     }
 
-    /// Which flow it is.
     pub(crate) fn info(&self) -> &FlowInfo {
         &self.0.info
     }
@@ -109,7 +108,6 @@ impl FlowRecord {
         taps
     }
 
-    /// The flow has ended.
     pub(crate) fn end(self, report: &FlowResult) {
         self.0.unlist();
         if let Some(denied) = cut_by(&report.ending, &self.0.peer) {
@@ -233,7 +231,6 @@ pub(crate) fn all() -> Vec<FlowState> {
     flows
 }
 
-/// How many there are.
 pub(crate) fn count() -> usize {
     (0..PARTS_COUNT as u64)
         .map(|number| part(number).len())

@@ -30,11 +30,9 @@ pub(crate) struct Rejecter {
 /// The first bytes of a device, as far as they are evaluated.
 #[derive(Clone, Debug)]
 pub(crate) enum FirstBytes {
-    /// A refusal does.
     Dicom(Arc<Mutex<AssociationRequest>>),
     /// The search for weak TLS does.
     Tls(DeviceId),
-    /// Nobody.
     Other,
 }
 

@@ -6,7 +6,6 @@ use std::ops::RangeInclusive;
 
 use crate::limits::DATA_BYTES_MAX;
 
-/// See the module.
 #[derive(Debug)]
 pub(super) struct ReplayBuffer {
     /// The most that is on its way, and buffered. With 0 nothing is buffered, and TCP's flow
@@ -27,7 +26,6 @@ pub(super) struct ReplayBuffer {
 pub(super) struct InvalidOffset;
 
 impl ReplayBuffer {
-    /// Nothing was sent yet.
     pub(super) fn new(bytes_max: usize) -> Self {
         Self {
             bytes_max,
@@ -66,7 +64,6 @@ impl ReplayBuffer {
         }
     }
 
-    /// How much is buffered.
     pub(super) fn held(&self) -> usize {
         self.unacknowledged.len()
     }

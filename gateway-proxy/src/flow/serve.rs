@@ -31,7 +31,6 @@ use net::address::HostPort;
 
 /// A flow that the peer of a tunnel has opened.
 pub(crate) struct OpenedFlow {
-    /// The tunnel.
     pub(crate) tunnel: Box<Tunnel>,
     /// The flow's number on it.
     pub(crate) number: FlowNumber,
@@ -77,7 +76,6 @@ impl OpenedFlow {
 /// How this gateway forwards and records a flow.
 pub(crate) struct Recording<'a> {
     pub(crate) info: FlowInfo,
-    /// Follow its bytes.
     pub(crate) taps: &'a dyn TapFactory,
     /// Edge: the core of the flow.
     pub(crate) core: Option<&'a GatewayId>,
@@ -189,7 +187,6 @@ pub(crate) fn not_opened(
 pub(crate) struct FinishedFlow {
     /// The tunnel that it ended on.
     tunnel: Box<Tunnel>,
-    /// How it ended.
     report: FlowResult,
     /// Dropped once the tunnel is reset, too.
     guard: FlowGuard,
@@ -249,7 +246,6 @@ pub(crate) fn reject(
 /// Why there is no connection for a flow.
 #[derive(Debug)]
 pub(crate) enum ConnectError {
-    /// The flow is rejected.
     Rejected(RejectReason),
     /// The flow has ended before there was one.
     Abandoned(FlowEnd),
@@ -284,7 +280,6 @@ pub(crate) struct ConnectTarget<'a> {
 }
 
 impl<'a> ConnectTarget<'a> {
-    /// The plain one.
     pub(crate) fn to(
         address: &'a HostPort,
         options: LocalOptions,

@@ -37,7 +37,6 @@ use crate::process::health::Health;
 
 /// What the gateway's own task is to do.
 pub(super) enum AdminCommand {
-    /// Reload the settings file.
     Reload(AdminReply<ConfigDiff>),
     /// Accept nothing more; the reply is how many flows are left in the end.
     Drain(Duration, AdminReply<usize>),
@@ -57,7 +56,6 @@ impl From<RouteEvent> for AdminCommand {
     }
 }
 
-/// Where the answer goes.
 pub(super) type AdminReply<T> = oneshot::Sender<Result<T, Error>>;
 
 /// What the socket's tasks know.

@@ -41,7 +41,6 @@ pub(super) struct ContainmentSync {
     follower: Arc<SyncTasks>,
 }
 
-/// What the tasks share.
 struct SyncTasks {
     state_dir: PathBuf,
     client: Client,

@@ -13,7 +13,6 @@ use crate::admin::{self, AdminResponse, Request, SocketPath};
 use crate::admission::OrderId;
 use crate::limits::PREDECESSOR_TIMEOUT;
 
-/// See the module.
 pub(super) struct DrainingProcesses(Vec<PathBuf>);
 
 impl DrainingProcesses {

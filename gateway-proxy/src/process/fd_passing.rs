@@ -19,10 +19,8 @@ use crate::socket::InheritedListeners;
 const MANAGERS: u8 = b'm';
 /// Only the gateway has it.
 const OWN: u8 = b'o';
-/// There are no more.
 const END: u8 = b'.';
 
-/// Sends them all.
 pub(super) async fn send(stream: &UnixStream, listeners: &InheritedListeners) -> io::Result<()> {
     for (listener, is_managers) in listeners.iter() {
         let whose = if is_managers { MANAGERS } else { OWN };

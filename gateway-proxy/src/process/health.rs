@@ -68,7 +68,6 @@ struct NoLease {
     sentence: String,
 }
 
-/// How the gateway is.
 pub(crate) struct Condition {
     /// Whether it is ready: see [`Health::check`].
     pub(crate) readiness: Status,
@@ -76,7 +75,6 @@ pub(crate) struct Condition {
     pub(crate) state: &'static str,
     /// How many devices it should serve.
     pub(crate) devices: usize,
-    /// What is wrong.
     pub(crate) faults: Vec<Fault>,
     /// Present while the KMS grants no lease, and devices are still served.
     pub(crate) time_left: Option<TimeLeft>,
@@ -498,7 +496,6 @@ impl Cause {
         }
     }
 
-    /// For programs.
     fn reason(self) -> &'static str {
         match self {
             Self::Revoked => "DENIED",

@@ -17,7 +17,6 @@ use crate::limits::{LOOKUPS_MAX, NAME_REFRESH_INTERVAL};
 pub(super) struct HostNames(BTreeMap<String, Vec<DeviceId>>);
 
 impl HostNames {
-    /// Those of a configuration.
     pub(super) fn of(config: &Config) -> Self {
         let mut names = Self::default();
         match &config.role {

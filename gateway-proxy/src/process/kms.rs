@@ -21,13 +21,11 @@ use crate::process::KmsDataKeys;
 /// For a thread that is not one of the runtime's.
 pub(crate) struct BlockingKms {
     pub(crate) client: Client,
-    /// Runs the calls.
     pub(crate) runtime: Handle,
     /// None without an archive.
     pub(crate) leases: Option<Arc<KmsDataKeys>>,
     /// Whether the cluster knows this gateway. It refuses reports of others.
     pub(crate) announced: watch::Receiver<bool>,
-    /// Whether the gateway stops.
     pub(crate) stopped: watch::Receiver<bool>,
 }
 

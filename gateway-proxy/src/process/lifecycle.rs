@@ -40,7 +40,6 @@ use crate::process::pages;
 use crate::socket::BoundListener;
 use crate::{memory, telemetry};
 
-/// See the module.
 pub(super) struct GatewayProcess {
     /// By what it runs: replaced by a reload.
     pub(super) file: Arc<ArcSwap<LoadedConfig>>,
@@ -53,7 +52,6 @@ pub(super) struct GatewayProcess {
     drain: Drain,
     /// What only one process of a gateway has: the state folder, health and metrics.
     exclusive: Option<ExclusiveResources>,
-    /// The admin socket.
     admin: Option<AbortOnDrop<()>>,
     orders: mpsc::Receiver<AdminCommand>,
     desk: AdminState,

@@ -144,7 +144,6 @@ impl NewListeners {
         Ok(())
     }
 
-    /// Those that were bound.
     pub(super) fn finish(self) -> InheritedListeners {
         self.bound
     }

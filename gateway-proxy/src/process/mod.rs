@@ -42,9 +42,7 @@ use crate::socket::InheritedListeners;
 
 /// How a gateway is started.
 pub struct StartOptions {
-    /// Its settings.
     pub file: LoadedConfig,
-    /// What `inherited_listeners` has taken.
     pub handed: InheritedListeners,
     /// Whether it stops at the end of standard input, and not at SIGINT or SIGTERM.
     pub supervised: bool,
@@ -56,7 +54,6 @@ pub struct StartOptions {
 
 /// What a gateway process does after a command.
 pub(super) enum NextAction {
-    /// The gateway continues.
     Serve,
     /// Another process accepts connections instead; flows may continue for this time.
     Outlive(Duration),

@@ -45,7 +45,6 @@ impl Predecessor {
         })
     }
 
-    /// Takes over from it.
     pub(super) async fn take_over(mut self, start: StartOptions) -> Result<GatewayProcess, Error> {
         let StartOptions {
             file,

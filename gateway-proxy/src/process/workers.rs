@@ -25,7 +25,6 @@ use crate::limits::WORKER_UPDATE_TIMEOUT;
 use crate::socket::BoundListener;
 use crate::socket::listener::Listener;
 
-/// The running threads.
 pub(super) struct Workers {
     stop: watch::Sender<bool>,
     threads: Vec<Worker>,
@@ -47,7 +46,6 @@ struct WorkerUpdate {
 /// What all threads are about to accept for. Nothing of it can fail any more.
 pub(super) struct PreparedUpdate {
     role: DataPlane,
-    /// Of each thread.
     listeners: Vec<Vec<Listener>>,
 }
 

@@ -9,7 +9,6 @@ use protocols::exchange::Rejection;
 use super::limits::{PAUSES_MAX, SWEEP_INTERVAL};
 use super::results::{News, Results};
 
-/// See the module.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Answers {
     /// When bytes last came from the device, and went to it.

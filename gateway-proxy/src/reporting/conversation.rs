@@ -17,7 +17,6 @@ use super::limits::{MESSAGE_KINDS_MAX, UNUSED_TIME};
 use super::observation::{ConversationKey, LocalPeer};
 use super::passwords::Passwords;
 
-/// See the module.
 pub(super) struct Conversation {
     pub(super) key: ConversationKey,
     link: Latest<Link>,

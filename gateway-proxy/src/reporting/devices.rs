@@ -16,7 +16,6 @@ use super::limits::CONVERSATIONS_MAX;
 use super::neighbours::Neighbours;
 use super::observation::CertificateUse;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Devices {
     addresses: HashMap<DeviceId, Latest<Address>>,
@@ -64,7 +63,6 @@ impl Devices {
         }
     }
 
-    /// A certificate is used.
     pub(super) fn set_certificate(
         &mut self,
         used: CertificateUse,

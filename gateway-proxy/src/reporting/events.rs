@@ -17,7 +17,6 @@ pub(super) struct Events {
 }
 
 impl Events {
-    /// None yet.
     pub(super) fn new() -> Self {
         Self {
             now: sys::clock::monotonic(),
@@ -27,7 +26,6 @@ impl Events {
         }
     }
 
-    /// Reads the clocks again.
     pub(super) fn read_clocks(&mut self) {
         (self.now, self.now_ms) = (sys::clock::monotonic(), sys::clock::wall_ms());
     }

@@ -18,7 +18,6 @@ const USUAL_HEADER_BYTES: usize = 2048;
 /// The sum of [`ExchangeTap::excess_bytes`].
 static EXCESS_BYTES: AtomicUsize = AtomicUsize::new(0);
 
-/// See the module.
 pub(super) struct ExchangeTap {
     reader: ExchangeReader,
     /// The hashes of the kinds that were reported.

@@ -25,7 +25,6 @@ use super::observation::{ConversationKey, FlowCounters, Incident, LocalPeer, Obs
 use super::results::News;
 use super::tallies::Tallies;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Flows {
     conversations: HashMap<ConversationKey, Shared>,
@@ -73,7 +72,6 @@ enum Reader {
 }
 
 impl Flows {
-    /// A flow was opened.
     pub(super) fn open(&mut self, flow: ObservedFlow, events: &mut Events) {
         let number = flow.counters.number;
         if flow.bytes_before.is_some() && self.live.contains_key(&number) {

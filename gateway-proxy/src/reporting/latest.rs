@@ -12,7 +12,6 @@ use std::time::Instant;
 
 use super::limits::{CHANGE_BURST, CHANGE_INTERVAL, REPEAT_INTERVAL, UNUSED_TIME, VALUES_MAX};
 
-/// See the module.
 pub(super) struct Latest<T>(Option<Observed<T>>);
 
 struct Observed<T> {

@@ -64,14 +64,12 @@ pub(super) const VALUES_MAX: usize = 256;
 /// Changes back to a former value that are logged at once; then one each [`CHANGE_INTERVAL`].
 pub(super) const CHANGE_BURST: u32 = 8;
 
-/// See [`CHANGE_BURST`].
 pub(super) const CHANGE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 /// Between the first two records of the same refusal; it doubles up to [`TALLY_INTERVAL_MAX`], or
 /// up to the interval of counters where that is longer.
 pub(super) const TALLY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// See [`TALLY_INTERVAL`].
 pub(super) const TALLY_INTERVAL_MAX: Duration = Duration::from_secs(300);
 
 /// The longest time between two records of a refusal that had stopped and has come back.
@@ -113,7 +111,6 @@ pub(super) const SEGMENT_BYTES_MAX: u64 = 1 << 20;
 /// More than any record has.
 pub(super) const RECORD_BYTES_MAX: usize = 512 << 10;
 
-/// Records in one report.
 pub(super) const REPORT_RECORDS_MAX: usize = 2_000;
 
 /// Active conversations in one report; the others follow in the next.

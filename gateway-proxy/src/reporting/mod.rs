@@ -139,7 +139,6 @@ impl Drop for Reporter {
     }
 }
 
-/// See [`Reporter::status_reader`].
 pub(crate) struct StatusReader(Arc<ReportingState>);
 
 impl StatusReader {

@@ -22,11 +22,9 @@ pub(super) enum Observation {
     Sample(Arc<FlowCounters>, Direction, Vec<u8>),
     /// A kind of message that is new to its flow.
     Kind(Arc<FlowCounters>, Box<str>),
-    /// A negative answer.
     Rejection(Arc<FlowCounters>, Purpose, Rejection),
     /// Something that is counted: when, and how much.
     Incident(Box<Incident>, Instant, u64),
-    /// A certificate is used.
     Certificate(Box<CertificateUse>, Vec<u8>),
 }
 
@@ -146,7 +144,6 @@ impl LocalPeer {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Incident {
     Refused(Refusal),
-    /// By the server.
     Rejected(ConversationKey, Rejection),
     /// With a reason of [`collector_api::refusal`].
     Cut(DeviceId, &'static str),

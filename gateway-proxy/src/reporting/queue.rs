@@ -13,7 +13,6 @@ use envelope::segment::GapCause;
 use super::limits::{QUEUE_BYTES_MAX, QUEUE_SAMPLE_BYTES_MAX, QUEUE_WAKE_BYTES};
 use super::observation::{CertificateUse, Incident, Observation, Refusal};
 
-/// The sending side.
 pub(super) struct Queue {
     sender: mpsc::Sender<Observation>,
     bytes: AtomicUsize,
@@ -21,7 +20,6 @@ pub(super) struct Queue {
     observer: OnceLock<Thread>,
 }
 
-/// The observer's side.
 pub(super) struct QueueReceiver {
     queue: Arc<Queue>,
     receiver: mpsc::Receiver<Observation>,
@@ -30,12 +28,10 @@ pub(super) struct QueueReceiver {
 /// The queue of the reporter that runs.
 pub(super) static CURRENT: ArcSwapOption<Queue> = ArcSwapOption::const_empty();
 
-/// Whether this gateway reports.
 pub(crate) fn is_enabled() -> bool {
     CURRENT.load().is_some()
 }
 
-/// Reports a refusal.
 pub(crate) fn refused(refusal: impl FnOnce() -> Refusal) {
     count(1, || Incident::Refused(refusal()));
 }
@@ -96,7 +92,6 @@ impl Queue {
 }
 
 impl QueueReceiver {
-    /// A new queue.
     pub(super) fn new() -> Self {
         let (sender, receiver) = mpsc::channel();
         let queue = Arc::new(Queue {
@@ -108,7 +103,6 @@ impl QueueReceiver {
         Self { queue, receiver }
     }
 
-    /// Its sending side.
     pub(super) fn queue(&self) -> Arc<Queue> {
         Arc::clone(&self.queue)
     }

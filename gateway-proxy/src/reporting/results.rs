@@ -6,7 +6,6 @@ use protocols::exchange::Rejection;
 
 use super::limits::{PROVISIONAL_TIME, REJECTION_HOLD_MAX, SWEEP_INTERVAL};
 
-/// See the module.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Results {
     pub(super) accepted_at: Option<Instant>,

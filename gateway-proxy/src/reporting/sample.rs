@@ -12,7 +12,6 @@ use super::exchange::ExchangeTap;
 use super::observation::{FlowCounters, Observation, ObservedFlow};
 use super::queue::{CURRENT, Queue};
 
-/// Observes one direction.
 pub(crate) struct Sampler {
     queue: Arc<Queue>,
     /// So many of the next bytes are copied.

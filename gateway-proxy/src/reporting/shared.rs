@@ -10,7 +10,6 @@ use super::conversation::Active;
 use super::spool::Spool;
 use super::state::ReportingState;
 
-/// See the module.
 pub(super) struct Shared {
     /// Locked during disk I/O, and so by these two threads alone.
     spool: Mutex<Spool>,
@@ -19,7 +18,6 @@ pub(super) struct Shared {
     pub(super) state: Arc<ReportingState>,
     /// When the collector last lost records of this gateway, by its answers; 0 for never.
     pub(super) store_lost_ms: AtomicU64,
-    /// Wakes the sender.
     pub(super) appended: Notify,
     /// The observer is to log what it has, and to end.
     pub(super) is_stopping: AtomicBool,

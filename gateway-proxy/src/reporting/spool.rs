@@ -22,7 +22,6 @@ use super::limits::{
 use super::log::{Batch, EventLog, Head};
 use super::state::ReportingState;
 
-/// See the module.
 pub(super) struct Spool {
     dir: PathBuf,
     bytes_max: u64,

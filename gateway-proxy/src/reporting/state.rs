@@ -10,13 +10,11 @@ use serde::{Deserialize, Serialize};
 /// How a gateway's reports to its collector are doing.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct ReportingStatus {
-    /// The collector's address.
     pub collector: String,
     /// Events that the collector has not acknowledged.
     pub backlog: u64,
     /// The size of the event log.
     pub log_bytes: u64,
-    /// Its limit.
     pub log_max_bytes: u64,
     /// Seconds since the collector last answered this process, if it has.
     pub answered_s: Option<u64>,

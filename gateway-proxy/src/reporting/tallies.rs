@@ -17,7 +17,6 @@ use super::limits::{
 use super::neighbours::Neighbours;
 use super::observation::{Incident, Refusal};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Tallies {
     all: HashMap<Incident, Tally>,

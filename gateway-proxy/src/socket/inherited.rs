@@ -12,7 +12,6 @@ use socket2::Socket;
 use super::{SocketKind, prepare};
 use crate::limits::LISTEN_BACKLOG;
 
-/// See the module.
 #[derive(Debug, Default)]
 pub struct InheritedListeners(Vec<Held>);
 
@@ -28,7 +27,6 @@ struct Held {
 /// A listener that is ready to accept, on no thread yet.
 #[derive(Debug)]
 pub struct BoundListener {
-    /// The listener.
     pub tcp: TcpListener,
     /// What its connections are, where a service manager has bound it: those that came before this
     /// process inherited none of the options, and are given them when they are accepted.

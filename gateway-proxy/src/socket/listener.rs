@@ -25,9 +25,7 @@ pub struct Listener {
 
 /// A connection as the kernel gave it. One for local connections is reset when it is dropped.
 pub(crate) struct IncomingConnection {
-    /// The connection.
     pub(crate) tcp: TcpStream,
-    /// Who connected.
     pub(crate) source: SocketAddr,
     /// The address that was connected to; another host's where they are taken on their way.
     pub(crate) destination: Option<SocketAddr>,

@@ -166,7 +166,6 @@ impl LocalConnection {
         Ok(Self::accepted(socket.connect(address).await?))
     }
 
-    /// The connection.
     pub fn tcp(&self) -> &TcpStream {
         &self.tcp
     }
@@ -237,7 +236,6 @@ impl LocalConnection {
     }
 }
 
-/// See [`LocalConnection::reset_by_peer`].
 pub(super) async fn reset_by_peer(
     tcp: &TcpStream,
     tls: Option<&TlsStream>,
@@ -252,7 +250,6 @@ pub(super) async fn reset_by_peer(
     readiness.err().unwrap_or_else(|| error_of(tcp))
 }
 
-/// See [`LocalStream::has_unread`].
 pub(super) fn has_unread(
     tcp: &TcpStream,
     tls: Option<&TlsStream>,
@@ -263,7 +260,6 @@ pub(super) fn has_unread(
     is_opened || is_decided || unread(tcp) > 0
 }
 
-/// See the module.
 #[derive(Debug)]
 pub struct LocalStream<'a> {
     tcp: &'a TcpStream,

@@ -20,7 +20,6 @@ use crate::config::file::ProxyVersion;
 /// Who has connected, and where to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Addresses {
-    /// The device's own address.
     pub source: SocketAddr,
     /// The address it has connected to.
     pub destination: SocketAddr,
@@ -44,7 +43,6 @@ pub enum HeaderError {
     /// The rest of it did not come in time.
     #[error("the header did not arrive within {0:?}")]
     Late(Duration),
-    /// The connection has failed.
     #[error("the connection has failed")]
     Lost(#[from] io::Error),
 }

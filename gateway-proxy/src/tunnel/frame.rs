@@ -1,5 +1,5 @@
-//! The tunnel's frames and their bytes (gateway-proxy/TUNNEL.md): pure functions, no I/O. What is received
-//! is cut into frames by the [parser](super::receive::Parser).
+//! The tunnel's frames and their bytes (gateway-proxy/TUNNEL.md): pure functions, no I/O. What is
+//! received is cut into frames by the [parser](super::receive::Parser).
 
 #[cfg(test)]
 mod tests;
@@ -48,7 +48,6 @@ pub enum ControlFrame {
     },
     /// The flow was reset, or the connection is not wanted; the reset of the connection follows.
     Abort {
-        /// Why.
         reason: String,
     },
     /// The sender has delivered the other side's whole stream and its FIN.
@@ -65,19 +64,15 @@ pub enum ControlFrame {
     Resume(Resume),
     /// The edge reports that a flow has ended, since the core may not know it otherwise.
     Over {
-        /// The flow.
         flow: FlowId,
         /// What OPEN gave it.
         key: ResumeKey,
     },
     /// Asks for an answer with the same token.
     Ping {
-        /// Anything.
         token: [u8; 8],
     },
-    /// Returns a ping.
     Pong {
-        /// The ping's token.
         token: [u8; 8],
     },
     /// The sender accepts no further flow on this connection.
@@ -102,13 +97,11 @@ pub enum ControlFrame {
 /// What the edge says about a new flow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Open {
-    /// The flow's id.
     pub flow: FlowId,
     /// Where it wants to go.
     pub service: ServiceName,
     /// What it speaks, as the edge's route says.
     pub protocol: Protocol,
-    /// The device's own address.
     pub source: Option<SocketAddr>,
     /// The address the device connected to.
     pub destination: Option<SocketAddr>,
@@ -127,7 +120,6 @@ pub struct Open {
 pub struct ResumeKey([u8; 16]);
 
 impl ResumeKey {
-    /// Makes a new key.
     pub fn random() -> Self {
         // An id is 128 random bits of the system.
         Self(*FlowId::random().as_bytes())
@@ -166,7 +158,6 @@ impl fmt::Debug for ResumeKey {
 /// Asks to resume a flow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Resume {
-    /// The flow.
     pub flow: FlowId,
     /// What OPEN gave it.
     pub key: ResumeKey,
@@ -177,39 +168,24 @@ pub struct Resume {
 /// Bytes that are not frames of this protocol. The connection cannot be used any more.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// An unknown type.
     #[error("unknown frame type {0}")]
     UnknownType(u8),
     /// Flags that the frame's type does not have.
     #[error("unknown flags {flags:#04x} on frame type {kind}")]
-    UnknownFlags {
-        /// The frame's type.
-        kind: u8,
-        /// The flags.
-        flags: u8,
-    },
+    UnknownFlags { kind: u8, flags: u8 },
     /// A length outside the type's bounds.
     #[error("frame type {kind} cannot have {length} bytes")]
     BadLength {
-        /// The frame's type.
         kind: u8,
         /// The length in the header.
         length: usize,
     },
     /// A connection's frame that names a flow, or a flow's frame that names none.
     #[error("frame type {kind} cannot name flow {flow}")]
-    BadFlow {
-        /// The frame's type.
-        kind: u8,
-        /// The flow's number.
-        flow: u32,
-    },
+    BadFlow { kind: u8, flow: u32 },
     /// A body that does not say what its type must say.
     #[error("malformed body of frame type {kind}")]
-    BadBody {
-        /// The frame's type.
-        kind: u8,
-    },
+    BadBody { kind: u8 },
 }
 
 /// The frame types on the wire.

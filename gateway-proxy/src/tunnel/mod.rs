@@ -46,7 +46,6 @@ pub struct Tunnel {
 /// What the peer wants of an idle tunnel.
 #[derive(Debug)]
 pub enum TunnelRequest {
-    /// To open a flow.
     Flow(FlowNumber, Box<Open>),
     /// Core: to resume a flow of a tunnel that was lost.
     Resume(FlowNumber, Resume),
@@ -74,7 +73,6 @@ pub enum TunnelError {
     /// More of one record, or of one handshake message, than there can be.
     #[error("the peer's record is too large")]
     Oversized,
-    /// The TLS session failed.
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// The peer's bytes are not frames.
@@ -82,12 +80,7 @@ pub enum TunnelError {
     Frame(#[from] FrameError),
     /// It was lost, and its flow could not continue on another.
     #[error("the tunnel was lost, and its flow was not resumed: {why}")]
-    NotResumed {
-        /// Why not.
-        why: ResumeError,
-        /// How it was lost.
-        source: Box<Self>,
-    },
+    NotResumed { why: ResumeError, source: Box<Self> },
     /// The peer's frames break the rules.
     #[error("the peer violated the protocol of a flow")]
     Misbehaved(#[from] ProtocolViolation),
@@ -197,7 +190,6 @@ impl Tunnel {
         std::mem::take(&mut self.has_received)
     }
 
-    /// The flow has ended.
     pub fn finish_flow(&mut self) {
         self.current_flow = None;
     }
@@ -308,7 +300,6 @@ impl Tunnel {
         self.session.knows_urgent()
     }
 
-    /// Whether everything was sent.
     pub fn is_flushed(&self) -> bool {
         self.out.is_empty()
     }
@@ -460,7 +451,6 @@ impl Tunnel {
         is_sent
     }
 
-    /// Closes an idle tunnel.
     pub fn close(mut self) {
         let mut context = Context::from_waker(std::task::Waker::noop());
         if self.session.close(&mut self.unread, &mut self.out).is_ok() {

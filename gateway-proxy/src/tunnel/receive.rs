@@ -48,16 +48,13 @@ pub struct ReceiveState {
     pub stale: u64,
 }
 
-/// One flow's part.
 #[derive(Debug)]
 pub struct ReceivedFlow {
-    /// Its number.
     pub number: FlowNumber,
     /// At the answering end: the request of the other end.
     pub request: Option<PeerRequest>,
     /// Who opens: what the other end answered.
     pub answer: Option<OpenResponse>,
-    /// Bytes to deliver.
     pub data: Buffer,
     /// All bytes received so far.
     pub received: u64,
@@ -76,7 +73,6 @@ pub struct ReceivedFlow {
 /// The request in a flow's first frame.
 #[derive(Debug)]
 pub enum PeerRequest {
-    /// A new flow.
     Open(Box<Open>),
     /// Core: to resume a flow of another connection.
     Resume(Resume),
@@ -87,11 +83,8 @@ pub enum PeerRequest {
 /// A core's answer to OPEN.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OpenResponse {
-    /// The service is connected.
     Accepted,
-    /// The flow is refused.
     Rejected {
-        /// Why.
         reason: String,
         /// Whether it may succeed later.
         retryable: bool,
@@ -116,7 +109,6 @@ pub enum ProtocolViolation {
 }
 
 impl ReceiveState {
-    /// Nothing received yet.
     pub fn new(end: TunnelSide) -> Self {
         Self {
             end,
@@ -162,7 +154,6 @@ impl ReceiveState {
         self.current = None;
     }
 
-    /// The current flow.
     pub fn flow(&mut self) -> Option<&mut ReceivedFlow> {
         self.current.as_mut()
     }
@@ -366,17 +357,10 @@ fn once<T>(slot: &mut Option<T>, value: T) -> Result<(), ProtocolViolation> {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Frame<'a> {
     /// Some bytes of a flow, perhaps not the whole of a DATA frame.
-    Data {
-        /// The flow.
-        flow: FlowNumber,
-        /// The bytes.
-        bytes: &'a [u8],
-    },
-    /// A whole frame.
+    Data { flow: FlowNumber, bytes: &'a [u8] },
     Control {
         /// The flow, or [`FlowNumber::CONNECTION`].
         flow: FlowNumber,
-        /// The frame.
         control: ControlFrame,
     },
 }

@@ -13,7 +13,6 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 /// The trust domain of every test.
 pub(crate) const TRUST_DOMAIN: &str = "ward.test";
 
-/// An authority.
 pub(crate) struct Authority {
     issuer: Issuer<'static, KeyPair>,
     certificate: CertificateDer<'static>,
@@ -21,7 +20,6 @@ pub(crate) struct Authority {
 }
 
 impl Authority {
-    /// A new one.
     pub(crate) fn new() -> Self {
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap();
         let mut params = CertificateParams::default();

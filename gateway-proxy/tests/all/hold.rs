@@ -97,7 +97,6 @@ type Gap = (u64, Option<Arc<str>>);
 #[derive(Clone, Default)]
 struct Missed {
     gaps: Arc<Mutex<Vec<Gap>>>,
-    /// Of the flow.
     incarnations: Option<Arc<str>>,
 }
 

@@ -36,7 +36,6 @@ use crate::relay::{Relay, RelayHandle};
 /// Everything waits at most this long; nothing is expected to take a hundredth of it.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// See [`Setup::without_timeouts`].
 pub(crate) const NO_TIMEOUTS: Timeouts = {
     let hour = Duration::from_secs(3_600);
     Timeouts {
@@ -55,17 +54,14 @@ pub(crate) const NO_TIMEOUTS: Timeouts = {
 /// For the timeout that a test waits for.
 pub(crate) const SHORT: Duration = Duration::from_millis(200);
 
-/// See the module.
 pub(crate) struct Pair {
     /// Where the device connects to.
     pub(crate) edge: SocketAddr,
-    /// The core's tunnel listener.
     pub(crate) core: SocketAddr,
     /// The server behind the core.
     pub(crate) server: TcpListener,
     /// Where the server connects to, to reach the device.
     pub(crate) reverse: SocketAddr,
-    /// The device's own server.
     pub(crate) device_server: TcpListener,
     /// The device's certificate at the edge.
     pub(crate) credentials: Credentials,
@@ -183,7 +179,6 @@ impl Pair {
         self.listening.stop();
     }
 
-    /// A device's connection.
     pub(crate) fn device(&self) -> TcpStream {
         with_timeout(TcpStream::connect(self.edge).unwrap())
     }
@@ -413,7 +408,6 @@ pub(crate) fn order() -> Arc<[String]> {
     [usual(), [order.to_owned()].into()].concat().into()
 }
 
-/// Its policies otherwise.
 pub(crate) fn usual() -> Arc<[String]> {
     let connects = r#"@id("ward:device-connects") permit (principal is Ward::Device,
         action == Ward::Action::"Connect", resource);"#;

@@ -10,7 +10,6 @@ use socket2::{SockFilter, SockRef};
 
 use crate::pair::{nobody, reset_when_dropped, until};
 
-/// See the module.
 pub(crate) struct Relay(RelayHandle);
 
 /// What the pair's setup needs of it.
@@ -51,7 +50,6 @@ impl Relay {
         self.0.clone()
     }
 
-    /// Tunnels made so far.
     pub(crate) fn connections(&self) -> usize {
         self.0.state.lock().unwrap().connections
     }
@@ -138,7 +136,6 @@ impl Relay {
         rustix::net::shutdown(&self.0.listener, rustix::net::Shutdown::Both).unwrap();
     }
 
-    /// Takes tunnels again.
     pub(crate) fn listen_again(&self) {
         rustix::net::listen(&self.0.listener, 64).unwrap();
     }

@@ -24,7 +24,6 @@ pub(crate) fn resumable() -> Setup {
     }
 }
 
-/// What cuts a path.
 const CUTS: [fn(&Relay); 2] = [Relay::reset, Relay::cut_all];
 
 /// A message and its answer.

@@ -27,7 +27,6 @@ fn reversed() -> Setup {
     }
 }
 
-/// The device is elsewhere.
 fn towards(device: SocketAddr) -> Setup {
     Setup {
         reverse: Some(Some(device)),
@@ -35,7 +34,6 @@ fn towards(device: SocketAddr) -> Setup {
     }
 }
 
-/// A server's connection.
 fn server(pair: &Pair) -> TcpStream {
     let server = TcpStream::connect(pair.reverse).unwrap();
     server.set_read_timeout(Some(TIMEOUT)).unwrap();

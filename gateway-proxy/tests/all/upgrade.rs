@@ -29,7 +29,6 @@ impl Successor {
         Self(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap())
     }
 
-    /// It is the gateway.
     fn serves(&self, house: &House, id: &str) {
         let process = self.0.as_raw_nonzero().get().unsigned_abs();
         assert_eq!(status(house, id).process, process);
@@ -317,7 +316,6 @@ impl Manager {
         Self { path, messages }
     }
 
-    /// Waits for this notification.
     fn receives(&self, message: &str) {
         while self.messages.recv_timeout(TIMEOUT).expect(message) != message {}
     }

@@ -12,11 +12,11 @@ use crate::model::CollectorAction;
 pub struct RefusedIdentity {
     /// Role and id, such as `operator:eve`.
     pub identity: String,
-    /// `revoked` or `replaced`.
+    /// Why the identity is refused: `revoked` or `replaced`.
     pub cause: String,
     /// The caller's IP address; empty for a call to the collector.
     pub address: String,
-    /// Milliseconds since that call.
+    /// Milliseconds since the refused call.
     pub age_ms: u64,
 }
 

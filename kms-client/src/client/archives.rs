@@ -143,7 +143,7 @@ impl DataKeySource for Client {
 /// Opens the data keys of one reading, and declares it to the KMS with each.
 #[derive(Clone, Copy)]
 pub struct ArchiveReader<'a> {
-    /// Has the keys opened.
+    /// The client that asks the KMS to unwrap the data keys.
     pub client: &'a Client,
     /// What policies and the audit log learn.
     pub read: &'a ArchiveRead,
@@ -177,9 +177,9 @@ impl DataKeySource for ArchiveReader<'_> {
 /// A key of the KMS that signs segments.
 #[derive(Clone, Copy)]
 pub struct SigningKey<'a> {
-    /// Gets the public key.
+    /// The client that fetches the public key from the KMS.
     pub client: &'a Client,
-    /// The key's name.
+    /// The name of the signing key in the KMS.
     pub name: &'a str,
 }
 

@@ -36,7 +36,7 @@ use crate::model::{BatchResult, DataKeyKind, KeySelector, malformed_answer};
 pub struct Batch(Vec<v1::BatchItem>);
 
 impl Batch {
-    /// An empty one.
+    /// Creates an empty batch.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -54,7 +54,7 @@ impl Batch {
         self.0.is_empty()
     }
 
-    /// As [`Client::encrypt`].
+    /// Adds an `encrypt` call to the batch.
     pub fn encrypt(
         &mut self,
         key: impl Into<KeySelector>,
@@ -64,12 +64,12 @@ impl Batch {
         self.add(Use::Encrypt(crypto::encrypt(key, plaintext, context)));
     }
 
-    /// As [`Client::decrypt`].
+    /// Adds a `decrypt` call to the batch.
     pub fn decrypt(&mut self, blob: &[u8], context: &EncryptionContext) {
         self.add(Use::Decrypt(crypto::decrypt(blob, context)));
     }
 
-    /// As [`Client::re_encrypt`].
+    /// Adds a `re_encrypt` call to the batch.
     pub fn re_encrypt(
         &mut self,
         blob: &[u8],
@@ -81,7 +81,7 @@ impl Batch {
         self.add(Use::ReEncrypt(request));
     }
 
-    /// As [`Client::generate_data_keys`].
+    /// Adds a `generate_data_keys` call to the batch.
     pub fn generate_data_keys(
         &mut self,
         key: impl Into<KeySelector>,
@@ -93,7 +93,7 @@ impl Batch {
         self.add(Use::GenerateDataKey(request));
     }
 
-    /// As [`Client::generate_data_keys_without_plaintext`].
+    /// Adds a `generate_data_keys_without_plaintext` call to the batch.
     pub fn generate_data_keys_without_plaintext(
         &mut self,
         key: impl Into<KeySelector>,
@@ -105,12 +105,12 @@ impl Batch {
         self.add(Use::GenerateDataKeyWithoutPlaintext(request));
     }
 
-    /// As [`Client::unwrap_data_key`].
+    /// Adds an `unwrap_data_key` call to the batch.
     pub fn unwrap_data_key(&mut self, wrapped: &[u8], context: &EncryptionContext) {
         self.add(Use::UnwrapDataKey(crypto::unwrap(wrapped, context)));
     }
 
-    /// As [`Client::sign`].
+    /// Adds a `sign` call to the batch.
     pub fn sign(
         &mut self,
         key: impl Into<KeySelector>,
@@ -120,7 +120,7 @@ impl Batch {
         self.add(Use::Sign(crypto::sign(key, message, version)));
     }
 
-    /// As [`Client::verify`].
+    /// Adds a `verify` call to the batch.
     pub fn verify(
         &mut self,
         key: impl Into<KeySelector>,
@@ -132,7 +132,7 @@ impl Batch {
         self.add(Use::Verify(request));
     }
 
-    /// As [`Client::generate_mac`].
+    /// Adds a `generate_mac` call to the batch.
     pub fn generate_mac(
         &mut self,
         key: impl Into<KeySelector>,
@@ -143,7 +143,7 @@ impl Batch {
         self.add(Use::GenerateMac(request));
     }
 
-    /// As [`Client::verify_mac`].
+    /// Adds a `verify_mac` call to the batch.
     pub fn verify_mac(
         &mut self,
         key: impl Into<KeySelector>,
@@ -155,7 +155,7 @@ impl Batch {
         self.add(Use::VerifyMac(request));
     }
 
-    /// As [`Client::generate_random`].
+    /// Adds a `generate_random` call for `count` bytes to the batch.
     pub fn generate_random(&mut self, count: u32) {
         self.add(Use::GenerateRandom(v1::GenerateRandomRequest { count }));
     }

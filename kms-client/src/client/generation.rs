@@ -42,7 +42,6 @@ impl Client {
     }
 }
 
-/// See the module.
 pub(super) struct SeenGeneration {
     newest: watch::Sender<Generation>,
     dir: Option<IdentityDir>,

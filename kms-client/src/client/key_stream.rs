@@ -119,7 +119,6 @@ impl KeyStream {
         }
     }
 
-    /// As [`Client::generation`].
     pub(crate) fn generation(&self) -> Generation {
         self.client.generation()
     }
@@ -227,7 +226,7 @@ impl PendingAnswers {
         }
     }
 
-    /// Ends all waiting.
+    /// Marks the stream as ended, which fails every request still waiting.
     fn end(&self, status: Status) {
         *self.lock() = State::Over(status);
     }

@@ -42,7 +42,6 @@ pub(super) enum Route {
     Leader,
 }
 
-/// A node to try.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Target {
     pub(super) address: String,
@@ -321,7 +320,6 @@ pub(super) fn open_channel(
     })
 }
 
-/// Sends one unary request.
 pub(crate) async fn unary<R: Rpc>(
     channel: Channel,
     request: Request<R>,

@@ -53,7 +53,6 @@ impl LeaseKey {
 /// How a fetch ended, for all who wait for it; `None` while it runs.
 pub(super) type FetchResult = Option<Result<(), Arc<Error>>>;
 
-/// A fetch under way.
 pub(super) struct Fetch {
     pub(super) result: watch::Receiver<FetchResult>,
     /// Ends the task with the entry.
@@ -75,7 +74,6 @@ struct Entry {
     retry_at: Duration,
 }
 
-/// All entries.
 #[derive(Default)]
 pub(super) struct Entries {
     map: HashMap<LeaseKey, Entry>,

@@ -51,7 +51,7 @@ impl Lease {
         self.key.id
     }
 
-    /// The data key itself.
+    /// Returns the plaintext data key.
     #[must_use]
     pub fn secret(&self) -> &SecretKey {
         &self.key.secret
@@ -69,13 +69,13 @@ impl Lease {
         &self.key.context
     }
 
-    /// Which key wrapped it.
+    /// Returns the id of the KMS key that wrapped the data key.
     #[must_use]
     pub fn key_id(&self) -> KeyId {
         self.key_id
     }
 
-    /// Which version wrapped it.
+    /// Returns the version of the KMS key that wrapped the data key.
     #[must_use]
     pub fn key_version(&self) -> KeyVersion {
         self.key_version

@@ -125,7 +125,6 @@ impl DataKeyCache {
     }
 }
 
-/// Where leases come from.
 trait Source: Send + Sync {
     /// The newest generation of the cluster that was seen.
     fn generation(&self) -> Generation;

@@ -18,23 +18,23 @@ use super::{
 
 /// The result of one use of a batch.
 pub enum BatchResult {
-    /// Of `encrypt` and `re_encrypt`.
+    /// The result of `encrypt` or `re_encrypt`.
     Encrypted(Encrypted),
-    /// Of `decrypt`.
+    /// The result of `decrypt`.
     Decrypted(Decrypted),
-    /// Of `generate_data_keys`.
+    /// The result of `generate_data_keys`.
     DataKeys(DataKeys),
-    /// Of `generate_data_keys_without_plaintext`.
+    /// The result of `generate_data_keys_without_plaintext`.
     WrappedDataKeys(WrappedDataKeys),
-    /// Of `unwrap_data_key`.
+    /// The result of `unwrap_data_key`.
     DataKey(UnwrappedDataKey),
-    /// Of `sign`.
+    /// The result of `sign`.
     Signature(Signature),
-    /// Of `generate_mac`.
+    /// The result of `generate_mac`.
     Mac(Mac),
     /// Of `verify` and `verify_mac`: it is good.
     Verified,
-    /// Of `generate_random`.
+    /// The random bytes from `generate_random`.
     Random(SecretBytes),
 }
 

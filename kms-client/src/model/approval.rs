@@ -23,7 +23,7 @@ pub struct Approval {
     pub message: String,
     /// What it changes, as audit records name it.
     pub resource: String,
-    /// Names the request.
+    /// The SHA-256 hash that identifies the request by its message name and bytes.
     pub request_sha256: [u8; 32],
     /// The revision of what the request changes: it is not carried out on another one.
     pub target_revision: u64,
@@ -45,7 +45,7 @@ impl Approval {
 /// An approval with the whole request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApprovalRequest {
-    /// The approval.
+    /// Who proposed the request, who approved it, and when the approval expires.
     pub approval: Approval,
     /// The message that [`Approval::message`] names, encoded, without its idempotency key.
     pub request: Vec<u8>,

@@ -11,13 +11,13 @@ use super::time_from_wire;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Backup {
-    /// 16 hexadecimal digits.
+    /// The backup's id, 16 hexadecimal digits.
     pub id: String,
     /// The log index of its snapshot.
     pub index: u64,
     /// When it was made, in milliseconds since 1970-01-01 UTC.
     pub created_ms: u64,
-    /// Where it was written.
+    /// Where the backup was stored, as recorded when it was made.
     pub location: String,
     /// Whether the schedule made it.
     pub scheduled: bool,
@@ -33,7 +33,7 @@ pub struct Backup {
     pub through_index: u64,
 }
 
-/// What the backups cover.
+/// How much of the cluster's state is backed up, and what is not.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BackupStatus {

@@ -22,13 +22,13 @@ use super::{
 /// What a node does in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeRole {
-    /// Orders writes.
+    /// The elected node that puts all writes in order.
     Leader,
-    /// Votes and serves.
+    /// A voting node that replicates the leader's log and serves requests.
     Follower,
-    /// Catches up; no vote.
+    /// A node that is catching up with the log and has no vote yet.
     Learner,
-    /// Campaigns in an election.
+    /// A node that is asking for votes to become the leader.
     Candidate,
     /// Did not answer the serving node.
     Unreachable,
@@ -61,7 +61,7 @@ pub enum NodeProblem {
     Sealed,
     /// It cannot write its audit log.
     AuditUnavailable,
-    /// Its disk is full.
+    /// The node's disk is full.
     StorageFull,
     /// Its clock is far behind those of most voters.
     ClockBehind,
@@ -69,7 +69,7 @@ pub enum NodeProblem {
     LogTorn,
     /// It is about to stop.
     Stopping,
-    /// Its removal is decided.
+    /// The node is being removed from the cluster.
     Leaving,
     /// A problem that this version does not know, or one of [`ClusterReport::clocks_ahead`].
     Other,
@@ -95,14 +95,14 @@ impl NodeProblem {
     }
 }
 
-/// A node.
+/// The addresses, role and health of one node of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeStatus {
-    /// The N of `node-N`.
+    /// The node's id, the N in `node-N`.
     pub id: NodeId,
-    /// For clients, `host:port`.
+    /// The address that clients connect to, as `host:port`.
     pub api_address: String,
-    /// What it does.
+    /// The node's current role, such as leader or follower.
     pub role: NodeRole,
     /// Whether it lacks the root key.
     pub sealed: bool,
@@ -110,7 +110,7 @@ pub struct NodeStatus {
     pub applied_index: u64,
     /// Its process id, where it is reachable.
     pub pid: Option<u32>,
-    /// For joiners, `host:port`.
+    /// The address that accepts requests to join the cluster, as `host:port`.
     pub join_address: String,
     /// Whether it has a vote.
     pub voter: bool,
@@ -132,7 +132,7 @@ pub struct NodeStatus {
 pub struct Transfer {
     /// The leader before; `None` when there was none.
     pub former: Option<NodeId>,
-    /// The leader now.
+    /// The leader after the transfer.
     pub leader: NodeId,
 }
 
@@ -147,9 +147,9 @@ impl Transfer {
 /// Which half of a tunnel a gateway is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GatewayRole {
-    /// Beside the devices.
+    /// The gateway on the devices' side of the tunnel; devices connect to it.
     Edge,
-    /// Beside the servers.
+    /// The gateway on the servers' side of the tunnel; it connects to the servers.
     Core,
 }
 
@@ -188,7 +188,7 @@ impl FromStr for GatewayRole {
 /// A gateway that announced itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GatewayStatus {
-    /// Its id.
+    /// The gateway's id.
     pub id: String,
     /// Which half of the tunnel it is.
     pub role: GatewayRole,
@@ -213,14 +213,14 @@ pub struct ClusterHealth {
     pub told_by: Option<NodeId>,
 }
 
-/// The cluster.
+/// The cluster's nodes, gateways and health, as the answering node sees them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterStatus {
-    /// Which cluster.
+    /// The cluster's id.
     pub cluster_id: ClusterId,
-    /// The leader, where known.
+    /// The current leader; `None` if the answering node knows of none.
     pub leader: Option<NodeId>,
-    /// All members.
+    /// The status of every node that is a member of the cluster.
     pub nodes: Vec<NodeStatus>,
     /// All gateways that announced themselves.
     pub gateways: Vec<GatewayStatus>,
@@ -239,7 +239,7 @@ pub struct ClusterStatus {
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ClusterReport {
-    /// Its nodes and gateways.
+    /// The status of the cluster's nodes and gateways.
     pub status: ClusterStatus,
     /// The health of every gateway that has got a lease since the nodes started.
     pub gateways: Vec<GatewayHealth>,
@@ -303,7 +303,7 @@ fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ManualSeal {
-    /// The operator's id.
+    /// The id of the operator who sealed the cluster.
     pub by: String,
     /// When, in milliseconds since 1970-01-01 UTC.
     pub sealed_ms: u64,

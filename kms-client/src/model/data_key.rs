@@ -15,7 +15,7 @@ use super::{context_from_wire, id_from_wire, malformed_answer, secret_from_wire}
 pub enum DataKeyKind {
     /// Many objects, such as those of an archive.
     Object,
-    /// One stand-alone stream.
+    /// For one file or stream that is sealed on its own, outside an archive.
     Stream,
 }
 
@@ -35,7 +35,7 @@ impl DataKeyKind {
 pub struct CacheLimits {
     /// From the moment the request was sent.
     pub max_age: Duration,
-    /// Objects sealed or opened.
+    /// The most objects that may be sealed or opened with the data key.
     pub max_objects: u64,
     /// Plaintext bytes sealed or opened.
     pub max_bytes: u64,
@@ -45,7 +45,7 @@ pub struct CacheLimits {
 pub struct DataKey {
     /// Its own id, also in its context as `ward:dk`.
     pub id: DataKeyId,
-    /// The key itself.
+    /// The plaintext data key; wiped on drop.
     pub secret: SecretKey,
     /// What to store beside the data: only the cluster can open it.
     pub wrapped: Vec<u8>,
@@ -53,13 +53,13 @@ pub struct DataKey {
     pub context: EncryptionContext,
 }
 
-/// What `generate_data_keys` answers.
+/// New data keys in plaintext and wrapped form, from `generate_data_keys`.
 pub struct DataKeys {
-    /// As many as requested.
+    /// The new data keys, as many as were requested.
     pub keys: Vec<DataKey>,
-    /// Which key wrapped them.
+    /// The id of the KMS key that wrapped the data keys.
     pub key_id: KeyId,
-    /// Which version wrapped them.
+    /// The version of the KMS key that wrapped the data keys.
     pub key_version: KeyVersion,
     /// How long each may be kept.
     pub limits: CacheLimits,
@@ -76,26 +76,26 @@ pub struct WrappedDataKey {
     pub context: EncryptionContext,
 }
 
-/// What `generate_data_keys_without_plaintext` answers.
+/// New data keys in wrapped form only, from `generate_data_keys_without_plaintext`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrappedDataKeys {
-    /// As many as requested.
+    /// The new wrapped data keys, as many as were requested.
     pub keys: Vec<WrappedDataKey>,
-    /// Which key wrapped them.
+    /// The id of the KMS key that wrapped the data keys.
     pub key_id: KeyId,
-    /// Which version wrapped them.
+    /// The version of the KMS key that wrapped the data keys.
     pub key_version: KeyVersion,
 }
 
-/// What `unwrap_data_key` answers.
+/// A data key in plaintext, as returned by `unwrap_data_key`.
 pub struct UnwrappedDataKey {
     /// The data key's own id.
     pub id: DataKeyId,
-    /// The key itself.
+    /// The plaintext data key; wiped on drop.
     pub secret: SecretKey,
-    /// Which key wrapped it.
+    /// The id of the KMS key that wrapped the data key.
     pub key_id: KeyId,
-    /// Which version wrapped it.
+    /// The version of the KMS key that wrapped the data key.
     pub key_version: KeyVersion,
     /// How long it may be kept.
     pub limits: CacheLimits,

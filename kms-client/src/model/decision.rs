@@ -16,7 +16,7 @@ pub struct AccessQuery {
     pub id: String,
     /// The action, as policies name it: `Decrypt`.
     pub action: String,
-    /// On what.
+    /// What the action is applied to: the cluster, a key, a device or a service.
     pub resource: Resource,
     /// The encryption context, reserved pairs too, where a key is used.
     pub context: Vec<(String, String)>,

@@ -41,13 +41,13 @@ impl DestructionStage {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Destruction {
-    /// The key's id.
+    /// The id of the key that is destroyed, in whole or in one version.
     pub key_id: KeyId,
-    /// The key's name.
+    /// The name of the key that is destroyed, in whole or in one version.
     pub key_name: String,
     /// The version; `None` for the whole key.
     pub version: Option<KeyVersion>,
-    /// How far it is.
+    /// The stage that the destruction has reached.
     pub stage: DestructionStage,
     /// The operator who scheduled it.
     pub scheduled_by: String,
@@ -68,7 +68,7 @@ pub struct Destruction {
     pub predates_erase_keys: bool,
     /// Whether the last stage is reached, and neither exception applies.
     pub irrecoverable: bool,
-    /// Present from [`DestructionStage::LogPurged`] on.
+    /// The signed statement of the destruction; `None` before the stage `LogPurged`.
     pub certificate: Option<DestructionCertificate>,
 }
 
@@ -76,7 +76,7 @@ pub struct Destruction {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DestructionCertificate {
-    /// The statement, JSON.
+    /// The signed statement, as JSON text.
     pub document: String,
     /// Its ECDSA P-256 signature by the cluster's authority, DER.
     pub signature: Vec<u8>,

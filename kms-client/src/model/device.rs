@@ -24,9 +24,9 @@ pub struct Inventory {
     pub serial: String,
     /// As the vendor writes it.
     pub software_version: String,
-    /// Lower-case, colon-separated.
+    /// The MAC address, in lower case with colons, such as `00:1b:44:11:3a:b7`.
     pub mac: String,
-    /// Ward, room, place.
+    /// The hospital ward, room or other place where the device is.
     pub location: String,
     /// The department or person that answers for it.
     pub owner: String,
@@ -53,7 +53,7 @@ pub struct NewDevice {
 /// Whether a device may communicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeviceState {
-    /// It may.
+    /// The device is not revoked; a containment order may still limit it.
     Active,
     /// It is permanently forbidden to communicate.
     Revoked,
@@ -70,17 +70,17 @@ impl DeviceState {
     }
 }
 
-/// A device.
+/// An enrolled device, with its inventory data, state and containment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Device {
-    /// Unique.
+    /// The device's id, unique in the cluster.
     pub id: String,
     /// Its inventory; `None` in the answers of containment verbs, and for gateways that list
     /// devices.
     pub inventory: Option<Inventory>,
-    /// Whether it may communicate.
+    /// Whether the device is active or permanently revoked.
     pub state: DeviceState,
-    /// Its key, `device/<id>`.
+    /// The id of the device's key, which is named `device/<id>`.
     pub key_id: KeyId,
     /// The edge gateway that serves it; `None` means any.
     pub gateway: Option<String>,
@@ -158,7 +158,7 @@ fn inventory_from_wire(inventory: v1::Inventory) -> Inventory {
 /// How far a device is contained.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ContainLevel {
-    /// Not at all.
+    /// The device is not contained.
     #[default]
     None,
     /// Its flows are forwarded; gateways report each of them.
@@ -212,7 +212,7 @@ impl FromStr for ContainLevel {
 /// The containment order in force for a device.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Containment {
-    /// How far.
+    /// How strictly the device is contained.
     pub level: ContainLevel,
     /// At level restrict: the services that its flows may still reach.
     pub services: Vec<String>,
@@ -255,7 +255,7 @@ impl ContainOrder {
 /// A gateway that an order still waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PendingGateway {
-    /// Its id.
+    /// The gateway's id.
     pub gateway_id: String,
     /// After this time it can no longer forward against the order, even if it never answers
     /// again.
@@ -287,7 +287,7 @@ pub struct Lease {
     pub index: u64,
     /// When the call that got it was sent, by `sys::clock::boottime`: it runs from then.
     pub sent_at: Duration,
-    /// How long it runs.
+    /// How long the lease is valid, counted from `sent_at`.
     pub duration: Duration,
 }
 
@@ -302,9 +302,9 @@ impl Lease {
 /// A device's state and containment as they are now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceChange {
-    /// Which device.
+    /// The id of the device that changed.
     pub device_id: String,
-    /// Whether it may communicate.
+    /// Whether the device is active or permanently revoked.
     pub state: DeviceState,
     /// The containment order in force.
     pub containment: Containment,

@@ -12,11 +12,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Document {
-    /// What it is about.
+    /// The kind of document, which says what its body describes.
     pub kind: DocumentKind,
-    /// Unique within its kind.
+    /// The document's name, unique among the documents of its kind.
     pub name: String,
-    /// What was written.
+    /// The document's content, as it was written.
     pub body: Vec<u8>,
     /// Changes with each write, and is never 0.
     pub revision: u64,
@@ -46,7 +46,7 @@ impl Document {
 pub struct CollectorEndpoint {
     /// The id of its identity, which is an application's.
     pub id: String,
-    /// `HOST:PORT`.
+    /// The collector's address, as `host:port`.
     pub address: String,
 }
 
@@ -58,7 +58,7 @@ impl CollectorEndpoint {
 /// The body of a document of the kind `absence`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Absences {
-    /// Past and future ones.
+    /// The periods, past and future, in which the device is expected to be silent.
     pub absences: Vec<Absence>,
 }
 
@@ -67,7 +67,7 @@ pub struct Absences {
 pub struct Absence {
     /// In milliseconds since 1970-01-01 UTC.
     pub period_ms: Range<u64>,
-    /// Why, for people.
+    /// Why the device is expected to be silent, as free text.
     pub reason: String,
 }
 
@@ -77,14 +77,14 @@ pub struct Absence {
 pub enum CollectorAction {
     /// To store a gateway's events.
     ReportEvents,
-    /// To answer a query.
+    /// To query the observations that the collector has stored.
     ReadObservations,
     /// To store what another tool has seen.
     ImportObservations,
 }
 
 impl CollectorAction {
-    /// Its name in policies.
+    /// Returns the action's name in policies, such as `ReportEvents`.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

@@ -7,7 +7,7 @@ use ward_proto::v1;
 /// The condition of a gateway when it last got a lease.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GatewayHealth {
-    /// Its id.
+    /// The gateway's id.
     pub gateway_id: String,
     /// How long ago that was.
     pub last_contact: Duration,
@@ -38,9 +38,9 @@ pub struct GatewayFault {
     pub reason: String,
     /// What that means for the devices: `not_served`, `partly_served`, `not_archived`, `at_risk`.
     pub effect: String,
-    /// How many devices.
+    /// The number of devices that the fault affects.
     pub devices: u32,
-    /// For how long.
+    /// How long the fault had lasted when the gateway reported it.
     pub lasts: Duration,
 }
 

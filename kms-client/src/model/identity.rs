@@ -9,18 +9,18 @@ use ward_proto::admin::v1 as admin;
 
 use super::{malformed_answer, time_from_wire};
 
-/// What `issue_certificate` answers.
+/// A new certificate and its issuer, as returned by `issue_certificate`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IssuedCertificate {
     /// For the public key of the request.
     pub certificate: CertificateDer<'static>,
-    /// The cluster's authority.
+    /// The certificates of the cluster's certificate authority, in DER.
     pub ca: Vec<CertificateDer<'static>>,
     /// Its last moment, in milliseconds since 1970-01-01 UTC.
     pub not_after_ms: u64,
 }
 
-/// What `create_join_token` answers.
+/// A new join token and its expiry, as returned by `create_join_token`.
 pub struct CreatedJoinToken {
     /// The token; it is shown this once.
     pub token: JoinToken,
@@ -31,9 +31,9 @@ pub struct CreatedJoinToken {
 /// An operator, application or gateway that has joined.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownIdentity {
-    /// What it is.
+    /// Whether the identity is an operator, an application or a gateway.
     pub role: Role,
-    /// Which one.
+    /// The identity's id, unique within its role.
     pub id: String,
     /// Whether it is revoked.
     pub revoked: bool,

@@ -11,7 +11,7 @@ use envelope::{FormatError, hpke, import, record, signature};
 /// Parameters that seal the material of one key, for one import.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImportParameters {
-    /// Names the import.
+    /// The id of the import that these parameters were made for.
     pub import_id: [u8; IMPORT_ID_BYTES],
     /// The cluster that opens the material.
     pub cluster_id: ClusterId,

@@ -56,7 +56,7 @@ impl From<&Self> for KeySelector {
 /// The state of a key or of one of its versions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyState {
-    /// Encrypts and decrypts.
+    /// The key or version is not disabled.
     Enabled,
     /// Refuses every use until it is enabled again.
     Disabled,
@@ -81,7 +81,7 @@ pub type Labels = BTreeMap<String, String>;
 pub struct Alias {
     /// The whole name, `alias/NAME`.
     pub name: String,
-    /// Which key it means.
+    /// The id of the key that the alias points to.
     pub key_id: KeyId,
     /// What that key is called.
     pub key_name: String,
@@ -125,7 +125,7 @@ impl From<String> for NewKey {
 /// One version of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyVersionInfo {
-    /// Counts from 1.
+    /// The version number, starting at 1.
     pub version: KeyVersion,
     /// Its own state; it is usable only while the key is enabled too.
     pub state: KeyState,
@@ -146,15 +146,15 @@ pub struct KeyRotation {
 /// A key, without its material.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Key {
-    /// Never reused.
+    /// The key's id, which is never reused for another key.
     pub id: KeyId,
     /// Unique among the living; a device's key is `device/<id>`.
     pub name: String,
     /// What it is for; never changes.
     pub key_type: KeyType,
-    /// Applies to all versions.
+    /// Whether the key is enabled; disabling it blocks all its versions.
     pub state: KeyState,
-    /// The version that encrypts.
+    /// The version that new ciphertexts, signatures and MACs use by default.
     pub primary_version: KeyVersion,
     /// The lowest version that makes something new.
     pub minimum_encrypt: KeyVersion,
@@ -162,7 +162,7 @@ pub struct Key {
     pub minimum_decrypt: KeyVersion,
     /// By which operators find it.
     pub labels: Labels,
-    /// Its other names.
+    /// The aliases that point to this key, sorted.
     pub aliases: Vec<String>,
     /// How often the cluster rotates it, and when next.
     pub rotation: Option<KeyRotation>,
@@ -205,19 +205,19 @@ impl Key {
 pub struct Encrypted {
     /// The ciphertext blob; it names its key.
     pub blob: Vec<u8>,
-    /// Which key was used.
+    /// The id of the key that encrypted the blob.
     pub key_id: KeyId,
-    /// Which version was used.
+    /// The version of the key that encrypted the blob.
     pub key_version: KeyVersion,
 }
 
-/// What `decrypt` answers.
+/// A plaintext and the key that opened it, as returned by `decrypt`.
 pub struct Decrypted {
-    /// The plaintext.
+    /// The decrypted bytes; wiped on drop.
     pub plaintext: SecretBytes,
-    /// Which key was used.
+    /// The id of the key that decrypted the blob.
     pub key_id: KeyId,
-    /// Which version was used.
+    /// The version of the key that decrypted the blob.
     pub key_version: KeyVersion,
 }
 

@@ -2,10 +2,10 @@
 
 use ward_proto::admin::v1 as admin;
 
-/// A policy.
+/// An access policy in Cedar, stored in addition to the built-in ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Policy {
-    /// Its id.
+    /// The id under which the policy is stored, replaced and deleted.
     pub id: String,
     /// 1 for a new one, one more with each replacement.
     pub revision: u64,

@@ -10,7 +10,7 @@ use ward_proto::admin::v1 as admin;
 
 use super::malformed_answer;
 
-/// What is counted.
+/// The kind of key use that a quota limit counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum QuotaClass {
     /// What is opened: decrypted, unwrapped, or moved to another key.
@@ -22,7 +22,7 @@ pub enum QuotaClass {
 }
 
 impl QuotaClass {
-    /// All of them.
+    /// All quota classes.
     pub const ALL: [Self; 3] = [Self::Opens, Self::Makes, Self::Uses];
 
     /// Its name in JSON and on the command line.
@@ -55,7 +55,7 @@ impl FromStr for QuotaClass {
 /// A limit in any time of this length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct QuotaLimit {
-    /// What is counted.
+    /// The kind of key use that this limit counts.
     pub class: QuotaClass,
     /// At most so many, by the whole cluster.
     pub amount: u32,
@@ -66,11 +66,11 @@ pub struct QuotaLimit {
 /// The quota of one identity, or of all identities of a role that have none of their own.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Quota {
-    /// Application or operator.
+    /// The role that the quota applies to: application or operator.
     pub role: Role,
     /// The identity; none for the role.
     pub id: Option<String>,
-    /// All of them hold.
+    /// The limits, all of which apply at the same time.
     pub limits: Vec<QuotaLimit>,
     /// 1 for a new one, one more with each replacement.
     pub revision: u64,

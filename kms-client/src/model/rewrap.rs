@@ -12,7 +12,7 @@ use super::{KeyState, id_from_wire, malformed_answer};
 /// The archived data keys, as gateways reported them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Census {
-    /// By name.
+    /// The counts of archived data keys for each key, sorted by key name.
     pub keys: Vec<KeyCensus>,
     /// How current the reports are: of every core gateway, and of every other that ever reported.
     pub archives: Vec<KnownArchive>,
@@ -23,7 +23,7 @@ pub struct Census {
 /// How current the report on the archive of a gateway is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownArchive {
-    /// Which gateway.
+    /// The id of the gateway that the archive belongs to.
     pub gateway_id: String,
     /// Whether it is a core gateway of the cluster now. The archive of a former one may still
     /// exist.
@@ -56,26 +56,26 @@ impl KnownArchive {
 /// The archived data keys under one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyCensus {
-    /// Which key.
+    /// The id of the key that wraps the counted data keys.
     pub key_id: KeyId,
-    /// Its name.
+    /// The key's name.
     pub name: String,
-    /// Its state.
+    /// Whether the key is enabled or disabled.
     pub state: KeyState,
-    /// The version that encrypts.
+    /// The key's primary version, which wraps new data keys.
     pub primary_version: KeyVersion,
-    /// Oldest first.
+    /// The counts for each version of the key, oldest first.
     pub versions: Vec<VersionCensus>,
-    /// The last job.
+    /// The key's latest rewrap job; `None` if there is none.
     pub rewrap: Option<Rewrap>,
 }
 
 /// The archived data keys under one version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VersionCensus {
-    /// Which version.
+    /// The key version that wraps the counted data keys.
     pub version: KeyVersion,
-    /// Its state.
+    /// Whether this version is enabled or disabled.
     pub state: KeyState,
     /// The term of the key ring that its own record is sealed under.
     pub term: u32,
@@ -91,9 +91,9 @@ pub struct VersionCensus {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LostVersion {
-    /// The key's name.
+    /// The name of the key whose version was lost.
     pub name: String,
-    /// Which version.
+    /// The number of the lost version.
     pub version: KeyVersion,
     /// Wrapped data keys in archives, none of which opens.
     pub data_keys: u64,
@@ -102,11 +102,11 @@ pub struct LostVersion {
 /// How far a job is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RewrapState {
-    /// Gateways move data keys.
+    /// Gateways are still rewrapping data keys.
     Running,
     /// No gateway has data keys under an older version any more.
     Complete,
-    /// An operator ended it.
+    /// An operator cancelled the job before it was complete.
     Cancelled,
 }
 
@@ -131,13 +131,13 @@ pub struct Rewrap {
     pub target: KeyVersion,
     /// Data keys a second at each gateway.
     pub rate: u32,
-    /// How far it is.
+    /// Whether the job is running, complete or cancelled.
     pub state: RewrapState,
     /// When it started, by the clock of the node that led.
     pub started_ms: u64,
     /// When it ended; none while it runs.
     pub ended_ms: Option<u64>,
-    /// Who started it.
+    /// The identity that started the job, as a SPIFFE URI.
     pub by: String,
     /// Every gateway that is waited for, and every other that worked on it.
     pub gateways: Vec<GatewayRewrap>,
@@ -160,7 +160,7 @@ impl Rewrap {
 /// How far one gateway is with a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GatewayRewrap {
-    /// Which gateway.
+    /// The id of the gateway whose progress this is.
     pub gateway_id: String,
     /// Whether it has reported on this job.
     pub heard: bool,

@@ -13,9 +13,9 @@ use super::{GatewayRole, malformed_answer};
 pub struct RouteChanges {
     /// Added or replaced. Devices that are not enrolled are enrolled at their route's edge.
     pub routes: Vec<Route>,
-    /// Added or replaced.
+    /// The services to add or replace.
     pub services: Vec<Service>,
-    /// Removed.
+    /// The routes and services to remove.
     pub remove: Vec<EntryName>,
     /// The revisions that entries must have; 0 for one that must not exist.
     pub expected: Vec<(EntryName, u64)>,
@@ -44,9 +44,9 @@ pub struct RoutesChecked {
 /// Routes and services, and what gateways report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RouteList {
-    /// By device and service.
+    /// The routes with their status, sorted by device and service.
     pub routes: Vec<(Route, EntryStatus)>,
-    /// By name.
+    /// The services with their status, sorted by name.
     pub services: Vec<(Service, EntryStatus)>,
     /// Each gateway that has announced itself.
     pub gateways: Vec<GatewayRoutes>,
@@ -71,13 +71,13 @@ pub struct EntryStatus {
 /// The latest report of a gateway.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GatewayRoutes {
-    /// Its id.
+    /// The gateway's id.
     pub gateway_id: String,
     /// Which half of a pair it is.
     pub role: GatewayRole,
     /// The revision that it has applied; `None` if it never reported.
     pub revision: Option<u64>,
-    /// As in [`RouteReport`](routes::RouteReport).
+    /// The limits its `gateway.toml` sets on cluster routes; empty if it takes none.
     pub bounds: Vec<String>,
 }
 

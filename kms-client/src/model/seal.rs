@@ -13,7 +13,7 @@ use super::{malformed_answer, nodes_from_wire, time_from_wire};
 pub enum SealKind {
     /// In a file on each node.
     File,
-    /// Split among people.
+    /// Split into shares that are held by different people.
     Shares,
     /// Encrypted by a key in a PKCS#11 token.
     Pkcs11,
@@ -40,7 +40,7 @@ impl SealKind {
 pub struct Seal {
     /// The kind and a fingerprint of the secret, such as `shares:5f0c1d2e3a4b6978`.
     pub name: String,
-    /// Its kind.
+    /// Where the seal's secret is kept: in a file, in shares or in a PKCS#11 token.
     pub kind: SealKind,
     /// How many shares are needed; `None` for other kinds.
     pub threshold: Option<u32>,
@@ -58,7 +58,7 @@ pub struct Seal {
     pub opens_at: Vec<NodeId>,
 }
 
-/// A seal to add.
+/// The kind and parameters of a seal to add to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NewSeal {
@@ -73,7 +73,7 @@ pub enum NewSeal {
     },
     /// An AES key in the token of the leader's settings, generated if it is missing.
     Pkcs11 {
-        /// The key's label.
+        /// The label of the AES key in the PKCS#11 token.
         key_label: String,
     },
 }
@@ -81,7 +81,7 @@ pub enum NewSeal {
 /// A seal that wraps nothing until it is proved.
 #[non_exhaustive]
 pub struct PendingSeal {
-    /// The seal.
+    /// The new seal, which waits for its first proof.
     pub seal: Seal,
     /// The texts of its shares, secret; the cluster stores none of them. Empty for other kinds.
     pub shares: Vec<Zeroizing<String>>,
@@ -91,7 +91,7 @@ pub struct PendingSeal {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ProvedSeal {
-    /// The seal.
+    /// The seal that was proved.
     pub seal: Seal,
     /// The names of the seals that it has replaced.
     pub removed: Vec<String>,
@@ -130,7 +130,7 @@ impl RotationStage {
 pub struct KeyRingStatus {
     /// Starts at 1, and grows with each rotation of the root key.
     pub root_version: u64,
-    /// The newest term.
+    /// The number of the key ring's newest term; each rotation begins a new one.
     pub term: u32,
     /// The step of the running rotation; `None` when none is running.
     pub stage: Option<RotationStage>,

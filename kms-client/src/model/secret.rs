@@ -11,7 +11,7 @@ use super::malformed_answer;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Secret {
-    /// Such as `device/pump-7/admin`.
+    /// The secret's name, such as `device/pump-7/admin`.
     pub name: String,
     /// The person or team that is responsible for it.
     pub owner: String,
@@ -37,11 +37,11 @@ pub struct SecretVersion {
     pub generated: bool,
 }
 
-/// A new version.
+/// The result of writing a new version of a secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SecretWritten {
-    /// Its number.
+    /// The number of the version that was written.
     pub version: u32,
     /// The secret after the write.
     pub secret: Secret,
@@ -52,9 +52,9 @@ pub struct SecretWritten {
 pub struct SecretValue {
     /// The bytes that were stored; wiped on drop.
     pub value: SecretBytes,
-    /// Its version.
+    /// The number of the version that this value belongs to.
     pub version: u32,
-    /// As [`Secret::version_in_use`].
+    /// The secret's version that was put or confirmed last; `None` if there is none.
     pub version_in_use: Option<u32>,
 }
 

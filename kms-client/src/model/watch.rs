@@ -19,13 +19,13 @@ use super::{id_from_wire, malformed_answer};
 pub struct WatchEvent {
     /// The serving node has applied this much.
     pub applied_index: u64,
-    /// What happened.
+    /// The kind of event, with its details.
     pub kind: WatchEventKind,
     /// With a resync, and for gateways alone: the policies that decide flows now, in Cedar.
     pub flow_policies: Option<Arc<[String]>>,
 }
 
-/// What happened.
+/// What a watch event reports: a change, a heartbeat or a need to resync.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WatchEventKind {
     /// A key's state or versions changed.
@@ -33,7 +33,7 @@ pub enum WatchEventKind {
     /// A device was enrolled, updated, contained, released or revoked, or its allowance changed.
     /// Only for callers that may list devices.
     DeviceChanged(DeviceChange),
-    /// Nothing; the stream lives.
+    /// Reports no change; it shows that the stream is still alive.
     Heartbeat {
         /// Every event up to this index was sent.
         through_index: u64,
@@ -46,15 +46,15 @@ pub enum WatchEventKind {
 /// A key as it is now: data keys got before are not to be used for new objects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyChange {
-    /// Which key.
+    /// The id of the key that changed.
     pub key_id: KeyId,
     /// Its name; empty for callers that may not list keys.
     pub name: String,
-    /// Its state now.
+    /// Whether the key is enabled or disabled after the change.
     pub state: KeyState,
     /// The version that encrypts now.
     pub primary_version: KeyVersion,
-    /// Its epoch now.
+    /// The key's epoch, which changes whenever an allowed use becomes refused.
     pub epoch: u64,
 }
 

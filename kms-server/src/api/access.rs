@@ -95,7 +95,6 @@ fn peer(call: &RequestContext, certificate: &[u8]) -> Result<Caller, ApiError> {
     })
 }
 
-/// Serves RecordView.
 pub(crate) async fn record_view(
     call: &RequestContext,
     request: RecordViewRequest,
@@ -121,7 +120,6 @@ pub(crate) async fn record_view(
     Ok(RecordViewResponse { applied })
 }
 
-/// Serves ListOwnPrivileges.
 pub(crate) async fn own_privileges(
     call: &RequestContext,
     _request: ListOwnPrivilegesRequest,

@@ -31,7 +31,6 @@ pub(crate) struct ApprovalDraft {
 }
 
 impl ApprovalDraft {
-    /// Of this request.
     pub(crate) fn of<M: ApprovableRequest>(request: &M) -> Self {
         let request = request.without_options();
         Self {

@@ -19,7 +19,6 @@ use crate::audit::{AnchorsDocument, BoundKey, ChainHead, Digest, READ_BYTES_MAX,
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state;
 
-/// Serves ListAuditFiles.
 pub(crate) async fn list(
     call: &RequestContext,
     _: ListAuditFilesRequest,
@@ -36,7 +35,6 @@ pub(crate) async fn list(
     })
 }
 
-/// Serves ReadAuditFile.
 pub(crate) async fn read(
     call: &RequestContext,
     request: ReadAuditFileRequest,
@@ -47,7 +45,6 @@ pub(crate) async fn read(
     Ok(ReadAuditFileResponse { data: data.into() })
 }
 
-/// Serves ReadAuditAnchors.
 pub(crate) async fn anchors(
     call: &RequestContext,
     _: ReadAuditAnchorsRequest,
@@ -59,7 +56,6 @@ pub(crate) async fn anchors(
     })
 }
 
-/// Serves ReadArchiveAnchors.
 pub(crate) async fn archives(
     call: &RequestContext,
     request: ReadArchiveAnchorsRequest,

@@ -7,7 +7,6 @@ use crate::state::{Role, SpkiHash};
 /// A caller with a verified certificate, whose identity the cluster accepts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Caller {
-    /// Its identity.
     pub(crate) id: SpiffeId,
     /// Its role, in the state's terms.
     pub(crate) role: Role,

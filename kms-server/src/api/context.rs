@@ -42,11 +42,8 @@ pub(crate) type Execute = for<'a> fn(
     ForwardedWrite,
 ) -> BoxFuture<'a, Result<(ForwardedResult, u64), ApiError>>;
 
-/// This node.
 pub(crate) struct NodeContext {
-    /// Its id.
     pub(crate) id: NodeId,
-    /// Its cluster.
     pub(crate) cluster_id: ClusterId,
     /// Its own certificate, renewed while it runs.
     pub(crate) identity: Arc<ArcSwap<Identity>>,
@@ -54,11 +51,9 @@ pub(crate) struct NodeContext {
     pub(crate) addresses: Addresses,
     /// The replicated state, and how to change it.
     pub(crate) replica: Replica,
-    /// Key material in use.
     pub(crate) crypto: CryptoEngine,
     /// Its seals and erase keys.
     pub(crate) keys: NodeKeys,
-    /// Its schedule of backups.
     pub(crate) backups: NodeBackups,
     /// What it must know before it deletes.
     pub(crate) retention: NodeRetention,
@@ -72,7 +67,6 @@ pub(crate) struct NodeContext {
     pub(crate) policies: policy::Engine,
     /// The recent uses at this node by identities with a quota.
     pub(crate) quotas: Quotas,
-    /// The audit log.
     pub(crate) audit: Audit,
     /// The key that signs the log's checkpoints, and the proof that it is this node's.
     pub(crate) audit_key: BoundKey,
@@ -84,7 +78,6 @@ pub(crate) struct NodeContext {
     pub(crate) peers: NodeClients,
     /// Executes what handlers forward to the leader, where this node leads.
     pub(crate) execute_forwarded: Execute,
-    /// The writes that run.
     pub(crate) writes: WriteTasks,
     /// Which containments this node waits for, and since when.
     pub(crate) waits: PendingContainments,
@@ -202,14 +195,12 @@ impl NodeContext {
 /// This node as gRPC serves it: the generated traits are implemented for this type.
 #[derive(Clone)]
 pub(crate) struct Api {
-    /// The node.
     pub(crate) node: Arc<NodeContext>,
 }
 
 /// Who leads, as this node sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Leader {
-    /// This node.
     Here,
     /// Another one, with this API address.
     Elsewhere(String),
@@ -218,7 +209,6 @@ pub(crate) enum Leader {
 }
 
 impl NodeContext {
-    /// Who leads just now.
     pub(crate) fn leader(&self) -> Leader {
         if self.leads() {
             return Leader::Here;

@@ -32,7 +32,6 @@ pub(crate) fn context(pairs: Vec<ContextPair>) -> Result<EncryptionContext, ApiE
     Ok(context)
 }
 
-/// Writes an encryption context.
 pub(crate) fn context_pairs(context: &EncryptionContext) -> Vec<ContextPair> {
     let pair = |(key, value): (&str, &str)| ContextPair {
         key: key.into(),
@@ -81,7 +80,6 @@ pub(crate) fn key(index: &Index, key: &KeyRecord) -> proto::Key {
     }
 }
 
-/// Writes labels.
 fn labels(labels: &Labels) -> Vec<proto::Label> {
     let label = |(key, value): (&String, &String)| proto::Label {
         key: key.clone(),
@@ -113,7 +111,6 @@ pub(crate) fn parse_labels(given: &[proto::Label]) -> Result<Labels, ApiError> {
     }
 }
 
-/// Writes an alias.
 pub(crate) fn alias(alias: &AliasRecord, key: &KeyRecord) -> proto::Alias {
     proto::Alias {
         name: alias.name.clone(),
@@ -123,7 +120,6 @@ pub(crate) fn alias(alias: &AliasRecord, key: &KeyRecord) -> proto::Alias {
     }
 }
 
-/// Writes a key's type.
 pub(crate) fn key_type(key_type: KeyType) -> proto::KeyType {
     match key_type {
         KeyType::Aes256Gcm => proto::KeyType::Aes256Gcm,
@@ -150,7 +146,6 @@ pub(crate) fn parse_key_type(key_type: i32) -> Result<KeyType, ApiError> {
     }
 }
 
-/// Writes a key's state.
 pub(crate) fn key_state(state: KeyState) -> proto::KeyState {
     match state {
         KeyState::Enabled => proto::KeyState::Enabled,

@@ -19,7 +19,6 @@ use crate::raft::Applied;
 use crate::state::commands::{Command, WriteDocument};
 use crate::state::{DocumentKey, DocumentRecord, Index, Outcome, RecordPath, Refusal};
 
-/// Serves ListDocuments.
 pub(crate) async fn list(
     call: &RequestContext,
     request: ListDocumentsRequest,
@@ -115,7 +114,6 @@ async fn check_confirmation(node: &NodeContext, body: &[u8]) -> Result<(), ApiEr
     Ok(())
 }
 
-/// Serves PutDocument.
 pub(crate) async fn put(
     call: &RequestContext,
     request: PutDocumentRequest,
@@ -138,7 +136,6 @@ pub(crate) async fn put(
     Ok(PutDocumentResponse { revision, applied })
 }
 
-/// Serves DeleteDocument.
 pub(crate) async fn delete(
     call: &RequestContext,
     request: DeleteDocumentRequest,

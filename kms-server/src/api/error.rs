@@ -12,7 +12,6 @@ use common::reason::{IDENTITY_ENDED, IdentityRefusal, Reason};
 /// The message is text of this program, and never has bytes of the request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ApiError {
-    /// For programs.
     pub(crate) reason: Reason,
     /// For people: what happened, and what to do.
     pub(crate) message: String,

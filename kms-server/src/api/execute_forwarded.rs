@@ -16,7 +16,6 @@ use crate::api::request::RequestContext;
 use crate::api::rewraps::report;
 use crate::api::routes::follow;
 
-/// Executes one; see `api::context::Execute`.
 pub(crate) fn execute(
     node: &Arc<NodeContext>,
     write: ForwardedWrite,

@@ -16,36 +16,22 @@ use crate::state::{
 /// added at the end.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum ForwardedWrite {
-    /// IssueCertificate.
     IssueCertificate(ForwardedCaller, IssueRequest),
-    /// AnnounceGateway.
     AnnounceGateway(ForwardedCaller, Announcement),
-    /// Join.
     Join(JoinAttempt),
-    /// AcknowledgeContainment.
     AcknowledgeContainment(ForwardedCaller, Acknowledgement),
-    /// ReportArchive.
     ReportArchive(ForwardedCaller, Report),
-    /// AnchorArchive.
     AnchorArchive(ForwardedCaller, ReportedLedger),
-    /// ReportOrders.
     ReportOrders(ForwardedCaller, AdoptOrders),
-    /// ReportRoutes.
     ReportRoutes(ForwardedCaller, RouteReportRecord),
-    /// ReportRoutes with progress.
     ReportRouteProgress(ForwardedCaller, RouteReportRecord, RouteProgressRecord),
 }
 
-/// The leader's result.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum ForwardedResult {
-    /// To IssueCertificate.
     Certificate(Certificate),
-    /// To AnnounceGateway.
     Announced,
-    /// To Join.
     Joined(JoinResult),
-    /// To AcknowledgeContainment.
     Acknowledged,
     /// To ReportArchive, AnchorArchive, ReportOrders and ReportRoutes.
     Reported,
@@ -92,7 +78,6 @@ impl ForwardedCaller {
     }
 }
 
-/// What a gateway announces.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Announcement {
     pub(crate) role: GatewayRole,
@@ -100,7 +85,6 @@ pub(crate) struct Announcement {
     pub(crate) pid: u32,
 }
 
-/// What a gateway acknowledges.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Acknowledgement {
     pub(crate) device_id: String,
@@ -120,10 +104,8 @@ pub(crate) struct IssueRequest {
     pub(crate) device_id: String,
 }
 
-/// An issued certificate.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Certificate {
-    /// DER.
     pub(crate) der: Vec<u8>,
     /// The authority's certificates, newest first.
     pub(crate) ca_der: Vec<Vec<u8>>,
@@ -131,7 +113,6 @@ pub(crate) struct Certificate {
     pub(crate) not_after_ms: u64,
 }
 
-/// A request to join.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct JoinAttempt {
     /// The token's text; secret.

@@ -82,10 +82,8 @@ fn trailers_with_reason(trailers: HeaderMap) -> HeaderMap {
     }
 }
 
-/// Where a status is.
 #[derive(Clone, Copy)]
 enum Part {
-    /// Instead of a response.
     Headers,
     /// Behind a response that could not be finished.
     Trailers,

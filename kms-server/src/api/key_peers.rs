@@ -42,7 +42,6 @@ pub(crate) async fn statuses(
     all
 }
 
-/// This node's key status.
 pub(crate) async fn own_status(node: &Arc<NodeContext>, try_seals: bool) -> GetKeyStatusResponse {
     let node = Arc::clone(node);
     blocking(move || {

@@ -59,7 +59,6 @@ enum Callers {
 }
 
 impl Middleware {
-    /// For the API's listener.
     pub(crate) fn for_identities(node: Arc<NodeContext>) -> Self {
         Self {
             rate: node.rate.clone(),

@@ -11,7 +11,6 @@ use ward_proto::v1::SealTrial;
 use crate::backup::OtherGeneration;
 use crate::limits::{OTHER_GENERATION_TTL, SELF_CHECK_AGE_MAX};
 
-/// See the module.
 #[derive(Default)]
 pub(crate) struct NodeChecks(Mutex<Results>);
 

@@ -7,7 +7,6 @@ use prost::Message;
 
 use crate::limits::{PAGE_BYTES_MAX, PAGE_ENTRIES_MAX};
 
-/// A requested page.
 pub(crate) struct Page {
     size: usize,
     after: String,

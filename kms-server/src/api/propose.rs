@@ -211,7 +211,6 @@ pub(crate) async fn propose_recorded(
 
 /// What follows from a decision.
 enum WriteStep {
-    /// Propose the command.
     Execute(Command),
     /// Propose to store the request, since only a second operator can permit it.
     RequestApproval(Command),

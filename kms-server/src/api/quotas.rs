@@ -14,7 +14,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::{Command, DeleteQuota, PutQuota};
 use crate::state::{Outcome, QuotaClass, QuotaLimit, QuotaRecord, Role};
 
-/// Serves PutQuota.
 pub(crate) async fn put(
     call: &RequestContext,
     request: PutQuotaRequest,
@@ -55,7 +54,6 @@ pub(crate) async fn put(
     })
 }
 
-/// Serves DeleteQuota.
 pub(crate) async fn delete(
     call: &RequestContext,
     request: DeleteQuotaRequest,
@@ -133,7 +131,6 @@ fn limit(limit: &Limit) -> Result<QuotaLimit, ApiError> {
     })
 }
 
-/// Serves ListQuotas.
 pub(crate) async fn list(
     call: &RequestContext,
     _: ListQuotasRequest,

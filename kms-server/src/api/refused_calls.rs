@@ -26,7 +26,6 @@ type Entries = HashMap<Option<(SpiffeId, &'static str)>, Entry>;
 pub(crate) struct RefusedCall {
     /// The identity in the certificate.
     pub(crate) id: SpiffeId,
-    /// Why it is refused.
     pub(crate) cause: Cause,
     /// The verb; the request is not decoded.
     pub(crate) verb: &'static str,

@@ -58,7 +58,6 @@ fn announced_role(node: &NodeContext, gateway: &str) -> Option<GatewayRole> {
 pub(crate) struct RequestContext {
     /// The node that serves it.
     pub(crate) node: Arc<NodeContext>,
-    /// Who makes it.
     pub(crate) caller: Caller,
     /// The caller's address; none for requests of the node itself.
     pub(crate) peer: Option<SocketAddr>,

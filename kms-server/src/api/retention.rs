@@ -14,7 +14,6 @@ use ward_proto::v1::RetentionReport;
 
 use crate::raft::Replica;
 
-/// This node's part.
 pub(crate) struct NodeRetention {
     pub(crate) clock: ConfirmedClock,
     /// The recent reports of core gateways, and when each arrived.
@@ -116,7 +115,6 @@ impl NodeRetention {
 }
 
 impl Evidence {
-    /// Adds a member's part.
     pub(crate) fn add(&mut self, part: GetRetentionResponse) {
         let former = part.former.iter().map(|it| Interval {
             from_ms: it.from_ms,

@@ -9,7 +9,6 @@ use ward_proto::v1;
 use crate::api::error::ApiError;
 use crate::state::{Index, RouteKey, is_id};
 
-/// All routes and services.
 #[derive(Default)]
 pub(crate) struct Entries {
     /// By device and service.

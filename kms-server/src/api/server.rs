@@ -25,7 +25,6 @@ use crate::listener::accept::Incoming;
 
 type Served = Result<(), tonic::transport::Error>;
 
-/// Serves clients until `stop`.
 pub(crate) async fn serve_api(
     node: Arc<NodeContext>,
     incoming: Incoming,
@@ -55,7 +54,6 @@ pub(crate) async fn serve_api(
         .await
 }
 
-/// Serves joiners until `stop`.
 pub(crate) async fn serve_join(
     node: Arc<NodeContext>,
     incoming: Incoming,

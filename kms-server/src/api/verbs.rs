@@ -24,7 +24,6 @@ use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 /// What surrounds a handler, so that no handler can forget it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// Nothing.
     Read,
     /// As [`Self::Read`], but on every node: also on one that is sealed or has no leader.
     Status,
@@ -431,9 +430,7 @@ pub(crate) struct Verb {
     method: &'static str,
     /// In logs, metrics and audit records.
     pub(crate) name: &'static str,
-    /// Which nodes serve it.
     pub(crate) served_by: ServedBy,
-    /// What surrounds its handler.
     pub(crate) mode: Mode,
 }
 
@@ -475,7 +472,6 @@ impl Verb {
     }
 }
 
-/// Which nodes serve something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ServedBy {
     /// Every node, sealed or not.

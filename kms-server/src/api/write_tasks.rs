@@ -19,7 +19,6 @@ pub(crate) struct WriteTasks {
 }
 
 impl WriteTasks {
-    /// Allows [`WRITES_IN_FLIGHT_MAX`] at once.
     pub(crate) fn new() -> Self {
         Self {
             permits: Arc::new(Semaphore::new(WRITES_IN_FLIGHT_MAX as usize)),

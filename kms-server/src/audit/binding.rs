@@ -26,16 +26,13 @@ pub struct BoundKey {
     pub certificate: Vec<u8>,
 }
 
-/// What does not hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BindingError {
     /// Not a certificate of Ward.
     #[error("its certificate is malformed")]
     Malformed,
-    /// Of another identity.
     #[error("its certificate is not this node's")]
     Foreign,
-    /// Not by this authority.
     #[error("its certificate is not signed by the cluster's authority")]
     Authority,
     /// The node did not sign it.

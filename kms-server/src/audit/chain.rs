@@ -41,7 +41,6 @@ impl Digest {
 pub struct ChainHead {
     /// Its number; the first line of a node has 1, 0 means none.
     pub sequence: u64,
-    /// Its digest.
     pub hash: Digest,
 }
 

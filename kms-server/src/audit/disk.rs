@@ -7,14 +7,12 @@ use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Opens audit files.
 pub(super) trait Disk: Send {
     /// Opens `path` for writing, with mode 0600, making it durable as a name.
     /// With `truncate` it is emptied, else it is kept and must exist.
     fn open(&mut self, path: &Path, truncate: bool) -> io::Result<Box<dyn DiskFile>>;
 }
 
-/// An open audit file.
 pub(super) trait DiskFile: Send {
     /// Writes all of `bytes` at `offset`.
     fn write_at(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()>;
@@ -28,7 +26,6 @@ pub(super) trait DiskFile: Send {
     fn path_matches(&self) -> io::Result<bool>;
 }
 
-/// The operating system's.
 pub(super) struct OsDisk;
 
 impl Disk for OsDisk {

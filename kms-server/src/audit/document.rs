@@ -1,7 +1,8 @@
 //! The anchors document: what one node knows of every node's log by the replicated state.
 //!
-//! JSON, since auditors read it with their own tools (docs/keys/audit.md freezes it). A node answers it
-//! to auditors and keeps a copy beside its log, so that a stopped cluster can be checked too.
+//! JSON, since auditors read it with their own tools (docs/keys/audit.md freezes it). A node
+//! answers it to auditors and keeps a copy beside its log, so that a stopped cluster can be checked
+//! too.
 
 use envelope::id::ClusterId;
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,6 @@ use super::binding::BoundKey;
 use super::chain::{ChainHead, Digest};
 use crate::state::{Anchor, AuditAnchors};
 
-/// The document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnchorsDocument {
     /// The version of this form.
@@ -54,7 +54,6 @@ pub struct KeyView {
 /// A line that was recorded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnchorView {
-    /// Its number.
     pub sequence: u64,
     /// Its SHA-256, hex.
     pub hash: String,
@@ -102,7 +101,6 @@ impl AnchorsDocument {
         }
     }
 
-    /// Writes it.
     #[must_use]
     pub fn to_json(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("texts and numbers always serialize")

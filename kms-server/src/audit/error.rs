@@ -35,20 +35,16 @@ pub enum ScanError {
     /// The directory or a file cannot be read.
     #[error("cannot read {path}")]
     Read {
-        /// Which.
         path: PathBuf,
-        /// Why.
         #[source]
         source: io::Error,
     },
     /// A line that does not follow from the one before it.
     #[error("{path} line {line}: {problem}")]
     Broken {
-        /// The file.
         path: PathBuf,
         /// Counts from 1.
         line: u64,
-        /// What is wrong.
         problem: ChainProblem,
     },
 }

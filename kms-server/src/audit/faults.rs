@@ -14,7 +14,6 @@ pub(super) enum Fault {
     None,
     /// A write puts down this many bytes, then the disk is full.
     FullAfter(usize),
-    /// Syncs fail.
     Sync,
 }
 

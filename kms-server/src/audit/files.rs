@@ -13,9 +13,7 @@ use crate::audit::error::ScanError;
 
 /// A file with an intact chain.
 pub(super) struct Scanned {
-    /// Its last line.
     pub(super) head: ChainHead,
-    /// Its last checkpoint.
     pub(super) checkpoint: Option<ChainHead>,
     /// Bytes up to and with the last newline.
     pub(super) whole_bytes: u64,

@@ -18,7 +18,6 @@ use super::AuditError;
 /// Whose log it is; part of everything that is signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogName {
-    /// The cluster.
     pub cluster_id: ClusterId,
     /// The N of `node-N`.
     pub node: u64,
@@ -81,7 +80,6 @@ impl CheckpointKey {
         Ok(Self { pair, public, name })
     }
 
-    /// Its public half.
     pub(super) fn public(&self) -> &PublicKey {
         &self.public
     }

@@ -16,11 +16,9 @@ use crate::time::rfc3339;
 /// The version of the line format, in the first line of every file.
 pub(super) const FORMAT: u32 = 1;
 
-/// Why a file begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum FileStart {
-    /// The node's first file.
     New,
     /// The former file was full, or an hour old.
     Rotation,
@@ -85,11 +83,9 @@ pub(super) fn checkpoint(key: &CheckpointKey, time_ms: u64, head: &mut ChainHead
 
 /// What a checkpoint line says.
 pub(super) struct SignedPart<'a> {
-    /// The key it names.
     pub(super) key: [u8; 32],
     /// The line up to its signature.
     pub(super) signed: &'a [u8],
-    /// The signature.
     pub(super) signature: Vec<u8>,
 }
 
@@ -121,7 +117,6 @@ pub(super) fn removed_node(line: &[u8]) -> Option<u64> {
     is_removal.then_some(node)
 }
 
-/// Room for most lines.
 const LINE_BYTES_USUAL: usize = 1_024;
 const REMOVE_NODE: &str = "RemoveNode";
 /// The kind of a line that records a call.

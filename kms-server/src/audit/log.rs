@@ -58,11 +58,9 @@ pub(super) struct Settings {
 /// What may be in the current file after `bytes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Condition {
-    /// Nothing is there.
     Clean,
     /// Parts of a failed write may be there.
     Unsure,
-    /// A sync failed.
     Unsynced,
     /// The file is not at its path any more.
     Lost,
@@ -252,9 +250,7 @@ impl Log {
 
 /// Where the log continues after a start.
 enum Tail {
-    /// In the newest file.
     Append { path: PathBuf, found: Scanned },
-    /// In a new file.
     Begin { head: ChainHead, why: FileStart },
 }
 

@@ -30,9 +30,7 @@ pub struct AuditRecord {
     pub key_version: Option<KeyVersion>,
     /// How many items the call had.
     pub count: u32,
-    /// The encryption context, digested.
     pub context: Option<ContextDigest>,
-    /// How it ended.
     pub outcome: Outcome,
     /// The machine-readable reason where it was not allowed, such as `KEY_DISABLED`.
     pub reason: Option<String>,
@@ -45,7 +43,6 @@ pub struct AuditRecord {
     pub subject: Option<String>,
     /// How the directory of the login's provider names that person.
     pub account: Option<String>,
-    /// The policies that decided.
     pub policies: Vec<String>,
     /// The node's applied index when it was decided.
     pub applied_index: u64,
@@ -58,9 +55,7 @@ pub struct AuditRecord {
 pub struct TextPart {
     /// From 1 on.
     pub part: usize,
-    /// How many there are.
     pub parts: usize,
-    /// The text.
     pub text: String,
 }
 
@@ -127,7 +122,6 @@ impl AuditRecord {
     }
 }
 
-/// How a call ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
@@ -144,7 +138,6 @@ pub enum Outcome {
 pub struct ContextDigest([u8; 32]);
 
 impl ContextDigest {
-    /// Digests `context`.
     #[must_use]
     pub fn of(context: &EncryptionContext) -> Self {
         let digest = ring::digest::digest(&ring::digest::SHA256, &context.encode());

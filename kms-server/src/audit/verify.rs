@@ -27,11 +27,9 @@ pub struct LogReport {
     pub node: u64,
     /// How many files were read.
     pub files: u64,
-    /// How many lines.
     pub lines: u64,
     /// How many checkpoints with a good signature.
     pub checkpoints: u64,
-    /// The newest line.
     pub head: ChainHead,
     /// Up to which line a good checkpoint confirms the log.
     pub signed_to: u64,
@@ -41,7 +39,6 @@ pub struct LogReport {
     pub removed: Vec<u64>,
     /// Bytes after the last whole line of the newest file: a write that was never acknowledged.
     pub torn_bytes: u64,
-    /// The number of findings.
     pub findings_count: u64,
     /// The first findings.
     pub findings: Vec<Finding>,
@@ -56,11 +53,9 @@ pub struct Finding {
     pub line: u64,
     /// The record that is concerned.
     pub sequence: u64,
-    /// What differs.
     pub problem: Problem,
 }
 
-/// What can differ.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
     /// As a link of the chain.
@@ -92,16 +87,10 @@ pub enum Problem {
     Anchor(u64),
     /// The log ends before what was anchored.
     #[error("the log ends with record {end}, but record {anchored} was anchored: it was cut")]
-    Truncated {
-        /// The newest line.
-        end: u64,
-        /// The newest anchor.
-        anchored: u64,
-    },
+    Truncated { end: u64, anchored: u64 },
     /// An anchor names a line that the node has not signed: no leader anchors one.
     #[error("record {0} was anchored, but it is no checkpoint that this node signed")]
     AnchorUnsigned(u64),
-    /// Nothing confirms the log.
     #[error("the log has no valid anchor: it cannot be verified independently")]
     NotAnchored,
     /// When it was anchored, it had lost what was anchored before.
@@ -121,7 +110,6 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Verifies one log.
 pub struct LogVerifier {
     name: LogName,
     keys: Vec<PublicKey>,
@@ -203,7 +191,6 @@ impl LogVerifier {
         self.expired_before = expired.before_sequence;
     }
 
-    /// Begins the next file.
     pub fn begin_file(&mut self, name: &str) {
         if self.report.torn_bytes > 0 {
             let torn = self.report.torn_bytes;
@@ -246,7 +233,6 @@ impl LogVerifier {
         }
     }
 
-    /// Ends the file.
     pub fn end_file(&mut self) {
         self.report.torn_bytes += self.pending.len() as u64;
         self.pending.clear();
@@ -255,7 +241,6 @@ impl LogVerifier {
         self.line = 0;
     }
 
-    /// Ends the log.
     #[must_use]
     pub fn finish(mut self) -> LogReport {
         self.line = 0;

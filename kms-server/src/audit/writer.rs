@@ -26,7 +26,6 @@ pub struct AuditConfig {
     pub dir: PathBuf,
     /// The file of the signing key; made when missing, mode 0600.
     pub key: PathBuf,
-    /// Whose log it is.
     pub name: LogName,
 }
 
@@ -229,7 +228,6 @@ enum Job {
     Close(oneshot::Sender<()>),
 }
 
-/// The thread.
 struct Writer {
     log: Log,
     jobs: mpsc::Receiver<Job>,

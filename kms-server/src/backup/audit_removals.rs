@@ -23,7 +23,6 @@ pub(super) struct Removals {
 enum Step {
     /// Removes a listed file. Object Lock only hides it.
     Remove(String),
-    /// Removes a hidden file.
     RemoveHidden(String),
     /// Lists what is hidden of expired files.
     SearchExpired,

@@ -19,7 +19,6 @@ use crate::state::{BackupId, BackupRecord, Index};
 pub struct Backup {
     /// Its full backup's file.
     pub path: PathBuf,
-    /// That file.
     pub full: Inspected,
     /// The increments that follow it without a gap, in order.
     pub increments: Vec<(PathBuf, Inspected)>,

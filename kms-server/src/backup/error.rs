@@ -13,7 +13,6 @@ pub enum BackupError {
     /// It does not begin as one.
     #[error("this is no backup of Ward; name a .wbk file, or a folder that has one")]
     NotABackup,
-    /// It ends too early.
     #[error("the backup is cut off; copy it again, or use another one")]
     Cut,
     /// A digest, the signature or the encryption does not match.
@@ -23,12 +22,7 @@ pub enum BackupError {
     #[error(
         "the backup has format {found}, this program knows up to {known}: run the newer version"
     )]
-    Newer {
-        /// What it says.
-        found: u32,
-        /// What is understood.
-        known: u32,
-    },
+    Newer { found: u32, known: u32 },
     /// An increment was named instead of its backup.
     #[error("this is an increment; name the .wbk file next to it, or the folder")]
     Increment,
@@ -71,7 +65,6 @@ pub enum BackupError {
 }
 
 impl BackupError {
-    /// The machine-readable reason.
     #[must_use]
     pub fn reason(&self) -> Reason {
         match self {

@@ -70,9 +70,7 @@ pub struct SealSummary {
 pub struct Manifest {
     /// The cluster, as in the header.
     pub cluster_id: String,
-    /// As in the header.
     pub index: u64,
-    /// As in the header.
     pub created_ms: u64,
     /// The keys in this file.
     pub keys: u64,

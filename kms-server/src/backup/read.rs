@@ -18,9 +18,7 @@ use crate::state::{FORMAT_VERSION, RecordPath};
 pub struct Inspected {
     /// What it says before its body.
     pub header: Header,
-    /// What is signed.
     pub manifest: Manifest,
-    /// Its size.
     pub bytes: u64,
 }
 

@@ -16,7 +16,6 @@ use std::sync::Arc;
 use archive::reader::{S3Store, S3Upload, Store, StoreSettings};
 use sys::durable::SyncingWriter;
 
-/// A target, as configured.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TargetSettings {
     /// A folder that exists, usually on another host's disk.

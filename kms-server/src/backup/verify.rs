@@ -10,7 +10,6 @@ use crate::ca::Authority;
 use crate::seal::{KeyRing, RootKey};
 use crate::state::{ClusterRecord, Record, Sealed};
 
-/// What a verification found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Verified {
     /// How many key versions were opened; all that were tried.

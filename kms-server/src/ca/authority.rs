@@ -39,7 +39,6 @@ pub struct Marks {
 /// A certificate that was issued, with what the state records of it.
 #[derive(Clone, Debug)]
 pub struct Issued {
-    /// The certificate.
     pub der: CertificateDer<'static>,
     /// Random, 16 bytes.
     pub serial: [u8; 16],
@@ -100,7 +99,6 @@ impl Authority {
         })
     }
 
-    /// The authority's own certificate.
     #[must_use]
     pub fn certificate(&self) -> &CertificateDer<'static> {
         &self.certificate

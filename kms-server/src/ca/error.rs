@@ -1,6 +1,5 @@
 //! Why the authority refuses.
 
-/// Why the authority refuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CaError {
     /// Not a PKCS#10 request, or one beyond the limit.
@@ -12,7 +11,6 @@ pub enum CaError {
     /// The sender does not hold the private key.
     #[error("the request is not signed by its own key; sign it with the key it names")]
     Possession,
-    /// Another cluster's identity.
     #[error("the identity belongs to another trust domain than this authority")]
     TrustDomain,
     /// The trust domain is not valid in a URI.

@@ -9,13 +9,11 @@ use crate::backup::TargetSettings;
 /// Where backups are written, and when.
 #[derive(Clone, Debug)]
 pub struct BackupSchedule {
-    /// Where.
     pub target: TargetSettings,
     /// Between two full backups.
     pub every: Duration,
     /// Between two checks for changes.
     pub increment: Duration,
-    /// Of backups.
     pub retention: Duration,
     /// Of copies of audit files.
     pub audit_retention: Duration,

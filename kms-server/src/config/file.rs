@@ -8,11 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::ConfigError;
 use crate::seal::TokenSettings;
 
-/// The whole file.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConfigFile {
-    /// The node's data directory.
     pub data_dir: PathBuf,
     /// Whether the whole cluster runs on one machine and belongs to one person, as under `ward up`:
     /// a service in use is then changed without a second operator.
@@ -40,15 +38,11 @@ pub struct ConfigFile {
     pub peers: Vec<PeerSection>,
 }
 
-/// What a node binds.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ListenSection {
-    /// Clients.
     pub api: String,
-    /// Other nodes.
     pub peer: String,
-    /// Joiners.
     pub join: String,
     /// Health and metrics.
     pub ops: String,
@@ -58,11 +52,8 @@ pub struct ListenSection {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdvertiseSection {
-    /// For clients.
     pub api: Option<String>,
-    /// For other nodes.
     pub peer: Option<String>,
-    /// For joiners.
     pub join: Option<String>,
 }
 
@@ -112,7 +103,6 @@ pub struct MembershipSection {
     pub steady_s: Option<u64>,
 }
 
-/// Settings of the log.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogSection {

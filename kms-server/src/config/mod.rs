@@ -26,9 +26,7 @@ use crate::state::{Addresses, DESTRUCTION_WAIT_MIN_S};
 /// A node's settings, checked.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The node's data directory.
     pub data_dir: PathBuf,
-    /// What it binds.
     pub listen: Listen,
     /// The addresses for others, where they differ from those that it binds.
     pub advertise: Advertise,
@@ -66,11 +64,8 @@ pub struct Listen {
 /// What is announced to others instead of the bound address.
 #[derive(Clone, Debug, Default)]
 pub struct Advertise {
-    /// For clients.
     pub api: Option<HostPort>,
-    /// For other nodes.
     pub peer: Option<HostPort>,
-    /// For joiners.
     pub join: Option<HostPort>,
 }
 
@@ -89,16 +84,13 @@ pub enum ConfigError {
     /// The file cannot be read.
     #[error("the configuration {path} cannot be read: check that it exists and its owner")]
     Read {
-        /// Which file.
         path: PathBuf,
-        /// What the system said.
         #[source]
         source: std::io::Error,
     },
     /// The text is not what a node understands.
     #[error("the configuration {path} is not understood: {detail}")]
     Syntax {
-        /// Which file.
         path: PathBuf,
         /// Line, column and what was expected.
         detail: String,
@@ -124,34 +116,19 @@ pub enum ConfigError {
     },
     /// A learner would never vote.
     #[error("membership.steady_s is {found}: set it to at most {max} seconds, or leave it out")]
-    PromotionDelay {
-        /// What is written.
-        found: u64,
-        /// The most.
-        max: u64,
-    },
+    PromotionDelay { found: u64, max: u64 },
     /// Snapshots all the time, or hardly ever.
     #[error(
         "log.snapshot_entries is {found}: set it to {min} at least and {max} at most, or leave it out"
     )]
-    SnapshotEntries {
-        /// What is written.
-        found: u64,
-        /// The least.
-        min: u64,
-        /// The most.
-        max: u64,
-    },
-    /// The schedule of backups.
+    SnapshotEntries { found: u64, min: u64, max: u64 },
     #[error("[backup]: {detail}")]
     Backup {
         /// What is wrong, and what to do.
         detail: String,
     },
-    /// An address is malformed.
     #[error("the configuration's {field} is not usable")]
     Address {
-        /// Which entry.
         field: &'static str,
         /// What is wrong with it.
         #[source]

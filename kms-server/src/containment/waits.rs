@@ -12,7 +12,6 @@ use crate::state::{ALLOWANCE_DEFAULT_S, IdentityState, Index, RevokedGateway, Ro
 /// A gateway that an order waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pending {
-    /// Its id.
     pub(crate) gateway_id: String,
     /// After so long it can no longer forward.
     pub(crate) remaining: Duration,

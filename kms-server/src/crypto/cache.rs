@@ -69,7 +69,6 @@ impl Cache {
         }
     }
 
-    /// Wipes everything.
     pub(super) fn clear(&mut self) {
         self.entries.clear();
         self.by_age.clear();

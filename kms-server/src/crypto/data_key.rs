@@ -17,9 +17,7 @@ use crate::policy::{Action, Authorized};
 /// What a data key is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DataKeyKind {
-    /// Objects of an archive.
     Object,
-    /// One stand-alone stream.
     Stream,
 }
 
@@ -50,9 +48,7 @@ impl DataKeyKind {
 pub struct DataKey {
     /// Its id, also in the context.
     pub id: DataKeyId,
-    /// The key.
     pub plaintext: SecretKey,
-    /// The blob.
     pub wrapped: Vec<u8>,
     /// The whole context it is wrapped under.
     pub context: EncryptionContext,
@@ -62,7 +58,6 @@ pub struct DataKey {
 pub struct WrappedDataKey {
     /// Its id, also in the context.
     pub id: DataKeyId,
-    /// The blob.
     pub wrapped: Vec<u8>,
     /// The whole context it is wrapped under.
     pub context: EncryptionContext,
@@ -72,7 +67,6 @@ pub struct WrappedDataKey {
 pub struct UnwrappedDataKey {
     /// Its id, as its context says.
     pub id: DataKeyId,
-    /// The key.
     pub plaintext: SecretKey,
 }
 

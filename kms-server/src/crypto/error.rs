@@ -19,19 +19,13 @@ pub enum CryptoError {
     VerifyFailed,
     /// The key is of another type than the verb needs.
     #[error("this key is for {}, nothing else; use one made with a fitting type", usage.description())]
-    KeyUsage {
-        /// What it is for.
-        usage: KeyUsage,
-    },
+    KeyUsage { usage: KeyUsage },
     /// A message beyond what is signed or authenticated.
     #[error("a message has at most {MESSAGE_BYTES_MAX} bytes; pass a digest of it instead", MESSAGE_BYTES_MAX = super::MESSAGE_BYTES_MAX)]
     MessageTooLong,
     /// More random bytes than are made at once, or none.
     #[error("{requested} random bytes were asked for; ask for 1 to {RANDOM_BYTES_MAX}", RANDOM_BYTES_MAX = super::RANDOM_BYTES_MAX)]
-    RandomCount {
-        /// How many.
-        requested: u32,
-    },
+    RandomCount { requested: u32 },
     /// The operating system has no random bytes.
     #[error("the operating system of this node gives no random bytes; ask another node")]
     NoRandom,
@@ -48,10 +42,7 @@ pub enum CryptoError {
     ContextMoved,
     /// Too many data keys at once, or none.
     #[error("{requested} data keys were asked for; ask for 1 to {DATA_KEYS_MAX}", DATA_KEYS_MAX = super::DATA_KEYS_MAX)]
-    Count {
-        /// How many.
-        requested: u32,
-    },
+    Count { requested: u32 },
     /// An unknown kind of data key.
     #[error("a data key is for `object` or `stream`")]
     Kind,
@@ -61,11 +52,8 @@ pub enum CryptoError {
     /// The stored material of a key does not open: the state is at fault, not the request.
     #[error("version {version} of key {key_id} does not open; restore the state of this node")]
     Material {
-        /// The key.
         key_id: KeyId,
-        /// Its version.
         version: u32,
-        /// Why.
         #[source]
         source: RecordError,
     },

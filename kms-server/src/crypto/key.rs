@@ -12,7 +12,6 @@ use crate::state::{KeyType, Sealed};
 pub struct KeyHandle<'a> {
     /// The key's name, which authorization speaks about.
     pub name: &'a str,
-    /// The key.
     pub key_id: KeyId,
     /// What kind of key it is; material of another type does not open.
     pub key_type: KeyType,
@@ -20,7 +19,6 @@ pub struct KeyHandle<'a> {
     pub version: KeyVersion,
     /// The key's epoch; cached material of another epoch is not found.
     pub epoch: u64,
-    /// The version's sealed record.
     pub sealed: &'a Sealed,
     /// The device whose key it is.
     pub device: Option<&'a str>,

@@ -67,7 +67,6 @@ impl KeyMaterial {
         }
     }
 
-    /// What it is for.
     pub(super) fn usage(&self) -> KeyUsage {
         match self {
             Self::Aes256Gcm(_) => KeyUsage::EncryptDecrypt,
@@ -76,7 +75,6 @@ impl KeyMaterial {
         }
     }
 
-    /// The key that encrypts.
     pub(super) fn cipher(&self) -> Result<&SecretKey, CryptoError> {
         match self {
             Self::Aes256Gcm(secret) => Ok(secret),
@@ -84,7 +82,6 @@ impl KeyMaterial {
         }
     }
 
-    /// The key that authenticates.
     pub(super) fn mac(&self) -> Result<&SecretKey, CryptoError> {
         match self {
             Self::HmacSha256(secret) => Ok(secret),

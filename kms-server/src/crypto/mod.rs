@@ -86,7 +86,6 @@ impl CryptoEngine {
         }
     }
 
-    /// Wipes every unwrapped key.
     pub(crate) fn clear_cache(&self) {
         self.cache().clear();
     }

@@ -17,11 +17,9 @@ pub struct Source<'a> {
     pub key: KeyHandle<'a>,
     /// What the blob was sealed under.
     pub context: &'a EncryptionContext,
-    /// The blob.
     pub blob: &'a [u8],
 }
 
-/// Where it goes.
 pub struct Destination<'a> {
     /// The proof for `ReEncryptTo` on the key.
     pub authorized: &'a Authorized,

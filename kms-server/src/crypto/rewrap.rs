@@ -12,9 +12,7 @@ use crate::policy::{Action, Authorized};
 
 /// A wrapped data key, and the version of the key that it names.
 pub struct Wrapped<'a> {
-    /// That version.
     pub key: KeyHandle<'a>,
-    /// The ciphertext blob.
     pub blob: &'a [u8],
 }
 

@@ -43,7 +43,6 @@ pub(crate) type Incoming = ReceiverStream<io::Result<Connection>>;
 pub(crate) struct Acceptor {
     /// Names it in the log.
     pub(crate) name: &'static str,
-    /// The bound port.
     pub(crate) listener: TcpListener,
     /// Read at each handshake, so that the next one uses a renewed certificate.
     pub(crate) config: Arc<ArcSwap<ServerConfig>>,
@@ -131,7 +130,6 @@ impl Acceptor {
     }
 }
 
-/// Limits the handshakes.
 struct HandshakeLimiter {
     rate: DefaultDirectRateLimiter,
     running: KeyedLimiter<IpAddr>,

@@ -12,7 +12,6 @@ use crate::limits::LISTEN_BACKLOG;
 
 /// A bound port, not yet served.
 pub(crate) struct Bound {
-    /// The listening socket.
     pub(crate) listener: TcpListener,
     /// The requested address, with the port that the system chose.
     pub(crate) address: HostPort,
@@ -23,7 +22,6 @@ pub(crate) struct Bound {
 pub(crate) struct BindError {
     /// `api`, `peer`, `join` or `ops`.
     pub(crate) listener: &'static str,
-    /// The requested address.
     pub(crate) address: HostPort,
     /// The system's error: `AddrInUse` when another process has the port.
     pub(crate) source: io::Error,

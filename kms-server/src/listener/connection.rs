@@ -25,7 +25,6 @@ pub(crate) struct Connection {
 /// The other side. Every request of the connection has a copy in its extensions.
 #[derive(Clone, Debug)]
 pub(crate) struct PeerInfo {
-    /// Its address.
     pub(crate) address: SocketAddr,
     /// Its verified certificate; none on the join listener.
     pub(crate) certificate: Option<Arc<CertificateInfo>>,

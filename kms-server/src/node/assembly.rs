@@ -43,7 +43,6 @@ use net::limiter::KeyedLimiter;
 
 /// A node whose parts are connected.
 pub(super) struct NodeParts {
-    /// What handlers work with.
     pub(super) node: Arc<NodeContext>,
     /// What the listeners present and demand.
     pub(super) configs: Arc<TlsConfigs>,

@@ -15,7 +15,6 @@ use crate::raft::{OpenError, StopError};
 /// Why a node could not be made, joined or run.
 #[derive(Debug, Error)]
 pub enum NodeError {
-    /// The settings are wrong.
     #[error("the node's settings are refused")]
     Config(#[from] ConfigError),
     /// A listener's port is taken.
@@ -25,7 +24,6 @@ pub enum NodeError {
     PortInUse {
         /// `api`, `peer`, `join` or `ops`.
         listener: &'static str,
-        /// What was asked for.
         address: HostPort,
     },
     /// A listener cannot be bound for another reason.
@@ -35,47 +33,32 @@ pub enum NodeError {
     Bind {
         /// `api`, `peer`, `join` or `ops`.
         listener: &'static str,
-        /// What was asked for.
         address: HostPort,
-        /// What the system said.
         #[source]
         source: std::io::Error,
     },
     /// The directory was written by a newer Ward.
     #[error("{path} has format {found}, this program knows up to {known}: run the newer version")]
     VersionNewer {
-        /// Which file or directory.
         path: PathBuf,
-        /// What it says.
         found: u32,
-        /// What is understood.
         known: u32,
     },
     /// The directory is no node's yet.
     #[error("{path} belongs to no cluster yet: initialise it or join it first")]
-    NotInitialised {
-        /// The data directory.
-        path: PathBuf,
-    },
+    NotInitialised { path: PathBuf },
     /// The directory belongs to a node already.
     #[error("{path} belongs to a cluster already: choose an empty directory")]
-    AlreadyInitialised {
-        /// The data directory.
-        path: PathBuf,
-    },
+    AlreadyInitialised { path: PathBuf },
     /// The cluster has removed this node.
     #[error(
         "this node was removed from its cluster and takes no part any more: set {path} aside, or \
          delete it, before a node joins here with a new token"
     )]
-    Removed {
-        /// The data directory.
-        path: PathBuf,
-    },
+    Removed { path: PathBuf },
     /// A file of the node cannot be read, written or understood.
     #[error("{path} {what}")]
     File {
-        /// Which file.
         path: PathBuf,
         /// What was tried, and what to do.
         what: &'static str,
@@ -85,14 +68,10 @@ pub enum NodeError {
     },
     /// Another process runs in the directory.
     #[error("{path} is in use by another process: stop that node first")]
-    Locked {
-        /// The data directory.
-        path: PathBuf,
-    },
+    Locked { path: PathBuf },
     /// The identity's files, or a member that was asked.
     #[error(transparent)]
     Client(#[from] common::error::Error),
-    /// The seal's secret.
     #[error(transparent)]
     Seal(#[from] crate::seal::SealError),
     /// The backup that is restored.
@@ -104,19 +83,15 @@ pub enum NodeError {
     /// The authority, or a signing request.
     #[error(transparent)]
     Ca(#[from] crate::ca::CaError),
-    /// The audit log.
     #[error(transparent)]
     Audit(#[from] crate::audit::AuditError),
-    /// The built-in policies.
     #[error("the built-in policies are refused")]
     Policy(#[source] crate::policy::PolicyError),
-    /// The replicated state.
     #[error(transparent)]
     Open(#[from] crate::raft::OpenError),
     /// The replica ended by itself while the node ran.
     #[error("the node cannot continue")]
     Stopped(#[from] crate::raft::StopError),
-    /// The cluster's first command.
     #[error("the cluster cannot be initialised")]
     Begin(#[source] crate::raft::ProposeError),
     /// The signals or the supervisor's pipe cannot be taken over.
@@ -124,10 +99,7 @@ pub enum NodeError {
     Shutdown(#[source] std::io::Error),
     /// A listener's server ended by itself.
     #[error("the {listener} listener failed")]
-    Serve {
-        /// Which.
-        listener: &'static str,
-    },
+    Serve { listener: &'static str },
 }
 
 /// A file that the file system refused.
@@ -164,7 +136,6 @@ impl NodeError {
         source.downcast_ref().map(std::io::Error::kind)
     }
 
-    /// The machine-readable reason.
     #[must_use]
     pub fn reason(&self) -> Reason {
         match self {

@@ -13,12 +13,9 @@ use serde::{Deserialize, Serialize};
 use crate::node::NodeError;
 use crate::state::NodeId;
 
-/// Whose directory it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct IdentityFile {
-    /// The cluster.
     pub(crate) cluster_id: ClusterId,
-    /// The node.
     pub(crate) node_id: NodeId,
     /// Whether its log ever held anything.
     pub(crate) initialised: bool,
@@ -41,7 +38,6 @@ struct Text {
 /// The identity that the cluster issued to the node of a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IssuedIdentity {
-    /// Its member id.
     pub node_id: u64,
     /// Whether the node knows that it was removed since.
     pub removed: bool,

@@ -23,11 +23,9 @@ pub struct InitOptions {
     pub config: Config,
     /// The SPIFFE trust domain, such as `ward.local`.
     pub trust_domain: String,
-    /// The first operator.
     pub operator: Operator,
 }
 
-/// The first operator.
 #[derive(Debug)]
 pub struct Operator {
     /// The `<id>` of `spiffe://<trust domain>/operator/<id>`.
@@ -36,7 +34,6 @@ pub struct Operator {
     pub csr_der: Vec<u8>,
 }
 
-/// What [`init`] made.
 #[derive(Debug)]
 pub struct Initialized {
     /// The new cluster, lower-case hex.

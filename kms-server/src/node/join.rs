@@ -11,7 +11,6 @@ use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 use crate::state::NodeId;
 
-/// What [`join`] was given.
 #[derive(Debug)]
 pub struct Joined {
     /// The cluster, lower-case hex.

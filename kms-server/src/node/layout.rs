@@ -28,7 +28,6 @@ impl Layout {
             .map_err(|error| file_error(self.root.clone(), "cannot be made", error))
     }
 
-    /// The directory itself.
     pub(crate) fn root(&self) -> &Path {
         &self.root
     }
@@ -38,7 +37,6 @@ impl Layout {
         self.root.join("tls")
     }
 
-    /// The audit log.
     pub(crate) fn audit(&self) -> PathBuf {
         self.root.join("audit")
     }

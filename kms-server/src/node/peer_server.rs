@@ -23,7 +23,6 @@ use crate::node::key_peer_server::KeyPeer;
 use crate::node::peer_handler::Handler;
 use crate::raft::peer::PeerIdentity;
 
-/// Serves peers until `stop`.
 pub(super) async fn serve_peers(
     node: Arc<NodeContext>,
     known: Arc<dyn KnownPeers>,

@@ -22,7 +22,6 @@ pub struct RestoreOptions {
     /// The settings of the first node. If they name a file seal and no seal of the backup opens
     /// here, that file becomes a seal; it is made when it does not exist.
     pub config: Config,
-    /// The backup.
     pub backup: Backup,
     /// The secret of one of its seals.
     pub secret: SealSecret,
@@ -34,12 +33,10 @@ pub struct RestoreOptions {
     pub generation_min: Generation,
 }
 
-/// What [`restore`] made.
 #[derive(Debug)]
 pub struct Restored {
     /// The cluster, its node and its operator.
     pub initialized: Initialized,
-    /// The new generation.
     pub generation: Generation,
     /// The last index that the backup had. Later writes are lost.
     pub index: u64,
@@ -47,7 +44,6 @@ pub struct Restored {
     pub time_ms: u64,
     /// How many keys it has.
     pub keys: u64,
-    /// How many devices.
     pub devices: u64,
     /// The name of the file seal that was added, if one was.
     pub added_seal: Option<String>,

@@ -21,7 +21,6 @@ use crate::node::listeners::Listeners;
 use crate::node::pages::Ops;
 use crate::node::peer_server::serve_peers;
 
-/// The listeners, served.
 pub(super) struct RunningServers {
     /// Clients and joiners: drained first. The accept loops are included, so that a stopped node
     /// has no open port.
@@ -32,7 +31,6 @@ pub(super) struct RunningServers {
 }
 
 impl RunningServers {
-    /// Serves all four.
     pub(super) fn start(assembled: &NodeParts, listeners: Listeners, ops: Ops) -> Self {
         let (node, configs) = (&assembled.node, &assembled.configs);
         let stop_inner = CancellationToken::new();

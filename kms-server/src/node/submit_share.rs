@@ -26,14 +26,12 @@ use crate::raft::Member;
 use crate::seal::Share;
 use crate::state::Addresses;
 
-/// How far unsealing is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnsealProgress {
     /// The member that collects the shares.
     pub collector: u64,
     /// How many it has, this one included.
     pub received: u32,
-    /// How many it needs.
     pub threshold: u32,
     /// Until it wipes them.
     pub expires_in: Duration,

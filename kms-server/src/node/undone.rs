@@ -33,11 +33,8 @@ pub struct UndoneChange {
     pub applied_index: u64,
     /// RFC 3339.
     pub time: String,
-    /// Who made it.
     pub principal: String,
-    /// What was done.
     pub action: String,
-    /// To what.
     pub resource: String,
     /// The record's details; may be empty.
     pub order: String,
@@ -48,7 +45,6 @@ pub struct UndoneChange {
 /// What was read of one node's log.
 #[derive(Debug, Default, Serialize)]
 pub struct ReadLog {
-    /// Its folder.
     pub folder: PathBuf,
     /// The time of its last record; none if it has none.
     pub through: Option<String>,

@@ -43,7 +43,6 @@ enum Kind {
     Change,
     /// What the reader of an archive declares.
     Read,
-    /// None of these.
     Other,
 }
 
@@ -62,17 +61,12 @@ actions! {
     GenerateDataKeyWithoutPlaintext, Use;
     /// Opens a wrapped data key.
     UnwrapDataKey, Use;
-    /// Signs a message.
     Sign, Other;
-    /// Verifies a signature.
     Verify, Other;
     /// Makes a message authentication code.
     GenerateMac, Other;
-    /// Verifies such a code.
     VerifyMac, Other;
-    /// Returns random bytes.
     GenerateRandom, Other;
-    /// Makes a key.
     CreateKey, Change;
     /// Makes a new primary version.
     RotateKey, Change;
@@ -96,37 +90,26 @@ actions! {
     ImportKey, Change;
     /// Gives an alias to a key, or moves it to another key.
     PutAlias, Change;
-    /// Deletes an alias.
     DeleteAlias, Change;
-    /// Describes one key.
     DescribeKey, Other;
-    /// Returns a public key.
     GetPublicKey, Other;
-    /// Lists all keys.
     ListKeys, Other;
-    /// Lists all aliases.
     ListAliases, Other;
     /// Adds a device to the inventory.
     EnrollDevice, Change;
-    /// Describes one device.
     DescribeDevice, Other;
-    /// Lists all devices.
     ListDevices, Other;
     /// Issues a certificate to the caller itself.
     RenewCertificate, Other;
     /// Issues a certificate for a device on whose behalf the caller acts.
     IssueDeviceCertificate, Other;
-    /// Invites a new identity.
     CreateJoinToken, Change;
     /// Removes a node from the cluster.
     RemoveNode, Change;
-    /// Lets another node lead.
     TransferLeadership, Other;
     /// Records where a gateway is.
     AnnounceGateway, Other;
-    /// Describes nodes and gateways.
     GetClusterStatus, Other;
-    /// Streams changes.
     Watch, Other;
     /// Orders how far a device is contained.
     ContainDevice, Other;
@@ -144,17 +127,13 @@ actions! {
     RenewLease, Other;
     /// Records that a gateway executed an order.
     AcknowledgeContainment, Other;
-    /// Reads the audit logs.
     ReadAudit, Other;
     /// Writes or replaces a policy.
     PutPolicy, Change;
-    /// Lists the stored policies.
     ReadPolicies, Other;
     /// Sets the quota of an identity or a role.
     PutQuota, Change;
-    /// Deletes a quota.
     DeleteQuota, Change;
-    /// Lists the quotas.
     ReadQuotas, Other;
     /// Lists requests that wait for a second operator.
     ReadApprovals, Other;
@@ -162,11 +141,9 @@ actions! {
     ApproveRequest, Other;
     /// Rejects a request that waits for a second operator.
     RejectRequest, Other;
-    /// Deletes a policy.
     DeletePolicy, Change;
     /// Permits plaintext flows of a device for a limited time.
     OrderPlain, Change;
-    /// Ends that early.
     EndPlain, Other;
     /// Lets gateways move archived data keys to newer versions of a key.
     StartRewrap, Change;
@@ -182,11 +159,9 @@ actions! {
     AnchorArchive, Other;
     /// Lists the seals, and the progress of a rotation.
     ReadSeals, Other;
-    /// Prepares a seal.
     AddSeal, Change;
     /// Proves a seal, which makes a prepared one count.
     ProveSeal, Other;
-    /// Removes a seal.
     RemoveSeal, Change;
     /// Rotates the term key, or the root key too.
     RotateKeyRing, Change;
@@ -194,17 +169,13 @@ actions! {
     SealCluster, Other;
     /// Lets keys be used again.
     UnsealCluster, Change;
-    /// Sends a backup.
     SaveBackup, Other;
-    /// Lists the backups.
     ReadBackups, Other;
     /// Records that a backup was verified.
     ConfirmBackup, Other;
-    /// Deletes a backup.
     DeleteBackup, Change;
     /// Schedules the destruction of a key or version.
     ScheduleDestruction, Change;
-    /// Cancels that.
     CancelDestruction, Other;
     /// Reports how far a key is destroyed.
     ReadDestructions, Other;
@@ -216,7 +187,6 @@ actions! {
     PutServices, Change;
     /// Changes the server or the profile of a service that has routes.
     RedirectService, Change;
-    /// Lists routes and services.
     ReadRoutes, Other;
     /// Sends a gateway its routes, and records what it has made of them.
     FollowRoutes, Other;

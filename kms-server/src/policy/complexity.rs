@@ -5,7 +5,6 @@
 /// Why a text is not passed to the parser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TooComplex {
-    /// Brackets in brackets.
     #[error("line {line}: brackets are nested more than {DEPTH_MAX} deep; write several policies")]
     Nested {
         /// Where the limit was passed.

@@ -32,7 +32,6 @@ impl Authorized {
         }
     }
 
-    /// What was permitted.
     #[must_use]
     pub fn action(&self) -> Action {
         self.action
@@ -63,22 +62,18 @@ impl Authorized {
     }
 }
 
-/// A refusal.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{action} is not allowed: {because}")]
 pub struct Denied {
-    /// What was asked for.
     pub action: Action,
     /// The policies that forbid it, sorted; empty where none permits it.
     pub policies: Arc<[String]>,
-    /// Why.
     pub because: DenialReason,
 }
 
 /// Why a request was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DenialReason {
-    /// Nothing permits it.
     #[error("no policy permits it to this identity")]
     NoPolicy,
     /// A policy forbids it, whatever others permit.

@@ -77,7 +77,6 @@ impl Engine {
         Ok(())
     }
 
-    /// The current set.
     pub fn with_current<T>(&self, read: impl FnOnce(&PolicySet) -> T) -> T {
         read(&self.current.load().set)
     }
@@ -142,7 +141,6 @@ impl Engine {
         self.authorize(&request).is_ok()
     }
 
-    /// Decides without the cache.
     fn decide(&self, set: &PolicySet, request: &Request<'_>) -> CachedDecision {
         let evaluate = |request: &Request<'_>| self.evaluate(set, request);
         if request.action == Action::ReadSecret {

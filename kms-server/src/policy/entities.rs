@@ -15,7 +15,6 @@ use super::request::{
 use super::{DenialReason, DeviceRef, PolicySet, Principal};
 use crate::time::rfc3339;
 
-/// A request for Cedar.
 pub(super) struct CedarRequest {
     pub(super) request: cedar_policy::Request,
     pub(super) entities: Entities,

@@ -66,9 +66,7 @@ impl ParsedFile {
 /// What is checked of added policies beside the schema.
 #[derive(Clone, Copy)]
 pub(super) enum AddedChecks {
-    /// Warnings and names too.
     New,
-    /// Nothing.
     Stored,
 }
 

@@ -3,7 +3,6 @@
 
 use cedar_policy::Policy;
 
-/// See the module.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct RelevantAttributes {
     /// The clock, so that a decision is valid only for a time.
@@ -47,7 +46,6 @@ impl RelevantAttributes {
         relevance
     }
 
-    /// What either depends on.
     pub(super) fn and(self, other: Self) -> Self {
         Self {
             clock: self.clock || other.clock,

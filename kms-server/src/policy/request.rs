@@ -9,15 +9,10 @@ use crate::state::{Labels, OperatorRoles};
 /// A request to the [`Engine`](super::Engine).
 #[derive(Clone, Copy)]
 pub struct Request<'a> {
-    /// Who asks.
     pub principal: &'a Principal,
-    /// For what.
     pub action: Action,
-    /// On what.
     pub resource: Resource<'a>,
-    /// What is asked.
     pub facts: RequestAttributes<'a>,
-    /// Clock and approval.
     pub circumstances: RequestEnvironment,
 }
 
@@ -33,22 +28,18 @@ pub struct RequestEnvironment {
 /// An identity, from the certificate and the state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Principal {
-    /// What it is.
     pub kind: PrincipalKind,
     /// Its id within its kind.
     pub id: String,
 }
 
-/// What an identity is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum PrincipalKind {
     /// A member of the cluster.
     Node,
     /// A gateway; the role is known once it has announced itself.
     Gateway(Option<GatewayRole>),
-    /// A device.
     Device,
-    /// An application.
     App,
     /// An operator, with their roles.
     Operator(OperatorRoles),
@@ -73,7 +64,6 @@ impl GatewayRole {
         }
     }
 
-    /// Reads what [`name`](Self::name) writes.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         match name {
@@ -84,18 +74,15 @@ impl GatewayRole {
     }
 }
 
-/// What is acted on.
 #[derive(Clone, Copy, Debug)]
 pub enum Resource<'a> {
     /// What is neither a key nor a device.
     Cluster,
     /// A key that exists or is to be made.
     Key {
-        /// Its name.
         name: &'a str,
         /// Its device, for `device/<id>`.
         device: Option<DeviceRef<'a>>,
-        /// Its labels.
         labels: Option<&'a Labels>,
     },
     /// A device that exists or is to be enrolled.
@@ -127,7 +114,6 @@ impl<'a> Resource<'a> {
 /// What policies see of a device.
 #[derive(Clone, Copy, Debug)]
 pub struct DeviceRef<'a> {
-    /// Its id.
     pub id: &'a str,
     /// The edge gateway that acts on its behalf; `None` means any.
     pub gateway: Option<&'a str>,
@@ -136,7 +122,6 @@ pub struct DeviceRef<'a> {
 /// What else policies see of a request.
 #[derive(Clone, Copy)]
 pub enum RequestAttributes<'a> {
-    /// Nothing.
     None,
     /// A use of a key.
     Use {
@@ -145,19 +130,16 @@ pub enum RequestAttributes<'a> {
         /// How many data keys are asked for; 1 elsewhere.
         count: u32,
     },
-    /// An invitation.
     Invite {
         /// The role of the identity invited.
         role: &'a str,
     },
     /// A read or write of documents.
     Document {
-        /// Their kind.
         kind: &'a str,
     },
     /// A reading or change of a secret.
     Secret {
-        /// Its name.
         name: &'a str,
         /// Why it is read; none for a change.
         reason: Option<&'a str>,

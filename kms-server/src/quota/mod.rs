@@ -53,10 +53,8 @@ fn makes(action: Action) -> bool {
     )
 }
 
-/// A refusal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Exceeded {
-    /// This much was used.
     Used {
         /// The limit that is free again last.
         limit: QuotaLimit,
@@ -116,7 +114,6 @@ impl Quotas {
     }
 }
 
-/// What one identity used.
 #[derive(Default)]
 struct IdentityUsage(Vec<(QuotaLimit, Window)>);
 

@@ -8,9 +8,7 @@ use crate::raft::TypeConfig;
 /// Stored with the records, in the same transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AppliedPosition {
-    /// The last applied entry.
     pub(crate) log_id: Option<LogIdOf<TypeConfig>>,
-    /// The last applied membership.
     pub(crate) membership: StoredMembershipOf<TypeConfig>,
 }
 

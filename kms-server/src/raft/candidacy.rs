@@ -38,7 +38,6 @@ impl State {
 }
 
 impl Candidacy {
-    /// Before Raft runs.
     pub(super) fn new(raft: RaftHandle, sealed: bool) -> Self {
         let state = State {
             torn: false,

@@ -13,7 +13,6 @@ use crate::state::NodeId;
 /// What a replica is opened with.
 #[derive(Clone)]
 pub struct ReplicaConfig {
-    /// This node.
     pub node_id: NodeId,
     /// The node's data directory; `log/`, `log.floor`, `log.torn`, `state/`, `state.boot` and
     /// `snapshots/` in it are the replica's.
@@ -22,7 +21,6 @@ pub struct ReplicaConfig {
     pub member: Member,
     /// Where peers may be reached when the address in the membership does not answer.
     pub hints: BTreeMap<NodeId, String>,
-    /// Makes connections to peers.
     pub connector: Arc<dyn PeerConnector>,
     /// Whether the identity file says that this node's log ever held anything.
     pub initialised: bool,

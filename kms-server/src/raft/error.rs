@@ -15,7 +15,6 @@ pub enum OpenError {
          new token; `ward up` joins it by itself when it starts"
     )]
     LogShortened {
-        /// Which node.
         node: NodeId,
         /// What was expected and found.
         detail: String,
@@ -23,31 +22,19 @@ pub enum OpenError {
     /// Written by a newer version.
     #[error("{path} has format version {found}, this program knows {known}; use a newer program")]
     Newer {
-        /// Which file.
         path: String,
-        /// Its version.
         found: u32,
-        /// Ours.
         known: u32,
     },
     /// A file is not what it should be.
     #[error("{path} is damaged: {detail}")]
-    Damaged {
-        /// Which file.
-        path: String,
-        /// What is wrong.
-        detail: String,
-    },
-    /// The file system refused.
+    Damaged { path: String, detail: String },
     #[error("cannot open {path}")]
     Io {
-        /// Which file.
         path: String,
-        /// Why.
         #[source]
         source: std::io::Error,
     },
-    /// Raft refused to start.
     #[error("raft cannot start: {0}")]
     Raft(String),
 }
@@ -57,33 +44,18 @@ pub enum OpenError {
 pub enum StopError {
     /// What was committed does not fit on the disk.
     #[error("the disk is full ({detail}); free some space, then start the node again")]
-    Full {
-        /// What was being done.
-        detail: String,
-    },
-    /// The disk failed.
+    Full { detail: String },
     #[error("the node's storage failed ({detail}); repair its disk, then start the node again")]
-    Storage {
-        /// What was being done.
-        detail: String,
-    },
+    Storage { detail: String },
     /// The cluster changed to a format that this program does not know.
     #[error(
         "the cluster's state has format {found} now, this program knows up to {known}: run the \
          newer version, as the other nodes do"
     )]
-    Newer {
-        /// The cluster's.
-        found: u32,
-        /// Ours.
-        known: u32,
-    },
+    Newer { found: u32, known: u32 },
     /// Raft ended for another reason.
     #[error("raft stopped unexpectedly ({detail})")]
-    Raft {
-        /// Its last message.
-        detail: String,
-    },
+    Raft { detail: String },
 }
 
 /// Why a write was not acknowledged.
@@ -135,29 +107,21 @@ pub enum ProposeError {
 pub enum RemovalError {
     /// Never joined, or removed before.
     #[error("no member has the node_id {node}; `ward cluster status` shows who is one")]
-    Unknown {
-        /// Which node.
-        node: NodeId,
-    },
+    Unknown { node: NodeId },
     /// No voter would be left.
     #[error("node_id {node} is the last voter; let another node join first")]
-    LastVoter {
-        /// Which node.
-        node: NodeId,
-    },
+    LastVoter { node: NodeId },
     /// Too few of the remaining voters answer.
     #[error(
         "without node_id {node}, {quorum} of {left} voters must be there, but node_id {missing} \
          does not answer or has not caught up; bring that back first"
     )]
     Quorum {
-        /// Which node.
         node: NodeId,
         /// How many voters would be left.
         left: usize,
         /// How many of them must be there.
         quorum: usize,
-        /// Which are not.
         missing: String,
     },
     /// The removal is recorded, but Raft has not completed it in time.
@@ -165,10 +129,7 @@ pub enum RemovalError {
         "the removal of node_id {node} is recorded and continues in the background; `ward \
          cluster status` shows when it is done"
     )]
-    Unfinished {
-        /// Which node.
-        node: NodeId,
-    },
+    Unfinished { node: NodeId },
 }
 
 /// Why leadership is not transferred.
@@ -176,28 +137,15 @@ pub enum RemovalError {
 pub enum TransferError {
     /// Never joined, or removed before.
     #[error("no member has the node_id {node}; `ward cluster status` shows who is one")]
-    Unknown {
-        /// Which node.
-        node: NodeId,
-    },
+    Unknown { node: NodeId },
     /// It is still catching up.
     #[error("node_id {node} has no vote yet; it can lead once `ward cluster status` shows that")]
-    NoVote {
-        /// Which node.
-        node: NodeId,
-    },
-    /// Its removal is recorded.
+    NoVote { node: NodeId },
     #[error("node_id {node} is being removed from the cluster; name another")]
-    Leaving {
-        /// Which node.
-        node: NodeId,
-    },
+    Leaving { node: NodeId },
     /// It does not answer the leader, or lacks too much of the log.
     #[error("node_id {node} does not answer the leader or has not caught up; see its log")]
-    Behind {
-        /// Which node.
-        node: NodeId,
-    },
+    Behind { node: NodeId },
     /// It did not take over in time; writes stopped meanwhile, and another node may lead.
     #[error(
         "node_id {node} did not take leadership over; {}",
@@ -207,7 +155,6 @@ pub enum TransferError {
         )
     )]
     NotTaken {
-        /// Which node.
         node: NodeId,
         /// Who leads instead, when known.
         leader: Option<(NodeId, Member)>,
@@ -217,7 +164,6 @@ pub enum TransferError {
 /// Why no read barrier was passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BarrierError {
-    /// No leader is known.
     #[error("no leader is known; check that most nodes run and reach each other")]
     NoLeader,
     /// The leader could not confirm that it leads.
@@ -226,7 +172,6 @@ pub enum BarrierError {
     /// This node did not catch up in time.
     #[error("this node did not catch up in time")]
     Behind,
-    /// The replica stopped.
     #[error("the replica has stopped")]
     Stopped,
 }
@@ -234,13 +179,8 @@ pub enum BarrierError {
 /// Why an index was not reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum WaitError {
-    /// Not in time.
     #[error("this node did not apply index {at_least} in time")]
-    TimedOut {
-        /// What was waited for.
-        at_least: u64,
-    },
-    /// The replica stopped.
+    TimedOut { at_least: u64 },
     #[error("the replica has stopped")]
     Stopped,
 }

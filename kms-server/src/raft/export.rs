@@ -17,7 +17,6 @@ use crate::state::{Index, NodeId, RecordId, Write};
 
 /// Records as they were at one index, while apply continues.
 pub(crate) struct Export {
-    /// That index.
     pub(crate) index: u64,
     records: Records,
 }

@@ -76,7 +76,6 @@ use self::vote_restriction::{RestrictionEnd, VoteRestriction};
 use crate::raft::network::{Network, PeerChannels};
 use crate::state::{Addresses, Change, Index, NodeId};
 
-/// The running Raft.
 pub(crate) type RaftHandle = openraft::Raft<TypeConfig, StateMachine>;
 
 /// A handle to this node's replica; clones are cheap and the same replica.
@@ -197,7 +196,6 @@ impl Replica {
         Ok(Self { inner })
     }
 
-    /// This node.
     pub fn node_id(&self) -> NodeId {
         self.inner.node_id
     }

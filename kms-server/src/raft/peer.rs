@@ -24,7 +24,6 @@ pub trait PeerIo: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> PeerIo for T {}
 
-/// Connects to peers.
 #[async_trait]
 pub trait PeerConnector: Send + Sync + fmt::Debug + 'static {
     /// Connects to `address` and proves that the far side holds the private key of

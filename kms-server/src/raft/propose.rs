@@ -16,7 +16,6 @@ use crate::state::{Outcome, Proposal, Refusal, check_format};
 pub struct Applied {
     /// The log index of the first entry with this answer; this node has applied at least this much.
     pub index: u64,
-    /// The answer.
     pub outcome: Outcome,
 }
 

@@ -124,7 +124,6 @@ async fn run(
     }
 }
 
-/// Confirms who leads, once.
 #[derive(Debug)]
 pub(super) struct LeaderConfirmation {
     pub(super) own_id: NodeId,

@@ -17,7 +17,6 @@ openraft::declare_raft_types!(
 /// A member as the Raft membership records it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Where it is reached.
     pub addresses: Addresses,
     /// SubjectPublicKeyInfo, DER; peers know it by this and by nothing else.
     pub public_key: Vec<u8>,
@@ -32,9 +31,7 @@ pub enum ApplyResult {
     Done {
         /// The log index at which the answer first stood.
         index: u64,
-        /// The answer.
         outcome: Outcome,
     },
-    /// It was refused.
     Refused(Refusal),
 }

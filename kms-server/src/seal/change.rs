@@ -13,11 +13,9 @@ use crate::state::{KeyRingRecord, RootWrap};
 /// A change that is being decided.
 pub(crate) struct KeyRingChange {
     ring: Arc<KeyRing>,
-    /// As it is stored.
     pub(crate) stored: KeyRingRecord,
     /// The revision of the sealed ring.
     ring_revision: u64,
-    /// What is proposed.
     pub(crate) command: ChangeKeyRing,
     /// The staged term and its sealed erase key, to be stored once the command is committed.
     pub(crate) erase_key: Option<(u32, Vec<u8>)>,
@@ -57,7 +55,6 @@ impl KeyRingChange {
         })
     }
 
-    /// The current root.
     pub(crate) fn root(&self) -> &RootKey {
         self.ring.root()
     }

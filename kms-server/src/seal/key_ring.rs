@@ -26,7 +26,6 @@ pub struct KeyRing {
 
 /// What a new cluster begins with.
 pub struct NewKeyRing {
-    /// The open ring.
     pub ring: KeyRing,
     /// The ring, sealed under the root; goes into the replicated state.
     pub record: Vec<u8>,

@@ -42,26 +42,17 @@ pub enum SealError {
     /// The secret cannot be read or written.
     #[error("the seal's secret {path} cannot be used")]
     File {
-        /// Where it is.
         path: std::path::PathBuf,
-        /// Why.
         #[source]
         source: std::io::Error,
     },
     /// Others may read the secret.
     #[error("the seal's secret {path} has mode {mode:o}; make it 600, owned by the node's user")]
-    Mode {
-        /// Where it is.
-        path: std::path::PathBuf,
-        /// The mode found.
-        mode: u32,
-    },
+    Mode { path: std::path::PathBuf, mode: u32 },
     /// Not a secret of ours.
     #[error("the seal's secret {path} has {bytes} bytes instead of 32; restore the right file")]
     Length {
-        /// Where it is.
         path: std::path::PathBuf,
-        /// The length found.
         bytes: u64,
     },
     /// Digits that were written out: they have half the strength.
@@ -69,28 +60,19 @@ pub enum SealError {
         "the seal's secret {path} is 32 hexadecimal digits, which have half the strength of 32 \
          random bytes: generate it again with `head -c 32 /dev/urandom`"
     )]
-    Digits {
-        /// Where it is.
-        path: std::path::PathBuf,
-    },
+    Digits { path: std::path::PathBuf },
     /// The secret is there already, and overwriting it would lose the cluster.
     #[error(
         "the seal's secret {path} exists already; keep it, or move it away if no cluster \
              needs it"
     )]
-    Exists {
-        /// Where it is.
-        path: std::path::PathBuf,
-    },
+    Exists { path: std::path::PathBuf },
     /// Another seal's wrap, another cluster's, or one that was changed.
     #[error(
         "seal {seal} does not open this wrap of the root key: it belongs to another seal or \
              cluster, or was changed"
     )]
-    NotOurs {
-        /// The seal that tried.
-        seal: String,
-    },
+    NotOurs { seal: String },
     /// No seal of this node opens any wrap.
     #[error(
         "no configured seal opens the root key ({tried} tried, {wraps} wraps); restore the \
@@ -105,7 +87,6 @@ pub enum SealError {
     /// The node has no seal that opens without a person.
     #[error("node.toml has no [seal.file] or [seal.pkcs11] for this; add the section")]
     NotConfigured,
-    /// The PKCS#11 token.
     #[error(transparent)]
     Token(#[from] TokenError),
     /// The root cannot be wrapped for a seal whose secret is not at hand.
@@ -113,10 +94,7 @@ pub enum SealError {
         "the root key cannot be rotated without the secret of seal {seal}: put its file on the \
          leader, or remove that seal first"
     )]
-    SecretNeeded {
-        /// That seal.
-        seal: String,
-    },
+    SecretNeeded { seal: String },
     /// A sealed record of the seals or the ring.
     #[error("a record of the key ring is damaged; restore the state")]
     Record(#[from] RecordError),

@@ -17,7 +17,6 @@ pub struct RootKey {
 }
 
 impl RootKey {
-    /// Makes a new one.
     #[must_use]
     pub fn generate(cluster: ClusterId) -> Self {
         let key = SecretKey::generate();
@@ -95,7 +94,6 @@ impl RootKey {
         self.seal(&RecordPath::root_wrap(NEXT), next.key.expose())
     }
 
-    /// Opens what [`Self::seal_next`] made.
     pub(crate) fn open_next(&self, record: &[u8]) -> Result<Self, RecordError> {
         let opened = self.open(&RecordPath::root_wrap(NEXT), record)?;
         Self::from_slice(self.cluster, opened.expose())
@@ -110,7 +108,6 @@ impl RootKey {
         )
     }
 
-    /// Opens what [`Self::seal`] made.
     pub(crate) fn open(
         &self,
         path: &RecordPath,
@@ -124,7 +121,6 @@ impl RootKey {
         self.key.expose().ct_eq(other.key.expose()).into()
     }
 
-    /// The cluster.
     pub(crate) fn cluster(&self) -> ClusterId {
         self.cluster
     }

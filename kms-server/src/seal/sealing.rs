@@ -67,11 +67,7 @@ pub enum RecordError {
     Format(#[source] FormatError),
     /// Sealed under a term key that is not in the ring.
     #[error("the record is sealed under term {term}, which the key ring does not hold")]
-    Term {
-        /// The term.
-        term: u32,
-    },
-    /// It does not open.
+    Term { term: u32 },
     #[error("the record was changed or belongs to another cluster's keys")]
     Changed,
     /// It can be opened, but belongs elsewhere in the state.
@@ -79,10 +75,5 @@ pub enum RecordError {
     Misplaced,
     /// It can be opened and belongs there, but has another revision.
     #[error("the record has revision {found} where the state says {expected}")]
-    Revision {
-        /// Its own.
-        found: u64,
-        /// The state's.
-        expected: u64,
-    },
+    Revision { found: u64, expected: u64 },
 }

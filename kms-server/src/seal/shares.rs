@@ -171,7 +171,6 @@ impl ShareSet {
         &self.0
     }
 
-    /// Whether there are enough.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.0
@@ -216,20 +215,12 @@ pub enum ShareError {
     },
     /// Too long or too short.
     #[error("a share has {LETTERS} characters after {PREFIX}, this one has {found}; type it again")]
-    Length {
-        /// How many.
-        found: usize,
-    },
+    Length { found: usize },
     /// The checksum does not match.
     #[error("the share is mistyped: its checksum does not match; type it again")]
     Mistyped,
-    /// The same share twice.
     #[error("share {number} was entered already; enter another one")]
-    Doubled {
-        /// Which.
-        number: u8,
-    },
-    /// Of another cluster.
+    Doubled { number: u8 },
     #[error("this share belongs to another cluster; enter one of this cluster")]
     OtherCluster,
     /// Of a set that is no seal here.
@@ -237,21 +228,12 @@ pub enum ShareError {
         "this share belongs to {seal}, an older or newer set that is no seal here; enter one of \
          the right set"
     )]
-    UnknownSet {
-        /// That set's seal.
-        seal: String,
-    },
+    UnknownSet { seal: String },
     /// Of another set than the shares before it.
     #[error("this share belongs to another set than the shares before it; enter one of that set")]
     MixedSets,
-    /// Fewer than are needed.
     #[error("{found} shares were entered, {needed} are needed")]
-    TooFew {
-        /// How many there are.
-        found: usize,
-        /// How many are needed.
-        needed: u8,
-    },
+    TooFew { found: usize, needed: u8 },
     /// A share was altered, and its checksum with it.
     #[error("these shares do not yield the seal's secret: one was altered; try other shares")]
     WrongSecret,

@@ -4,12 +4,10 @@ use envelope::id::KeyId;
 
 use crate::state::Role;
 
-/// One applied change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// The log index that made it.
     pub index: u64,
-    /// What changed.
     pub event: Event,
 }
 
@@ -20,9 +18,7 @@ pub enum Event {
     Key(KeyId),
     /// A device: its record or its containment.
     Device(String),
-    /// A policy.
     Policy,
-    /// A gateway's announcement.
     Gateway(String),
     /// An identity: joined, renewed or revoked.
     Identity(Role, String),

@@ -42,11 +42,8 @@ impl<'a> ApplyContext<'a> {
 /// not delay the write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Precondition {
-    /// From [`crate::state::Counters`].
     pub policy_epoch: u64,
-    /// What the caller is.
     pub role: Role,
-    /// Which one.
     pub id: String,
     /// The public key that it proved.
     pub spki_sha256: SpkiHash,

@@ -55,7 +55,6 @@ impl Index {
         }
     }
 
-    /// A key.
     pub fn key(&self, id: &KeyId) -> Option<&KeyRecord> {
         let Record::Key(found) = self.get(&RecordId::Key(*id))? else {
             return None;
@@ -131,7 +130,6 @@ impl Index {
             })
     }
 
-    /// A device.
     pub fn device(&self, id: &str) -> Option<&DeviceRecord> {
         let Record::Device(found) = self.get(&RecordId::Device(id.to_owned()))? else {
             return None;
@@ -155,7 +153,6 @@ impl Index {
             })
     }
 
-    /// An identity.
     pub fn identity(&self, role: Role, id: &str) -> Option<&IdentityRecord> {
         let Record::Identity(found) = self.get(&RecordId::Identity(role, id.to_owned()))? else {
             return None;
@@ -294,7 +291,6 @@ impl Index {
             })
     }
 
-    /// A gateway.
     pub fn gateway(&self, id: &str) -> Option<&GatewayRecord> {
         let Record::Gateway(found) = self.get(&RecordId::Gateway(id.to_owned()))? else {
             return None;

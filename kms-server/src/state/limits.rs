@@ -19,7 +19,6 @@ pub(crate) const SECRETS_BYTES_MAX: u64 = 256 << 20;
 /// What a secret, and each of its versions, counts towards that limit besides the sealed values.
 pub(crate) const SECRET_ENTRY_BYTES: u64 = 256;
 
-/// The longest `host:port`.
 pub(crate) const ADDRESS_BYTES_MAX: usize = 262;
 
 /// The longest SubjectPublicKeyInfo; ECDSA P-256 takes 91 bytes.

@@ -1,6 +1,5 @@
 //! Which names and ids are allowed. The edge checks them too; apply is total, so it checks again.
 
-/// The longest key name.
 const KEY_NAME_MAX: usize = 128;
 /// The longest id of a device, gateway, application, operator or policy.
 const ID_MAX: usize = 64;

@@ -17,7 +17,6 @@ pub struct Proposal {
     pub idempotency: Option<Idempotency>,
     /// Present when the write was authorized: for whom, and under which policies.
     pub guard: Option<Precondition>,
-    /// What shall be done.
     pub command: Command,
 }
 

@@ -21,16 +21,12 @@ pub enum Refusal {
     /// The name, id or address has characters or a length that are not allowed.
     #[error("this name is not allowed; see the reference for the characters and length")]
     NameInvalid,
-    /// No such key.
     #[error("no such key")]
     KeyNotFound,
-    /// The key is disabled.
     #[error("the key is disabled; enable it first")]
     KeyDisabled,
-    /// The device exists.
     #[error("a device of this id exists")]
     DeviceExists,
-    /// No such device.
     #[error("no such device; list the devices to see which exist")]
     DeviceNotFound,
     /// The revision or version this was decided on is no longer the newest.
@@ -45,10 +41,8 @@ pub enum Refusal {
     /// Unknown, expired, or consumed by another public key.
     #[error("the join token is unknown, expired or used; ask an operator for a new one")]
     TokenInvalid,
-    /// No such identity.
     #[error("no such identity; join it with a token first")]
     IdentityNotFound,
-    /// The identity was revoked.
     #[error("the identity was revoked")]
     IdentityRevoked,
     /// A field is larger than its limit.
@@ -57,7 +51,6 @@ pub enum Refusal {
     /// A gateway announced itself with another role than before.
     #[error("a gateway cannot change between edge and core; join a new identity for the other")]
     GatewaySideFixed,
-    /// The device was revoked.
     #[error("the device was revoked permanently; its id can be enrolled again with --anew")]
     DeviceRevoked,
     /// The allowance of a device whose order is not complete.
@@ -66,7 +59,6 @@ pub enum Refusal {
     /// An acknowledgement of an order that was never given.
     #[error("no order of this device had this epoch; acknowledge the epoch that the watch sent")]
     EpochUnknown,
-    /// No such gateway.
     #[error("no such gateway; the cluster's status lists those that announced themselves")]
     GatewayNotFound,
     /// A sealed record that is none, or belongs to another cluster, key or kind.
@@ -89,10 +81,8 @@ pub enum Refusal {
         "a minimum is at most the primary version, and that to encrypt at least that to decrypt"
     )]
     MinimumInvalid,
-    /// Labels beyond their limits.
     #[error("a key has at most 16 labels: 64 of a-z 0-9 - . _ each, with a value of 128 bytes")]
     LabelsInvalid,
-    /// No such alias.
     #[error("no such alias; list the aliases to see which exist")]
     AliasNotFound,
     /// The key has as many aliases as one may have.
@@ -116,7 +106,6 @@ pub enum Refusal {
          1 000 000 000 in 1 second to 1 day"
     )]
     QuotaInvalid,
-    /// No such quota.
     #[error("no such quota; list the quotas to see which exist")]
     QuotaNotFound,
     /// The cluster has as many quotas as there may be.
@@ -170,7 +159,6 @@ pub enum Refusal {
     /// No destruction of this key or version is in its waiting period.
     #[error("no such destruction is waiting; `ward key destruction` shows those of a key")]
     DestructionNotFound,
-    /// The primary version alone.
     #[error("the primary version cannot be destroyed alone; rotate the key, or destroy all of it")]
     PrimaryVersion,
     /// No such backup in the list.
@@ -182,7 +170,6 @@ pub enum Refusal {
     /// As many seals or unfinished rotations as there may be.
     #[error("a cluster has at most 8 seals and 64 unfinished rotations; remove a seal, or wait")]
     KeyRingFull,
-    /// No administrator would remain.
     #[error("this is the last administrator; make another operator an administrator first")]
     LastAdministrator,
     /// The routes of the device are at another edge.
@@ -194,7 +181,6 @@ pub enum Refusal {
     /// The documents would be too large together.
     #[error("the cluster's documents have 256 MiB; delete some first")]
     DocumentsFull,
-    /// No such secret.
     #[error("no such secret; `ward secret list` shows them")]
     SecretNotFound,
     /// No such version of the secret, or no longer.

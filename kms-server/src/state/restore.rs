@@ -11,7 +11,6 @@ use crate::state::{
 
 /// What the new generation has that the backup had not.
 pub(crate) struct NewGeneration {
-    /// Its only node.
     pub(crate) node: NodeRecord,
     /// That node's identity, and an operator's.
     pub(crate) identities: Vec<FirstIdentity>,

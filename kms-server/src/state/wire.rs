@@ -5,7 +5,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// An id that is 16 bytes and nothing else.
 pub(crate) trait Id16: Copy {
-    /// Its bytes.
     fn bytes(&self) -> [u8; 16];
     /// The id of these bytes.
     fn of(bytes: [u8; 16]) -> Self;

@@ -10,7 +10,6 @@ pub(crate) type Write = (RecordId, Option<Record>);
 pub(crate) struct Writes(Vec<Write>);
 
 impl Writes {
-    /// Puts a record.
     pub(crate) fn put(&mut self, id: RecordId, record: Record) {
         self.set(id, Some(record));
     }
@@ -31,12 +30,10 @@ impl Writes {
         writes.filter_map(|(id, record)| Some((id, record.as_ref()?)))
     }
 
-    /// Removes a record.
     pub(crate) fn remove(&mut self, id: RecordId) {
         self.set(id, None);
     }
 
-    /// Whether nothing is changed.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -46,7 +43,6 @@ impl Writes {
         self.0.iter().any(|(written, _)| written == id)
     }
 
-    /// The changes.
     pub(crate) fn into_vec(self) -> Vec<Write> {
         self.0
     }

@@ -77,7 +77,6 @@ impl Cluster {
         cluster
     }
 
-    /// The operator's client.
     pub(crate) fn operator(&self) -> Client {
         Client::open(self.dir.path().join("operator")).unwrap()
     }
@@ -295,7 +294,6 @@ pub(crate) async fn get(address: &str, path: &str) -> Option<String> {
     Some(page)
 }
 
-/// Waits until `condition` holds.
 pub(crate) async fn eventually<F: Future<Output = bool>>(
     what: &str,
     mut condition: impl FnMut() -> F,

@@ -34,7 +34,6 @@ impl Document {
 /// What became of the rows of a KEV or EPSS file. One with a damaged row is refused whole.
 #[derive(Debug, Clone, Default)]
 pub struct Rows {
-    /// How many apply.
     pub taken: u64,
     /// How many repeat a CVE number.
     pub skipped: u64,
@@ -57,15 +56,12 @@ impl ParseError {
 pub struct Advisory {
     /// As its publisher writes it, such as `ICSMA-20-049-01`.
     pub id: String,
-    /// Its title.
     pub title: String,
-    /// Who published it.
     pub publisher: String,
     /// Within which its id is unique, such as `cisa.gov`; `osv` for OSV, whose ids are global.
     pub namespace: String,
     /// Whether it has no products, or refers to some that it does not define.
     pub is_partial: bool,
-    /// See [`Document::notes`].
     pub notes: Vec<String>,
     /// Where people read it, or empty.
     pub url: String,
@@ -147,12 +143,9 @@ pub struct Vulnerability {
     pub cvss_vector: String,
 }
 
-/// What a publisher advises.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Remediation {
-    /// Its category.
     pub kind: RemediationKind,
-    /// Its text.
     pub details: String,
 }
 
@@ -172,7 +165,6 @@ pub enum RemediationKind {
     NoFixPlanned,
 }
 
-/// The known exploited vulnerabilities.
 #[derive(Debug, Clone, Default)]
 pub struct Kev {
     /// When the catalog was released.
@@ -181,18 +173,15 @@ pub struct Kev {
     pub ids: HashSet<String>,
     /// Whether it came as CSV, which does not show that it is complete.
     pub is_csv: bool,
-    /// Of its file.
     pub rows: Rows,
 }
 
-/// The exploit prediction scores.
 #[derive(Debug, Clone, Default)]
 pub struct Epss {
     /// The day of the scores.
     pub updated_ms: u64,
     /// Where it begins, if it is one page of a longer answer of FIRST's API.
     pub page_offset: Option<u64>,
-    /// Of its file.
     pub rows: Rows,
     /// By year and number of the CVE.
     pub(crate) scores: HashMap<(u16, u32), f32>,
@@ -205,7 +194,6 @@ impl Epss {
         self.scores.len()
     }
 
-    /// Whether none has.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.scores.is_empty()
@@ -224,11 +212,8 @@ impl Epss {
 /// A device as an inventory describes it. Any part may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
 pub struct Product {
-    /// Its manufacturer.
     pub vendor: String,
-    /// Its model.
     pub model: String,
-    /// Its software version.
     pub version: String,
 }
 
@@ -236,7 +221,6 @@ pub struct Product {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// An entry covers it.
     Affected,
     /// Its version is outside every range or has the fix, or nothing in the advisory resembles it.
     NotAffected,
@@ -245,7 +229,6 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Its name in JSON.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -260,9 +243,7 @@ impl Verdict {
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Assessment {
-    /// The advisory.
     pub advisory: Arc<Advisory>,
-    /// The answer.
     pub verdict: Verdict,
     /// The text of the product entry that decided, or of the nearest one; `-` if there is none.
     pub entry: String,

@@ -9,7 +9,7 @@ use envelope::segment::LedgerChain;
 /// Entries of a ledger, and where in it they follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedgerBatch {
-    /// The chain before them.
+    /// The ledger's entry count and hash just before these entries.
     pub after: LedgerChain,
     /// At most [`LEDGER_PART_ENTRIES`](envelope::segment::LEDGER_PART_ENTRIES), each as it is
     /// encoded, one behind the other.
@@ -19,7 +19,7 @@ pub struct LedgerBatch {
 /// The archives that one gateway has had.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AnchoredArchives {
-    /// Which gateway.
+    /// The id of the gateway that wrote the archives.
     pub gateway_id: String,
     /// In the order in which they were begun.
     pub archives: Vec<AnchoredArchive>,
@@ -28,7 +28,7 @@ pub struct AnchoredArchives {
 /// How far the cluster has followed one archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AnchoredArchive {
-    /// Which archive.
+    /// The archive's id.
     pub archive_id: ArchiveId,
     /// Its ledger, up to the last entry that the cluster has: nothing of that can be removed again.
     pub chain: LedgerChain,
@@ -54,7 +54,7 @@ pub struct ArchiveReport {
 /// The number of data keys wrapped under these versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CensusRange {
-    /// The lowest version.
+    /// The lowest key version in the range, inclusive.
     pub first: KeyVersion,
     /// The highest; mostly the same.
     pub last: KeyVersion,
@@ -65,9 +65,9 @@ pub struct CensusRange {
 /// How far a gateway is with one job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RewrapProgress {
-    /// Of which key.
+    /// The id of the key whose data keys the job rewraps.
     pub key_id: KeyId,
-    /// Which of its jobs.
+    /// The job's number among the rewrap jobs of that key.
     pub number: u64,
     /// Wrapped data keys under versions below the job's.
     pub left: u64,
@@ -84,9 +84,9 @@ pub struct RewrapProgress {
 /// A job that gateways work on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunningRewrap {
-    /// Whose data keys.
+    /// The id of the key whose data keys the job rewraps.
     pub key_id: KeyId,
-    /// Which of its jobs.
+    /// The job's number among the rewrap jobs of that key.
     pub number: u64,
     /// Everything under a lower version is to be moved.
     pub target: KeyVersion,
@@ -105,7 +105,7 @@ pub struct RewrapItem {
     pub rewrapped: Option<Vec<u8>>,
 }
 
-/// What became of it.
+/// The result of rewrapping one data key, or of checking its rewrapped form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rewrapped {
     /// Wrapped under a newer version; empty where it was compared.

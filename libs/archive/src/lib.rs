@@ -8,6 +8,7 @@
 pub mod kms;
 #[cfg(feature = "writer")]
 pub mod maintenance;
+#[warn(missing_docs)]
 pub mod reader;
 #[cfg(feature = "writer")]
 pub mod tap;

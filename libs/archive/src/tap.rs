@@ -8,7 +8,6 @@ use std::task::{Context, Poll};
 use common::ids::{DeviceId, FlowId, ServiceName};
 use protocols::protocol::Protocol;
 
-/// Which way bytes travel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Direction {
     /// From the device to the service.

@@ -29,7 +29,6 @@ pub struct S3Server {
 /// What it does to requests.
 #[derive(Clone, Copy, Debug)]
 pub enum Answers {
-    /// It answers them.
     Well,
     /// It refuses all of them, as a store that is overloaded.
     Unavailable,

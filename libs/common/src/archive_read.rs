@@ -37,9 +37,9 @@ pub enum Purpose {
     Show,
     /// They, or their data keys, are written to files.
     Export,
-    /// They are sent again.
+    /// The objects are sent again to a receiver.
     Replay,
-    /// Their integrity is checked.
+    /// The objects are opened only to check their integrity.
     Verify,
 }
 
@@ -56,7 +56,7 @@ impl Purpose {
         }
     }
 
-    /// Reads what [`as_str`](Self::as_str) writes.
+    /// Parses a name such as `get` or `replay`; `None` for an unknown one.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let all = [
@@ -73,5 +73,5 @@ impl Purpose {
 /// The longest id of a reading.
 pub const READ_ID_BYTES_MAX: usize = 32;
 
-/// The longest reason.
+/// The maximum length of the reason given for reading an archive, in bytes.
 pub const REASON_BYTES_MAX: usize = 200;

@@ -3,7 +3,7 @@
 /// How a request is decided.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
-    /// How.
+    /// Whether the request is allowed and, if it is not, why.
     pub ruling: DecisionOutcome,
     /// The ids of the policies that decide it: those that permit it, or those that forbid it.
     /// Sorted.
@@ -15,7 +15,7 @@ pub struct Decision {
 pub enum DecisionOutcome {
     /// A policy permits it, and none forbids it.
     Allowed,
-    /// No policy permits it.
+    /// The request is denied because no policy permits it.
     NotPermitted,
     /// A policy forbids it, whatever others permit.
     Forbidden,

@@ -20,7 +20,7 @@ pub enum DocumentKind {
     Mapping,
     /// A signed difference report.
     Report,
-    /// Where the collector is.
+    /// The collector's address and the id of its identity.
     Collector,
     /// An acceptance of a finding, or an answer to a question about an advisory.
     Decision,
@@ -31,7 +31,7 @@ pub enum DocumentKind {
 }
 
 impl DocumentKind {
-    /// Every kind.
+    /// All document kinds.
     pub const ALL: &[Self] = &[
         Self::Class,
         Self::Device,

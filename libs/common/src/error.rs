@@ -36,6 +36,12 @@ impl Error {
         }
     }
 
+    /// Makes an error about bad input, with the reason [`Reason::InvalidArgument`].
+    #[must_use]
+    pub fn invalid(message: impl Into<String>) -> Self {
+        Self::new(Reason::InvalidArgument, message)
+    }
+
     /// Adds when to try again.
     #[must_use]
     pub fn with_retry_after(mut self, retry_after: Option<Duration>) -> Self {
@@ -50,7 +56,7 @@ impl Error {
         self
     }
 
-    /// Adds what caused it.
+    /// Attaches the underlying error, which `source` then returns.
     #[must_use]
     pub fn with_source(mut self, source: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
         self.source = Some(source.into());

@@ -30,13 +30,11 @@ impl Generation {
         Self(u32::try_from(index / INDEXES + 1).unwrap_or(u32::MAX))
     }
 
-    /// Its number.
     #[must_use]
     pub fn number(self) -> u32 {
         self.0
     }
 
-    /// The one after it.
     #[must_use]
     pub fn next(self) -> Self {
         Self(self.0.saturating_add(1))

@@ -40,7 +40,6 @@ pub mod kind {
 pub struct BadName;
 
 impl<K> Name<K> {
-    /// The name as text.
     pub fn as_str(&self) -> &str {
         &self.text
     }

@@ -1,21 +1,31 @@
 //! What all crates share: errors, ids, time, text, back-off.
 //!
-//! What only one crate needs stays in that crate. Identities and TLS are in `net`.
+//! What only one crate needs stays in that crate. Identities and TLS are in `net`. The
+//! modules that `kms-client` re-exports are public API, so each of their items has a comment.
 
+#[warn(missing_docs)]
 pub mod archive_read;
 pub mod backoff;
+#[warn(missing_docs)]
 pub mod case_id;
 pub mod confirmed_time;
 pub mod dates;
+#[warn(missing_docs)]
 pub mod decision;
+#[warn(missing_docs)]
 pub mod document;
+#[warn(missing_docs)]
 pub mod error;
 pub mod generation;
 pub mod ids;
 pub mod networks;
+#[warn(missing_docs)]
 pub mod operator_role;
+#[warn(missing_docs)]
 pub mod reason;
+#[warn(missing_docs)]
 pub mod secret;
+#[warn(missing_docs)]
 pub mod signature;
 pub mod status;
 pub mod time;

@@ -59,7 +59,6 @@ impl AllowedSources {
         problems.collect()
     }
 
-    /// Those that are named.
     pub fn iter(&self) -> impl Iterator<Item = &IpNet> {
         self.0.iter()
     }

@@ -22,7 +22,7 @@ pub enum OperatorRole {
 }
 
 impl OperatorRole {
-    /// All of them.
+    /// All operator roles.
     pub const ALL: [Self; 5] = [
         Self::Viewer,
         Self::ClinicalEngineer,

@@ -86,7 +86,7 @@ pub enum Reason {
     DeviceRevoked,
     /// No such gateway.
     GatewayNotFound,
-    /// Another change came first.
+    /// The request conflicts with the current state, such as a newer revision.
     Conflict,
     /// The request is malformed.
     InvalidArgument,
@@ -94,7 +94,7 @@ pub enum Reason {
     OpenFailed,
     /// Wrong key, wrong message or changed signature; these are never distinguished.
     VerifyFailed,
-    /// No policy permits it.
+    /// No policy permits the request, one forbids it, or the identity is refused.
     Denied,
     /// The policies require an approval: a second operator gives it first.
     ApprovalRequired,
@@ -122,7 +122,7 @@ pub enum Reason {
     EpochMoved,
     /// Too much work at once.
     Overloaded,
-    /// The caller's own limit.
+    /// The caller has used up its quota; `Error::retry_after` may say for how long.
     Quota,
     /// The time given was not enough.
     Deadline,
@@ -146,7 +146,7 @@ pub enum Reason {
     CannotLead,
     /// A file or folder is missing, unreadable or malformed.
     Storage,
-    /// Another process holds it.
+    /// Another process holds the lock on a folder or file that is needed.
     Locked,
     /// A listener's port is taken.
     PortInUse,

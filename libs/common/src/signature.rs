@@ -19,7 +19,7 @@ pub enum KeyType {
 }
 
 impl KeyType {
-    /// All types.
+    /// All key types.
     pub const ALL: [Self; 4] = [
         Self::Aes256Gcm,
         Self::HmacSha256,
@@ -27,7 +27,7 @@ impl KeyType {
         Self::EcdsaP256,
     ];
 
-    /// The name in JSON.
+    /// Returns the type's name in JSON, such as `aes-256-gcm`.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -44,24 +44,24 @@ impl KeyType {
 pub struct Signature {
     /// As any other program makes and verifies it: 64 bytes for Ed25519, DER for ECDSA P-256.
     pub bytes: Vec<u8>,
-    /// How it was signed.
+    /// The type of the signing key, which determines the signature algorithm.
     pub key_type: KeyType,
-    /// Which key was used.
+    /// The id of the key that made the signature.
     pub key_id: KeyId,
-    /// Which version was used.
+    /// The version of the key that made the signature; `verify` needs it.
     pub key_version: KeyVersion,
 }
 
-/// What `public_key` answers.
+/// The public half of one version of a signing key, as returned by `public_key`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublicKey {
     /// A SubjectPublicKeyInfo in DER.
     pub der: Vec<u8>,
-    /// How it signs.
+    /// The type of the key, which determines the signature algorithm.
     pub key_type: KeyType,
     /// Which key it belongs to.
     pub key_id: KeyId,
-    /// Which version.
+    /// The key version that this public key belongs to.
     pub key_version: KeyVersion,
 }
 

@@ -19,12 +19,10 @@ pub enum Status {
     Good(Evidence),
     /// It was seen to fail.
     Bad {
-        /// What is wrong.
         cause: String,
         /// What to do about it.
         remedy: String,
     },
-    /// Neither was seen.
     Unknown {
         /// The evidence that is missing.
         missing: String,
@@ -108,7 +106,6 @@ impl Status {
 }
 
 impl Evidence {
-    /// What was seen.
     #[must_use]
     pub fn seen(&self) -> &str {
         &self.seen

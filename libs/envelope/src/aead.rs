@@ -18,7 +18,6 @@ pub(crate) struct MessageKey {
 }
 
 impl MessageKey {
-    /// Expands a key.
     pub(crate) fn new(key: &[u8; 32], base_nonce: [u8; 12]) -> Self {
         let slot = expand(key);
         wipe::wipe_stack();

@@ -7,7 +7,7 @@ use crate::id::ClusterId;
 /// Bytes of the id of one approval.
 pub const APPROVAL_ID_BYTES: usize = 16;
 
-/// What is approved.
+/// The statement that a second operator signs to approve one request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ApprovalStatement<'a> {
     /// The cluster that shall carry it out.
@@ -16,7 +16,7 @@ pub struct ApprovalStatement<'a> {
     pub approval_id: &'a [u8; APPROVAL_ID_BYTES],
     /// The operator who makes the request.
     pub proposer: &'a str,
-    /// Of [`request_sha256`].
+    /// The SHA-256 hash that identifies the request by its message name and bytes.
     pub request_sha256: &'a [u8; 32],
     /// The revision of what the request changes: it is not approved for another one.
     pub target_revision: u64,

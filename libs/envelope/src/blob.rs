@@ -138,7 +138,6 @@ pub(crate) fn seal_with_salt(
     Ok(out)
 }
 
-/// A blob, taken apart.
 struct Parts<'a> {
     header: BlobHeader,
     header_bytes: &'a [u8; HEADER_BYTES],

@@ -26,55 +26,55 @@ pub enum FormatError {
     /// The input ends before the structure does.
     #[error("{what} is cut short; fetch it again from its source")]
     Truncated {
-        /// The structure being read.
+        /// The name of the structure being read, such as "a join token".
         what: &'static str,
     },
     /// Bytes follow the end of the structure.
     #[error("{what} is followed by bytes that do not belong to it; pass exactly one")]
     TrailingBytes {
-        /// The structure being read.
+        /// The name of the structure being read, such as "a join token".
         what: &'static str,
     },
     /// The input does not begin with the magic of the structure.
     #[error("not {what}: the magic bytes differ; check what was passed")]
     Magic {
-        /// The structure being read.
+        /// The name of the structure being read, such as "a join token".
         what: &'static str,
     },
     /// A version this Ward does not know.
     #[error("{what} has version {found}, which this ward does not read; upgrade ward")]
     Version {
-        /// The structure being read.
+        /// The name of the structure being read, such as "a join token".
         what: &'static str,
-        /// The version found.
+        /// The format version number found in the input.
         found: u8,
     },
     /// A cipher suite this Ward does not know.
     #[error("{what} uses cipher suite {found}, which this ward does not know; upgrade ward")]
     Suite {
-        /// The structure being read.
+        /// The name of the structure being read, such as "a join token".
         what: &'static str,
-        /// The suite found.
+        /// The cipher suite number found in the input.
         found: u8,
     },
     /// A field has a value that has no meaning.
     #[error("{what} has an unknown value in its field `{field}`; it was changed or is newer")]
     UnknownValue {
-        /// The structure being read.
+        /// The name of the structure being read, such as "a join token".
         what: &'static str,
-        /// The field in question.
+        /// The name of the field that has the unknown value.
         field: &'static str,
     },
     /// The structure is valid, but not in the only form that is allowed.
     #[error("{what} is not in canonical form; its writer is faulty or it was changed")]
     NotCanonical {
-        /// The structure being read.
+        /// The name of the structure being read, such as "a join token".
         what: &'static str,
     },
     /// A text field is not UTF-8.
     #[error("{what} is not UTF-8 text; encode it first")]
     NotUtf8 {
-        /// The field in question.
+        /// The name of the field that is not UTF-8.
         what: &'static str,
     },
     /// Something is longer than its limit.
@@ -82,7 +82,7 @@ pub enum FormatError {
     TooLong {
         /// The field or structure in question.
         what: &'static str,
-        /// Its limit.
+        /// The maximum length allowed, in bytes.
         max: u64,
     },
     /// There is more of something than its limit.
@@ -90,7 +90,7 @@ pub enum FormatError {
     TooMany {
         /// What there is too much of.
         what: &'static str,
-        /// Its limit.
+        /// The maximum number allowed.
         max: usize,
     },
     /// A context key is given twice.

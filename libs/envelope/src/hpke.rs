@@ -148,9 +148,9 @@ fn expand(suite: &[u8], prk: &[u8; 32], label: &str, info: &[u8], out: &mut [u8]
 }
 
 const VERSION: &[u8] = b"HPKE-v1";
-/// DHKEM(X25519, HKDF-SHA256).
+/// The suite id of the KEM, DHKEM(X25519, HKDF-SHA256).
 const KEM: &[u8] = b"KEM\x00\x20";
-/// With HKDF-SHA256 and AES-256-GCM.
+/// The HPKE suite id: that KEM with HKDF-SHA256 and AES-256-GCM.
 const HPKE: &[u8] = b"HPKE\x00\x20\x00\x01\x00\x02";
 const MODE_BASE: u8 = 0;
 

@@ -14,11 +14,11 @@ use crate::{FormatError, random};
 pub type ClusterId = Id<kind::Cluster>;
 /// Names a key; its versions share it.
 pub type KeyId = Id<kind::Key>;
-/// Names a data key.
+/// The id of a data key: 16 random bytes, written in hexadecimal.
 pub type DataKeyId = Id<kind::DataKey>;
-/// Names an object.
+/// The id of a sealed object: 16 random bytes, written in hexadecimal.
 pub type ObjectId = Id<kind::Object>;
-/// Names an archive segment.
+/// The id of an archive segment: 16 random bytes, written in hexadecimal.
 pub type SegmentId = Id<kind::Segment>;
 /// Names an archive: all segments of one ledger.
 pub type ArchiveId = Id<kind::Archive>;
@@ -69,7 +69,7 @@ pub struct Id<K> {
 }
 
 impl<K> Id<K> {
-    /// Bytes of an id.
+    /// The length of an id, in bytes.
     pub const BYTES: usize = 16;
 
     /// Makes a new id from the operating system's randomness.

@@ -1,8 +1,8 @@
 //! Ward's formats and secret types: sans-IO, without clock and runtime.
 //!
 //! This is the only crate that uses an AEAD or HKDF. Every format is defined byte by byte in
-//! `docs/reference/formats.md`; every key derivation is in one file, `derive.rs`, but that of HPKE, which is
-//! RFC 9180's and in `hpke.rs`.
+//! `docs/reference/formats.md`; every key derivation is in one file, `derive.rs`, but that of HPKE,
+//! which is RFC 9180's and in `hpke.rs`.
 //!
 //! ```text
 //!  key version ──blob──▶ wrapped data key ──▶ data key ──object──▶ prologue ‖ Cobblestone-256 body
@@ -13,6 +13,7 @@
 //! a random salt. A commitment to that key is compared before anything is decrypted. Every failure
 //! to open is the one error [`OpenFailed`], whatever its cause, and each failure to verify
 //! [`VerifyFailed`].
+#![warn(missing_docs)]
 
 pub mod approval;
 pub mod blob;

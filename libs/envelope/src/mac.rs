@@ -8,7 +8,7 @@ use ring::hmac::{HMAC_SHA256, Key};
 use crate::secret::SecretKey;
 use crate::{VerifyFailed, wipe};
 
-/// Bytes of a tag.
+/// The length of an HMAC-SHA-256 tag, in bytes.
 pub const MAC_BYTES: usize = 32;
 
 /// Computes the tag of `message`.
@@ -38,7 +38,7 @@ pub(crate) fn tag(key: &[u8], message: &[u8]) -> [u8; MAC_BYTES] {
         .expect("an HMAC-SHA-256 tag has 32 bytes")
 }
 
-/// As [`tag`].
+/// Never inlined, so that the stack wipe reaches the frame with ring's key.
 #[inline(never)]
 pub(crate) fn compare(key: &[u8], message: &[u8], mac: &[u8]) -> Result<(), VerifyFailed> {
     ring::hmac::verify(&Key::new(HMAC_SHA256, key), message, mac).map_err(|_| VerifyFailed)

@@ -25,7 +25,7 @@ const SUITE: u8 = 1;
 const SALT_BYTES: usize = 32;
 const WHAT: &str = "a sealed record";
 
-/// What a record holds.
+/// The kind of content that a sealed record holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RecordPurpose {
     /// The cluster's root key, wrapped by a seal.
@@ -36,7 +36,7 @@ pub enum RecordPurpose {
     KeyVersion = 3,
     /// The private key of the cluster's certificate authority.
     CaKey = 4,
-    /// A policy.
+    /// An access policy of the cluster.
     Policy = 5,
     /// A device's inventory data.
     DeviceMetadata = 6,
@@ -79,13 +79,13 @@ impl RecordPurpose {
 pub enum KeyType {
     /// The record holds no single key.
     NotAKey = 0,
-    /// AES-256-GCM.
+    /// An AES-256-GCM encryption key.
     Aes256Gcm = 1,
-    /// HMAC-SHA-256.
+    /// An HMAC-SHA-256 key for message authentication codes.
     HmacSha256 = 2,
-    /// Ed25519.
+    /// An Ed25519 signing key.
     Ed25519 = 3,
-    /// ECDSA with P-256.
+    /// An ECDSA signing key on the curve P-256.
     EcdsaP256 = 4,
 }
 
@@ -102,7 +102,7 @@ impl KeyType {
 /// The clear header of a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordHeader {
-    /// What the record holds.
+    /// The kind of content that a sealed record holds.
     pub purpose: RecordPurpose,
     /// The type of the key it holds.
     pub key_type: KeyType,
@@ -273,7 +273,6 @@ pub(crate) fn seal_with_salt(
     Ok(out)
 }
 
-/// A record, taken apart.
 struct Parts<'a> {
     header: RecordHeader,
     /// Everything before the commitment, salt included.

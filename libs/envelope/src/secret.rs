@@ -45,7 +45,7 @@ use crate::{FormatError, random};
 pub struct SecretKey(Box<[u8; SecretKey::BYTES]>);
 
 impl SecretKey {
-    /// Bytes of a key.
+    /// The length of a key, in bytes.
     pub const BYTES: usize = 32;
 
     /// Makes a new key from the operating system's randomness.

@@ -13,7 +13,7 @@ use ring::signature::{
 use crate::secret::{SecretBytes, SecretVec};
 use crate::{FormatError, VerifyFailed, wipe};
 
-/// How a key signs.
+/// The signature algorithm of a signing key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Algorithm {
     /// Ed25519; a signature has 64 bytes.

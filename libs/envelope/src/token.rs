@@ -24,22 +24,22 @@ pub const PREFIX: &str = "wardj1.";
 const VERSION: u8 = 1;
 const WHAT: &str = "a join token";
 
-/// The numbers of the roles in a token (docs/reference/formats.md). Devices have none: their gateways request
-/// their certificates.
+/// The numbers of the roles in a token (docs/reference/formats.md). Devices have none: their
+/// gateways request their certificates.
 pub mod role {
     /// A node of the cluster.
     pub const NODE: u8 = 1;
-    /// A gateway.
+    /// The role number in a token for a gateway.
     pub const GATEWAY: u8 = 2;
-    /// An application.
+    /// The role number in a token for an application.
     pub const APP: u8 = 3;
-    /// An operator.
+    /// The role number in a token for an operator.
     pub const OPERATOR: u8 = 4;
 }
 
 /// A join token, taken apart.
 pub struct JoinToken {
-    /// The cluster to join.
+    /// The id of the cluster that the token is valid for.
     pub cluster_id: ClusterId,
     /// What the holder becomes, a number of [`role`].
     pub role: u8,

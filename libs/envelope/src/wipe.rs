@@ -17,7 +17,7 @@ pub(crate) fn wipe_stack() {
     overwrite::<STACK_BYTES>();
 }
 
-/// As [`stack`], deeper.
+/// Like `wipe_stack`, but deep enough for curve25519-dalek.
 pub(crate) fn deep_stack() {
     overwrite::<DEEP_STACK_BYTES>();
 }

@@ -8,7 +8,6 @@ use kms_client::Client;
 /// The collector of a cluster, under the identity of a client.
 #[derive(Clone)]
 pub struct Findings {
-    /// For the other requests.
     pub collector: CollectorClient,
 }
 

@@ -19,15 +19,12 @@ use crate::limits::{DAY_MS, NAME_BYTES_MAX, TEXT_BYTES_MAX};
 /// What a person has entered.
 #[derive(Debug, Clone)]
 pub struct Choice {
-    /// What they decide.
     pub outcome: Outcome,
     /// When an acceptance ends; see [`end_of_acceptance`].
     pub until_ms: u64,
     /// Who is responsible; if empty, the operator.
     pub owner: String,
-    /// Why.
     pub reason: String,
-    /// For which devices.
     pub scope: Scope,
 }
 
@@ -49,11 +46,9 @@ pub enum Scope {
 pub struct Decided {
     /// Such as `F-31`.
     pub finding: String,
-    /// What was decided.
     pub outcome: Outcome,
     /// When an acceptance ends, or 0.
     pub until_ms: u64,
-    /// Who is responsible.
     pub owner: String,
     /// The devices that it applies to now.
     pub devices: Vec<String>,

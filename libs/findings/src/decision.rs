@@ -6,29 +6,23 @@ use serde::{Deserialize, Serialize};
 /// so it also applies after the collector's store was lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Decision {
-    /// What was decided.
     pub outcome: Outcome,
     /// The finding's title, for whoever approves or audits the decision.
     pub title: String,
     /// When an acceptance ends, in RFC 3339.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub until: String,
-    /// Who is responsible.
     pub owner: String,
-    /// Why.
     pub reason: String,
-    /// The finding's rule.
     pub rule: String,
     /// The finding's subject, or the id of its advisory.
     pub subject: String,
     /// Those of the advisory that were known. It does not apply to a device that has another.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub vulnerabilities: Vec<String>,
-    /// What it applies to.
     pub targets: Vec<Target>,
 }
 
-/// What can be decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -47,7 +41,6 @@ pub enum Outcome {
 pub struct Target {
     /// The version; empty for devices whose version is not known.
     pub version: String,
-    /// Which devices.
     #[serde(flatten)]
     pub who: Who,
 }
@@ -62,12 +55,7 @@ pub enum Who {
     /// fingerprint.
     Class(String),
     /// All of this model, later ones too.
-    Model {
-        /// The manufacturer.
-        vendor: String,
-        /// The model's name.
-        model: String,
-    },
+    Model { vendor: String, model: String },
 }
 
 impl Decision {
@@ -82,7 +70,6 @@ impl Decision {
 }
 
 impl Outcome {
-    /// Its name in JSON.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

@@ -1,6 +1,5 @@
 //! Limits of decisions and patches.
 
-/// A day in milliseconds.
 pub const DAY_MS: u64 = 24 * 3_600_000;
 
 /// How many days before its end an acceptance is reminded of, the earliest first.

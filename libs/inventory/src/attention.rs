@@ -30,11 +30,9 @@ pub enum AttentionKind {
     Gateway,
     /// The collector warns of something.
     Collector,
-    /// Connections are refused.
     Refused,
     /// Servers reject or do not answer devices, or their routes fail.
     Failing,
-    /// Devices are silent.
     Silent,
     /// Traffic goes past the tunnel in plain text.
     Plaintext,
@@ -46,9 +44,7 @@ pub enum AttentionKind {
     Idle,
     /// Devices have traffic, and no answers that show its arrival.
     Unconfirmed,
-    /// Archives have recent gaps.
     ArchiveGap,
-    /// Certificates expire soon.
     Certificate,
     /// Devices also talk past Ward.
     PastWard,

@@ -15,11 +15,9 @@ use crate::phrases::first_of;
 /// An order or a release, for people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct OrderLine {
-    /// When it was given.
     pub time_ms: u64,
     /// Such as `isolated` or `released`.
     pub action: String,
-    /// Who gave it.
     pub by: String,
     /// Its case; for a release, that of the order that it ended.
     pub case: String,

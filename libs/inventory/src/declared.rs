@@ -46,12 +46,9 @@ pub struct Declared {
 /// The body of a document, and its last write.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Stored<T> {
-    /// The body.
     #[serde(flatten)]
     pub value: T,
-    /// Its revision.
     pub revision: u64,
-    /// When it was written.
     pub written_ms: u64,
     /// The operator who wrote it.
     pub author: String,
@@ -60,7 +57,6 @@ pub struct Stored<T> {
 /// A gateway as the cluster knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Gateway {
-    /// Its id.
     pub id: String,
     /// `edge` or `core`.
     pub role: &'static str,

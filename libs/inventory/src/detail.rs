@@ -16,11 +16,9 @@ use crate::snapshot::{Snapshot, read_both};
 /// A row with its facts, certificates, events and diagnosis.
 #[derive(Debug, Clone, Serialize)]
 pub struct Detail {
-    /// As in the snapshot.
     pub now_ms: u64,
     /// Whether the collector has answered.
     pub is_observed: bool,
-    /// Its row.
     pub row: Row,
     /// Declared and observed values side by side.
     pub comparison: Vec<Compared>,

@@ -35,21 +35,15 @@ pub fn criticality_rank(criticality: &str) -> u64 {
     }
 }
 
-/// A declared field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Field {
-    /// The manufacturer.
     Vendor,
-    /// The model's name.
     Model,
-    /// The serial number.
     Serial,
     /// As the vendor writes it.
     SoftwareVersion,
-    /// The MAC address.
     Mac,
-    /// Ward, room, place.
     Location,
     /// The department or person that answers for it.
     Owner,
@@ -66,7 +60,6 @@ pub enum Field {
 }
 
 impl Field {
-    /// Every field.
     pub const ALL: [Self; 12] = [
         Self::Vendor,
         Self::Model,

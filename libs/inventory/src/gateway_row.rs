@@ -10,7 +10,6 @@ use crate::declared::Gateway;
 /// A gateway as the cluster and the collector know it.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct GatewayRow {
-    /// What the cluster knows.
     #[serde(flatten)]
     pub gateway: Gateway,
     /// What the collector knows; `None` if it never reported.
@@ -18,7 +17,6 @@ pub struct GatewayRow {
 }
 
 impl GatewayRow {
-    /// Whether its reports arrive.
     #[must_use]
     pub fn is_reporting(&self) -> bool {
         self.reporter.as_ref().is_some_and(|it| it.reporting)

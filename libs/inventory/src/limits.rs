@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-/// A day in milliseconds.
 pub const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// A device is new for so long after it was first seen.
@@ -14,7 +13,6 @@ pub const PEER_CURRENT_MS: u64 = 30 * DAY_MS;
 /// An answer is evidence for three usual pauses of its conversation, and at least for this time.
 pub(crate) const LATELY_MIN: Duration = Duration::from_secs(30);
 
-/// See [`LATELY_MIN`].
 pub(crate) const LATELY_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// The same while no pause is known.

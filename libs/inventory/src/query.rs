@@ -25,13 +25,10 @@ pub struct Query {
     pub protocol: Option<String>,
     /// With this peer, or a route to this service.
     pub peer: Option<String>,
-    /// With this protection.
     pub protection: Option<Protection>,
-    /// With this criticality.
     pub criticality: Option<String>,
     /// With these words in its kind, in any case; the empty text selects rows without one.
     pub kind: Option<String>,
-    /// With this fingerprint.
     pub fingerprint: Option<String>,
     /// Only rows with an observed value that contradicts the declared one.
     pub differs: bool,
@@ -52,26 +49,19 @@ pub enum Sort {
     Id,
     /// The most urgent state first, and within it the most critical device.
     State,
-    /// What it is.
     What,
-    /// Its kind.
     Kind,
-    /// Its place.
     #[serde(rename = "place")]
     Location,
     /// The most critical first.
     Criticality,
-    /// Its contact.
     Contact,
-    /// Its gateway.
     Gateway,
-    /// Who has seen it.
     SeenBy,
     /// The newest first.
     FirstSeen,
     /// The latest first.
     LastSeen,
-    /// Its peers.
     TalksTo,
     /// The weakest first.
     Protection,

@@ -15,11 +15,9 @@ pub struct Row {
     pub id: String,
     /// What it is, such as `Mindray N Series`; empty if nothing is known.
     pub what: String,
-    /// Where `what` comes from.
     pub what_source: Source,
     /// Its declared kind, such as `pump`, or else that of its class.
     pub kind: String,
-    /// Where `kind` comes from.
     pub kind_source: Source,
     /// The first state that applies.
     pub state: State,
@@ -29,7 +27,6 @@ pub struct Row {
     pub place: String,
     /// Its declared criticality, or else that of its class.
     pub criticality: String,
-    /// Where `criticality` comes from.
     pub criticality_source: Source,
     /// Whom to call before it is contained.
     pub contact: String,
@@ -101,7 +98,6 @@ pub struct Row {
 /// The revisions of the records of a row; 0 for a document that does not exist.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revisions {
-    /// Of the device.
     pub device: u64,
     /// Of its document with contact and asset number.
     pub document: u64,
@@ -113,7 +109,6 @@ pub struct Revisions {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
-    /// There is no value.
     #[default]
     None,
     /// A person declared it of this device.
@@ -153,7 +148,6 @@ pub enum State {
     /// It is enrolled, and the collector was not read.
     #[default]
     Enrolled,
-    /// It is revoked.
     Revoked,
     /// It was taken out of service.
     Retired,
@@ -186,11 +180,8 @@ pub struct Peer {
     pub name: String,
     /// Such as `hl7`; past Ward, `tcp` or `udp`.
     pub protocol: String,
-    /// When they first talked.
     pub first_seen_ms: u64,
-    /// When they last talked.
     pub last_seen_ms: u64,
-    /// How that is protected.
     pub protection: Protection,
     /// Whether the peer is a gateway's listener that refused the host.
     pub refused: bool,
@@ -201,17 +192,13 @@ pub struct Peer {
 /// A route of a device.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct RowRoute {
-    /// The service.
     pub service: String,
-    /// The protocol.
     pub protocol: String,
-    /// The edge gateway.
     pub edge: String,
     /// The address that the device connects to.
     pub listen: String,
     /// The addresses and networks that the device may have.
     pub from: Vec<String>,
-    /// The service's server.
     pub server: String,
     /// When it was last changed.
     pub changed_ms: u64,
@@ -226,7 +213,6 @@ pub struct RowRoute {
 /// A field as declared and as observed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Compared {
-    /// Which.
     pub field: Field,
     /// What a person declared, or empty.
     pub declared: String,
@@ -485,7 +471,6 @@ impl Source {
 }
 
 impl State {
-    /// The state for people.
     #[must_use]
     pub fn label(self) -> &'static str {
         match self {
@@ -508,7 +493,6 @@ impl State {
 }
 
 impl Protection {
-    /// The answer to "protected?".
     #[must_use]
     pub fn label(self) -> &'static str {
         match self {

@@ -34,13 +34,10 @@ pub struct Snapshot {
     pub warnings: Vec<String>,
     /// How many observed devices the declared half lacks. If it grows, that half is out of date.
     pub unlisted: usize,
-    /// As in [`Declared`].
     #[serde(skip)]
     pub lacks_routes: bool,
-    /// As in [`Observed`].
     #[serde(skip)]
     pub is_outdated: bool,
-    /// Those of [`Observed`].
     #[serde(skip)]
     pub refusals: Refusals,
 }

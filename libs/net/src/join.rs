@@ -10,33 +10,33 @@ use common::error::Error;
 /// Where a joining node will be reached, each `host:port`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeAddresses {
-    /// By clients.
+    /// The address that clients connect to, as `host:port`.
     pub api: String,
-    /// By its peers.
+    /// The address that the other nodes connect to, as `host:port`.
     pub peer: String,
-    /// By joiners.
+    /// The address that accepts requests to join the cluster, as `host:port`.
     pub join: String,
 }
 
 /// A member of the cluster, as a joiner gets to know it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
-    /// The N of `node-N`.
+    /// The node's id, the N in `node-N`.
     pub node_id: NodeId,
-    /// Where it is reached.
+    /// The addresses at which the node is reached.
     pub addresses: NodeAddresses,
     /// SubjectPublicKeyInfo, DER: peers are known by it.
     pub public_key_der: Vec<u8>,
 }
 
-/// What joining gave.
+/// The certificate and cluster details received on joining a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Joined {
     /// For the public key of the request.
     pub certificate: CertificateDer<'static>,
-    /// The cluster's authority.
+    /// The certificates of the cluster's certificate authority, in DER.
     pub ca: Vec<CertificateDer<'static>>,
-    /// Which cluster.
+    /// The id of the cluster that was joined.
     pub cluster_id: ClusterId,
     /// Its name in SPIFFE ids.
     pub trust_domain: String,

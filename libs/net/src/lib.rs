@@ -3,11 +3,14 @@
 
 pub mod address;
 pub mod crypto_provider;
+#[warn(missing_docs)]
 pub mod identity;
+#[warn(missing_docs)]
 pub mod join;
 pub mod limiter;
 #[cfg(feature = "pages")]
 pub mod page_server;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+#[warn(missing_docs)]
 pub mod tls;

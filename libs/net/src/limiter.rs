@@ -31,7 +31,6 @@ struct KeyPermits {
 pub enum LimitReached {
     /// This key has as many as one may have.
     Own,
-    /// All are given out.
     All,
 }
 

@@ -48,7 +48,6 @@ impl Validity {
     reason = "test support: a panic is the failing test"
 )]
 impl Authority {
-    /// Makes an authority.
     #[must_use]
     pub fn new(trust_domain: &str) -> Self {
         let key = new_key();
@@ -78,13 +77,11 @@ impl Authority {
         }
     }
 
-    /// The cluster's name.
     #[must_use]
     pub fn trust_domain(&self) -> &str {
         &self.trust_domain
     }
 
-    /// Its own certificate.
     #[must_use]
     pub fn certificate(&self) -> CertificateDer<'static> {
         self.certificate.clone()

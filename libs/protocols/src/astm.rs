@@ -315,7 +315,6 @@ impl Astm {
     }
 }
 
-/// Behind an STX.
 const FRAME: State = State::Frame {
     sum: 0,
     numbered: false,

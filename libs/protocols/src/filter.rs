@@ -9,7 +9,6 @@ use crate::path::Method;
 /// may be logged.
 #[derive(Clone, PartialEq, Eq)]
 pub enum ProtocolRequest<'a> {
-    /// An HL7 message.
     Message {
         /// Its code and trigger event, such as `ORU^R01`.
         kind: String,
@@ -21,7 +20,6 @@ pub enum ProtocolRequest<'a> {
         /// The application that makes it.
         calling: String,
     },
-    /// A request of DIMSE.
     Command {
         /// Such as `C-STORE-RQ`.
         name: &'static str,
@@ -30,20 +28,15 @@ pub enum ProtocolRequest<'a> {
     },
     /// An MQTT connection with a last will, which the broker publishes.
     Will {
-        /// Where to.
         topic: &'a str,
     },
-    /// An MQTT message.
     Publish {
-        /// Where to.
         topic: &'a str,
     },
     /// MQTT subscriptions, all those of one packet.
     Subscribe {
-        /// What to.
         filters: Vec<&'a str>,
     },
-    /// An HTTP request.
     Request {
         /// As it was written.
         method: &'a str,
@@ -55,7 +48,6 @@ pub enum ProtocolRequest<'a> {
 /// What becomes of a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FilterDecision {
-    /// It may pass.
     Allowed,
     /// This rule does not cover it.
     Refused(Rule),
@@ -63,7 +55,6 @@ pub enum FilterDecision {
 
 /// A rule of a route, named as in the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each is the field of that name in `Rules`")]
 pub enum Rule {
     Hl7,
     CallingAe,
@@ -92,7 +83,6 @@ pub enum ViolationReason {
 /// What was refused, and why, without any data of a patient.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilterViolation {
-    /// Why.
     pub reason: ViolationReason,
     /// What kind of unit it was, where that came to be known.
     pub class: Option<String>,
@@ -198,7 +188,6 @@ pub enum FilterStep<'a> {
 
 /// Why the next bytes cannot be parsed.
 pub enum ParseStop {
-    /// More have to come.
     Short,
     /// They are none of the protocol's, or could be read in two ways.
     Malformed,

@@ -67,7 +67,6 @@ pub(super) struct FramerState {
     pub(super) label: MessageLabels,
     /// Names that the sender gave itself and that are no label, such as empty or long ones.
     pub(super) unlabelled_names: Vec<String>,
-    /// The labels are complete.
     pub(super) label_known: bool,
     /// The open object is outside of the protocol's messages.
     pub(super) stray: bool,
@@ -78,7 +77,6 @@ pub(super) struct FramerState {
 }
 
 impl FramerState {
-    /// Forgets the object before.
     pub(super) fn begin(&mut self) {
         self.label = MessageLabels::NONE;
         self.unlabelled_names.clear();
@@ -97,7 +95,6 @@ impl FramerState {
     }
 }
 
-/// Longest opaque object.
 pub const OPAQUE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 /// The time without bytes that ends an object whose end is not marked.
@@ -114,7 +111,6 @@ pub(crate) const FILLER_BYTES_MAX: usize = 1024;
 /// hunting for units in what is another protocol would cut it to pieces.
 pub(crate) const STRIKES_MAX: u32 = 16;
 
-/// How an object ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Completeness {
     /// It is a whole unit of the protocol, or an opaque stretch that nothing cut short.
@@ -135,7 +131,6 @@ pub struct Framed {
 /// What a framer has found that its protocol does not allow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Anomalies {
-    /// Violations of the framing.
     pub framing: u32,
     /// 1 once the direction was given up as opaque.
     pub degraded: u32,

@@ -9,7 +9,6 @@ use envelope::context::reserved;
 pub struct MessageLabels(Vec<(&'static str, String)>);
 
 impl MessageLabels {
-    /// No labels.
     pub(super) const NONE: Self = Self(Vec::new());
 
     /// The pairs, each name once; all names are reserved ones.

@@ -41,7 +41,6 @@ impl Protocol {
         Self::Tcp,
     ];
 
-    /// Their names, for people.
     #[must_use]
     pub fn names() -> String {
         Self::ALL.map(Self::as_str).join(", ")

@@ -11,7 +11,6 @@ pub(super) struct ResponseTracker {
 }
 
 impl ResponseTracker {
-    /// Before the first one.
     pub(super) fn new(length: fn(&[u8]) -> Option<u32>) -> Self {
         Self {
             length,

@@ -181,7 +181,6 @@ mod tests {
 /// See the module. Rules of other protocols than the route's are never used.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
-    /// Kinds of HL7 messages.
     pub hl7: AllowList<MessageType>,
     /// DICOM: the applications that may request an association.
     pub calling_ae: AllowList<AeTitle>,
@@ -193,7 +192,6 @@ pub struct Rules {
     pub mqtt_publish: AllowList<TopicFilter>,
     /// MQTT: what it may subscribe to.
     pub mqtt_subscribe: AllowList<TopicFilter>,
-    /// HTTP requests.
     pub http: AllowList<PathPattern>,
 }
 

@@ -354,7 +354,6 @@ fn http_has_known_methods() {
     check(Protocol::Http, HTTP, &["POST", "PATCH", "GET"]);
 }
 
-/// Checks only the passwords.
 #[track_caller]
 fn check_passwords(protocol: Protocol, stream: impl AsRef<[u8]>, expected: &[&str]) {
     let all = read(protocol, [stream.as_ref()]);

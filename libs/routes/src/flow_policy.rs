@@ -104,7 +104,7 @@ impl FlowPolicies {
         self.depends_on_time()
     }
 
-    /// Whether [`decide_plain`](Self::decide_plain) may.
+    /// Returns whether the result of `decide_plain` may depend on the time.
     #[must_use]
     pub fn plaintext_depends_on_time(&self) -> bool {
         self.connect.depends_on_time || self.plain.depends_on_time

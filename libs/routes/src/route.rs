@@ -14,7 +14,7 @@ use common::networks::{AllowedSources, parse_network};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Route {
-    /// The device that connects.
+    /// The id of the device that connects.
     pub device: String,
     /// The service that it reaches.
     pub service: String,
@@ -32,10 +32,10 @@ pub struct Route {
     /// What the device may say, by the names of `[route.allow]` ([`ALLOW_RULES`]).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub allow: BTreeMap<String, Vec<String>>,
-    /// As in a `[[route]]`.
+    /// KiB kept per direction to resume a flow; default 1024 for HL7 and DICOM, else 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_kib: Option<u16>,
-    /// As in a `[[route]]`.
+    /// Seconds the device may be unresponsive before it counts as gone; default 7200.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout_seconds: Option<u64>,
 }
@@ -44,11 +44,11 @@ pub struct Route {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Service {
-    /// What routes call it.
+    /// The service's name, by which routes refer to it.
     pub name: String,
-    /// What it speaks.
+    /// The protocol that the server speaks, such as `hl7`.
     pub protocol: String,
-    /// The server, `host:port`.
+    /// The address of the server, as `host:port`.
     pub upstream: String,
     /// The core gateways that serve it; all when empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -56,7 +56,7 @@ pub struct Service {
     /// A `[service_profile.NAME]` of the cores' `gateway.toml`: TLS, source addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,
-    /// As in a `[[service]]`.
+    /// Seconds the server may be unresponsive before it counts as gone; default 7200.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout_seconds: Option<u64>,
 }
@@ -65,21 +65,21 @@ pub struct Service {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EntryName {
-    /// A route.
+    /// A route, identified by its device and its service.
     Route {
-        /// Its device.
+        /// The id of the route's device.
         device: String,
-        /// Its service.
+        /// The name of the route's service.
         service: String,
     },
-    /// A service.
+    /// A service, identified by its name.
     Service(String),
 }
 
 /// Why a route or service cannot be stored, or why a gateway cannot apply it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntryError {
-    /// Which one.
+    /// The route or service that the error is about.
     pub entry: EntryName,
     /// What is wrong and what to do, without the entry's name.
     pub message: String,
@@ -100,7 +100,7 @@ pub struct RouteTable {
 /// What a gateway has made of a [`RouteTable`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RouteReport {
-    /// That of the table.
+    /// The revision of the route table that this report is about.
     pub revision: u64,
     /// Its bounds as `gateway.toml` has them; of an edge, the addresses and networks that it may
     /// listen on. Empty where it takes no routes from the cluster.
@@ -124,7 +124,7 @@ pub struct RouteUpdate {
 /// How far the gateways at the other end of a route have applied it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangingRoute {
-    /// The route.
+    /// The name of the route that is changing.
     pub entry: EntryName,
     /// Of its last change, or of its service's.
     pub revision: u64,
@@ -144,7 +144,7 @@ pub struct RouteProgress {
 }
 
 impl Route {
-    /// Its name.
+    /// Returns the route's name, made of its device and its service.
     #[must_use]
     pub fn name(&self) -> EntryName {
         EntryName::Route {
@@ -223,7 +223,7 @@ pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);
 
-/// The keys of [`Route::allow`].
+/// The rule names that are valid as keys of `Route::allow`.
 pub const ALLOW_RULES: [&str; 7] = [
     "hl7",
     "calling_ae",
@@ -234,7 +234,7 @@ pub const ALLOW_RULES: [&str; 7] = [
     "http",
 ];
 
-/// Routes of a cluster.
+/// The maximum number of routes in a cluster.
 pub const ROUTES_MAX: usize = 10_000;
 
 /// Routes and services of one change.

@@ -29,7 +29,6 @@ pub struct Account {
 pub struct Entry {
     /// The line on which it begins, from 1.
     pub line: usize,
-    /// Whether it was used.
     pub outcome: Outcome,
     /// Why not, and what to do.
     pub reason: String,
@@ -39,7 +38,6 @@ pub struct Entry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// It was.
     Taken,
     /// It was not, and needs no correction.
     Skipped,

@@ -9,10 +9,8 @@ use encoding_rs::{
     Encoding, SHIFT_JIS, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252,
 };
 
-/// A character set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Charset {
-    /// One that browsers know.
     Standard(&'static Encoding),
     /// A code page of Excel's "CSV (MS-DOS)": its name, and its characters from 0x80.
     Dos(&'static str, &'static str),

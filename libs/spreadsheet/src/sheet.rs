@@ -31,7 +31,6 @@ pub struct Options {
     pub sheet: Option<String>,
 }
 
-/// Recognises a header.
 struct Finder<'a> {
     origin: Origin,
     is_column: &'a dyn Fn(&str) -> bool,

@@ -5,7 +5,6 @@ use std::io::{Cursor, Write};
 use encoding_rs::WINDOWS_1252;
 use zip::write::SimpleFileOptions;
 
-/// Rows of cells.
 pub type Table = Vec<Vec<String>>;
 
 /// The table of a text whose cells are separated by `|`.
@@ -77,7 +76,6 @@ fn layouts(plain: &Table) -> [(&'static str, Table); 8] {
     ]
 }
 
-/// The table as CSV.
 #[must_use]
 pub fn csv(table: &Table, separator: &str, end: &str) -> String {
     let cell = |cell: &String| {

@@ -35,7 +35,6 @@ pub(crate) fn is_workbook(bytes: &[u8]) -> bool {
     bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0")
 }
 
-/// Reads all sheets.
 pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, String> {
     let markup = unpack(bytes)?;
     if markup.has_wrong_index {

@@ -34,7 +34,6 @@ pub fn boot_id() -> String {
     id.unwrap_or_default().trim().to_owned()
 }
 
-/// Returns the monotonic clock.
 #[must_use]
 #[expect(
     clippy::disallowed_methods,

@@ -4,7 +4,6 @@
 //! turn on. `FAILPOINTS="log-written=40*off->return"` ends the process the 41st time that it passes
 //! there.
 
-/// A point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Point {
     /// Before a group of jobs goes to the log.
@@ -56,7 +55,6 @@ pub enum Point {
 }
 
 impl Point {
-    /// All points.
     pub const ALL: [Self; 23] = [
         Self::LogUnwritten,
         Self::LogWritten,

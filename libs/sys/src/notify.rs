@@ -85,7 +85,6 @@ pub fn status(line: &str) -> io::Result<()> {
 /// A message to the supervisor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notification {
-    /// It serves now.
     Ready,
     /// A line about what it does.
     Status(String),

@@ -61,7 +61,6 @@ impl ReservedPort {
         Ok(address)
     }
 
-    /// Where it is.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address

@@ -65,7 +65,6 @@ impl CollectorClient {
         Ok(Self { address, channel })
     }
 
-    /// The collector's address.
     #[must_use]
     pub fn address(&self) -> &str {
         &self.address
@@ -188,7 +187,6 @@ impl CollectorClient {
             .await
     }
 
-    /// Lists the feeds.
     pub async fn list_feeds(
         &self,
         request: v1::ListFeedsRequest,

@@ -54,7 +54,6 @@ pub const ADVISORY_CHANGED: &str = "advisory_changed";
 /// The store or its disk is full, and its oldest detail was deleted early.
 pub const DETAIL_DELETED: &str = "detail_deleted";
 
-/// Every kind.
 pub const ALL: &[&str] = &[
     DEVICE_NEW,
     CONVERSATION_NEW,

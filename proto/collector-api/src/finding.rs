@@ -28,19 +28,14 @@ pub mod state {
     pub const ALL: [&str; 4] = [OPEN, ACCEPTED, NOT_AFFECTED, RESOLVED];
 }
 
-/// The kinds of change.
 pub mod change {
     /// It is detected on a device for the first time.
     pub const OPENED: &str = "opened";
     /// It has returned, or its decision no longer applies.
     pub const REOPENED: &str = "reopened";
-    /// An acceptance applies.
     pub const ACCEPTED: &str = "accepted";
-    /// The acceptance ends soon.
     pub const ENDING: &str = "ending";
-    /// The acceptance has ended.
     pub const EXPIRED: &str = "expired";
-    /// A person's answer applies.
     pub const NOT_AFFECTED: &str = "not_affected";
     /// Its rating or its patch status has changed.
     pub const UPDATED: &str = "updated";

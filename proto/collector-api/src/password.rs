@@ -2,7 +2,6 @@
 
 /// The scheme `Basic` in `Authorization` or `Proxy-Authorization`.
 pub const HTTP_BASIC: &str = "http-basic";
-/// The scheme `Bearer` there.
 pub const HTTP_BEARER: &str = "http-bearer";
 /// A field of a request's query.
 pub const HTTP_QUERY: &str = "http-query";

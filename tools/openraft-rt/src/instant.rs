@@ -24,7 +24,6 @@ pub trait Instant:
     + UnwindSafe
     + 'static
 {
-    /// The present moment.
     #[track_caller]
     fn now() -> Self;
 

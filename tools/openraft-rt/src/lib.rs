@@ -33,22 +33,17 @@ pub use watch::{RecvError, Watch, WatchReceiver, WatchSender};
 pub trait OptionalSend: Send {}
 impl<T: Send + ?Sized> OptionalSend for T {}
 
-/// `Sync`, likewise.
 pub trait OptionalSync: Sync {}
 impl<T: Sync + ?Sized> OptionalSync for T {}
 
-/// An iterator, boxed.
 pub type BoxIterator<'a, T> = Box<dyn Iterator<Item = T> + Send + 'a>;
-/// A future, boxed.
 pub type BoxFuture<'a, T = ()> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
-/// A stream, boxed.
 pub type BoxStream<'a, T> = Pin<Box<dyn Stream<Item = T> + Send + 'a>>;
 /// An asynchronous function that changes its argument, boxed.
 pub type BoxAsyncOnceMut<'a, A, T = ()> = Box<dyn FnOnce(&mut A) -> BoxFuture<'_, T> + Send + 'a>;
 /// One that may have nothing to wait for, boxed.
 pub type BoxMaybeAsyncOnceMut<'a, A, T = ()> =
     Box<dyn FnOnce(&mut A) -> Option<BoxFuture<'_, T>> + Send + 'a>;
-/// A function, boxed.
 pub type BoxOnce<'a, A, T = ()> = Box<dyn FnOnce(&A) -> T + Send + 'a>;
 /// A value of any type, boxed.
 pub type BoxAny = Box<dyn Any + Send>;

@@ -12,7 +12,6 @@ use crate::{AsyncRuntime, OptionalSend, OptionalSync};
 pub trait Mpsc: Sized {
     /// Sends; the channel is open as long as one of them is left.
     type Sender<T: OptionalSend>: MpscSender<Self, T>;
-    /// Receives.
     type Receiver<T: OptionalSend>: MpscReceiver<T>;
     /// A sender that does not keep the channel open.
     type WeakSender<T: OptionalSend>: MpscWeakSender<Self, T>;
@@ -28,7 +27,6 @@ pub trait Mpsc: Sized {
     }
 }
 
-/// The sending end.
 pub trait MpscSender<MU, T>: OptionalSend + OptionalSync + Clone
 where
     MU: Mpsc,
@@ -54,7 +52,6 @@ where
     fn upgrade(&self) -> Option<MU::Sender<T>>;
 }
 
-/// The receiving end.
 pub trait MpscReceiver<T>: OptionalSend {
     /// Waits for the next value; none once the channel is closed and empty.
     #[track_caller]
@@ -130,7 +127,6 @@ pub struct PeekableReceiver<R, T> {
 }
 
 impl<R: MpscReceiver<T>, T: OptionalSend> PeekableReceiver<R, T> {
-    /// Holds nothing yet.
     pub fn new(inner: R) -> Self {
         Self { inner, held: None }
     }
@@ -186,9 +182,7 @@ impl<T> std::error::Error for SendError<T> {}
 /// Why no value was there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TryRecvError {
-    /// None now.
     Empty,
-    /// None ever again.
     Disconnected,
 }
 

@@ -4,7 +4,6 @@ use std::ops::DerefMut;
 
 use crate::{OptionalSend, OptionalSync};
 
-/// The lock.
 pub trait Mutex<T: OptionalSend + 'static>: OptionalSend + OptionalSync + 'static {
     /// Holds the lock until it is dropped.
     type Guard<'a>: DerefMut<Target = T> + OptionalSend
@@ -15,7 +14,6 @@ pub trait Mutex<T: OptionalSend + 'static>: OptionalSend + OptionalSync + 'stati
     #[track_caller]
     fn new(value: T) -> Self;
 
-    /// Waits for the lock.
     #[track_caller]
     fn lock(&self) -> impl Future<Output = Self::Guard<'_>> + OptionalSend;
 }

@@ -2,9 +2,7 @@
 
 use crate::OptionalSend;
 
-/// The channel.
 pub trait Oneshot {
-    /// Sends.
     type Sender<T: OptionalSend>: OneshotSender<T>;
     /// Receives; ready, with an error, when the sender is dropped too.
     type Receiver<T: OptionalSend>: OptionalSend
@@ -13,12 +11,10 @@ pub trait Oneshot {
     /// Says that the sender is gone.
     type ReceiverError: std::error::Error + OptionalSend;
 
-    /// Makes a channel.
     #[track_caller]
     fn channel<T: OptionalSend>() -> (Self::Sender<T>, Self::Receiver<T>);
 }
 
-/// The sending end.
 pub trait OneshotSender<T: OptionalSend>: OptionalSend + Sized {
     /// Sends the value; gives it back where the receiver is gone.
     #[track_caller]

@@ -21,7 +21,6 @@ pub trait AsyncRuntime: Debug + 'static {
     type JoinHandle<T: OptionalSend + 'static>: Future<Output = Result<T, Self::JoinError>>
         + OptionalSend
         + Unpin;
-    /// Ready after a time.
     type Sleep: Future<Output = ()> + OptionalSend;
     /// A clock that never goes back.
     type Instant: Instant;
@@ -41,11 +40,9 @@ pub trait AsyncRuntime: Debug + 'static {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static;
 
-    /// Waits for `duration`.
     #[track_caller]
     fn sleep(duration: Duration) -> Self::Sleep;
 
-    /// Waits until `deadline`.
     #[track_caller]
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep;
 
@@ -75,7 +72,6 @@ pub trait AsyncRuntime: Debug + 'static {
         Either::new(a, b)
     }
 
-    /// As [`Self::select2`], of three.
     fn select3<A, B, C>(
         a: A,
         b: B,
@@ -93,7 +89,6 @@ pub trait AsyncRuntime: Debug + 'static {
         })
     }
 
-    /// As [`Self::select2`], of four.
     fn select4<A, B, C, D>(
         a: A,
         b: B,
@@ -151,11 +146,8 @@ pub trait AsyncRuntime: Debug + 'static {
     #[track_caller]
     fn thread_rng() -> Self::ThreadLocalRng;
 
-    /// Bounded channels.
     type Mpsc: Mpsc;
-    /// Values that are watched.
     type Watch: Watch;
-    /// Channels for one value.
     type Oneshot: Oneshot;
     /// Locks that are waited for without blocking a thread.
     type Mutex<T: OptionalSend + 'static>: Mutex<T>;

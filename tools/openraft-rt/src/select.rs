@@ -8,33 +8,22 @@ use pin_project_lite::pin_project;
 /// Which of two futures was ready, and what it returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Select2<A, B> {
-    /// The first.
     First(A),
-    /// The second.
     Second(B),
 }
 
-/// Which of three.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Select3<A, B, C> {
-    /// The first.
     First(A),
-    /// The second.
     Second(B),
-    /// The third.
     Third(C),
 }
 
-/// Which of four.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Select4<A, B, C, D> {
-    /// The first.
     First(A),
-    /// The second.
     Second(B),
-    /// The third.
     Third(C),
-    /// The fourth.
     Fourth(D),
 }
 

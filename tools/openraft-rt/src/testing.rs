@@ -1,6 +1,5 @@
 //! The name under which openraft hands on a test suite for runtimes; Ward brings no runtime, so
 //! there is none here.
 
-/// Holds no test.
 #[derive(Debug)]
 pub struct Suite;

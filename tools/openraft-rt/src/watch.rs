@@ -5,11 +5,8 @@ use std::ops::Deref;
 
 use crate::{OptionalSend, OptionalSync};
 
-/// The channel.
 pub trait Watch: Sized {
-    /// Changes the value.
     type Sender<T: OptionalSend + OptionalSync>: WatchSender<Self, T>;
-    /// Sees it.
     type Receiver<T: OptionalSend + OptionalSync>: WatchReceiver<Self, T>;
     /// The value, perhaps under a lock: not to be held for long, and not over an `await`.
     type Ref<'a, T: OptionalSend + 'a>: Deref<Target = T> + 'a;
@@ -19,7 +16,6 @@ pub trait Watch: Sized {
     fn channel<T: OptionalSend + OptionalSync>(init: T) -> (Self::Sender<T>, Self::Receiver<T>);
 }
 
-/// The changing end.
 pub trait WatchSender<W: Watch, T: OptionalSend + OptionalSync>: OptionalSend + Clone {
     /// Replaces the value and wakes the receivers; an error where there is none.
     #[track_caller]
@@ -29,11 +25,9 @@ pub trait WatchSender<W: Watch, T: OptionalSend + OptionalSync>: OptionalSend + 
     #[track_caller]
     fn send_if_modified<F: FnOnce(&mut T) -> bool>(&self, modify: F) -> bool;
 
-    /// The value.
     #[track_caller]
     fn borrow_watched(&self) -> W::Ref<'_, T>;
 
-    /// A new receiver.
     #[track_caller]
     fn subscribe(&self) -> W::Receiver<T>;
 
@@ -62,14 +56,12 @@ fn replace_if<T>(current: &mut T, value: T, replaces: impl FnOnce(&T, &T) -> boo
     replaces
 }
 
-/// The seeing end.
 pub trait WatchReceiver<W: Watch, T: OptionalSend + OptionalSync>:
     OptionalSend + OptionalSync + Clone
 {
     /// Waits for a value that was not seen, and marks it as seen; an error once the sender is gone.
     fn changed(&mut self) -> impl Future<Output = Result<(), RecvError>> + OptionalSend;
 
-    /// The value.
     #[track_caller]
     fn borrow_watched(&self) -> W::Ref<'_, T>;
 

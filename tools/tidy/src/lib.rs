@@ -1,8 +1,8 @@
 //! The repository checks itself: `cargo test -p tidy`, and so every run of the tests.
 //!
 //! Each module is one check. It takes the files of the repository and returns its violations; every
-//! violation says where it is and how to mend it. `tests/tidy.rs` runs them over the repository, and
-//! each module's own tests over planted mistakes.
+//! violation says where it is and how to mend it. `tests/tidy.rs` runs them over the repository,
+//! and each module's own tests over planted mistakes.
 
 pub mod commands;
 pub mod cycles;

@@ -16,7 +16,6 @@ use crate::tree::File;
 /// A module that is a file.
 #[derive(Debug, Default)]
 pub struct Module {
-    /// Its file.
     pub file: String,
     defined: BTreeSet<String>,
     children: BTreeSet<String>,

@@ -20,7 +20,6 @@ pub const RATCHET: &str = "tools/tidy/ratchet.txt";
 /// The size of a file or function.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Size {
-    /// Its lines.
     pub lines: usize,
     /// Its file; for a function `file::name`.
     pub name: String,
@@ -28,7 +27,6 @@ pub struct Size {
     pub at: usize,
 }
 
-/// Measures every Rust file.
 pub fn files(files: &[File]) -> Vec<Size> {
     let rust = files.iter().filter(|file| file.is_rust());
     let size = |file: &File| Size {
@@ -41,7 +39,6 @@ pub fn files(files: &[File]) -> Vec<Size> {
     sizes
 }
 
-/// Measures every function.
 pub fn functions(files: &[File]) -> Vec<Size> {
     let rust = files.iter().filter(|file| file.is_rust());
     let mut sizes: Vec<_> = rust.flat_map(functions_of).collect();

@@ -9,7 +9,6 @@ pub type Path = Vec<String>;
 /// A function with a body.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Function {
-    /// Its name.
     pub name: String,
     /// The line of its signature.
     pub line: usize,

@@ -9,7 +9,7 @@ use crate::tree::File;
 use crate::{Violation, modules, source};
 
 /// Words that say nothing when a comment has no others, as in "Which one." or "See the module.".
-const FILLERS: [&str; 25] = [
+const FILLER_TERMS: [&str; 25] = [
     "a", "all", "an", "are", "how", "is", "it", "its", "module", "of", "one", "see", "that", "the",
     "them", "they", "this", "to", "was", "what", "when", "where", "which", "who", "why",
 ];
@@ -75,7 +75,7 @@ fn empty_comments(text: &str) -> Vec<Found> {
         .lines()
         .map(|line| line.trim_start().strip_prefix("///"))
         .collect();
-    let is_filler = |term: &str| FILLERS.contains(&term.to_lowercase().trim_end_matches('.'));
+    let is_filler = |term: &str| FILLER_TERMS.contains(&term.to_lowercase().trim_end_matches('.'));
     let mut found = Vec::new();
     for (line, neighbours) in (2..).zip(lines.windows(3)) {
         if let [None, Some(comment), None] = neighbours
@@ -150,7 +150,7 @@ impl Visit<'_> for Visitor {
         let text = literal.value();
         let terms: Vec<&str> = text.split_whitespace().collect();
         let selects_all = terms.windows(2).any(|it| it == ["SELECT", "*"]);
-        let inserts_all = words
+        let inserts_all = terms
             .windows(3)
             .any(|it| it[0] == "INTO" && it[2] == "VALUES");
         if self.is_product && (selects_all || inserts_all) {

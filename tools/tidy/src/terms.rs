@@ -6,7 +6,6 @@ use syn::visit::{self, Visit};
 use crate::Violation;
 use crate::tree::File;
 
-/// Where the list is.
 pub const LIST: &str = "tools/tidy/words.txt";
 
 /// Finds modules, types, functions, constants, fields, variables and import aliases that are named

@@ -13,12 +13,10 @@ const FOREIGN: [&str; 6] = [
     "generated",
 ];
 
-/// A text file.
 #[derive(Debug, Clone)]
 pub struct File {
     /// Its path from the root, with `/`.
     pub path: String,
-    /// Its text.
     pub text: String,
 }
 

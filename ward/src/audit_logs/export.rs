@@ -14,7 +14,6 @@ use crate::error::{Failure, Reason};
 /// Writes what it is handed.
 pub(crate) struct Exporter<W> {
     out: W,
-    /// Whose files follow.
     node: u64,
     /// Bytes of the section that have not come yet.
     left: u64,
@@ -49,7 +48,6 @@ enum Section {
 }
 
 impl<W: Write> Exporter<W> {
-    /// Begins an export.
     pub(crate) fn begin(out: W) -> Result<Self, Failure> {
         let mut exporter = Self {
             out,
@@ -128,7 +126,6 @@ impl<W: Write> LogVisitor for Exporter<W> {
     }
 }
 
-/// Reads an export back.
 pub(super) fn read(path: &Path, sink: &mut impl LogVisitor) -> Result<(), Failure> {
     let failed = io_failure("read", path);
     let mut input = BufReader::new(File::open(path).map_err(&failed)?);

@@ -28,21 +28,16 @@ pub(crate) trait LogVisitor {
     fn expired(&mut self, _node: u64, _expired: Expired) {}
     /// A file follows, of this many bytes.
     fn file(&mut self, name: &str, bytes: u64) -> Result<(), Failure>;
-    /// The file's next bytes.
     fn data(&mut self, data: &[u8]) -> Result<(), Failure>;
     /// A node whose log could not be read.
     fn missing(&mut self, node: u64, why: Failure) -> Result<(), Failure>;
-    /// That was all.
     fn end(&mut self) -> Result<(), Failure>;
 }
 
-/// Where the evidence is.
 pub(crate) enum LogSource {
-    /// At running nodes.
     Cluster,
     /// In these nodes' data directories, by node id; they are not running, or do not matter.
     Folders(Vec<(u64, PathBuf)>, Option<sys::file::Lock>),
-    /// In an export.
     Export(PathBuf),
 }
 
@@ -70,7 +65,6 @@ impl LogSource {
         Ok(Self::Folders(folders?, None))
     }
 
-    /// Hands everything over.
     pub(crate) async fn read(
         &self,
         global: &GlobalOptions,

@@ -26,18 +26,14 @@ pub(crate) enum Scope {
     All,
     /// That of this node, whoever else is missing.
     Node(u64),
-    /// Those that somebody named.
     Named,
 }
 
-/// What was found.
 #[derive(Default)]
 pub(crate) struct VerifyResult {
-    /// The cluster.
     pub(crate) cluster_id: String,
     /// SHA-256 of the public keys of the authority that everything was checked against.
     pub(crate) ca_sha256: Vec<String>,
-    /// One a log.
     pub(crate) logs: Vec<LogReport>,
     /// What is wrong with the anchors documents.
     pub(crate) problems: Vec<String>,
@@ -73,7 +69,6 @@ struct VerifyContext {
 }
 
 impl Checker {
-    /// Begins.
     pub(crate) fn new(trust: Trust, scope: Scope) -> Self {
         Self {
             trust,
@@ -87,7 +82,6 @@ impl Checker {
         }
     }
 
-    /// What was found.
     pub(crate) fn finish(self) -> VerifyResult {
         self.verdict
     }

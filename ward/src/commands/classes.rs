@@ -192,7 +192,6 @@ fn find<'a>(
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }
 
-/// A fingerprint, as shown.
 #[derive(Default, Serialize)]
 struct ClassView<'a> {
     fingerprint: &'a str,

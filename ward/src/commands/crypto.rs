@@ -114,7 +114,6 @@ pub(crate) async fn decrypt(
     Ok(())
 }
 
-/// Signs.
 pub(crate) async fn sign(global: &GlobalOptions, arguments: SignArguments) -> Result<(), Failure> {
     let (client, message) = (client(global)?, message()?);
     let version = arguments.version.map(KeyVersion);
@@ -137,7 +136,6 @@ pub(crate) async fn mac(global: &GlobalOptions, arguments: SignArguments) -> Res
     print(global.format(), &view)
 }
 
-/// Verifies a signature.
 pub(crate) async fn verify(
     global: &GlobalOptions,
     arguments: VerifySignedArguments,
@@ -149,7 +147,6 @@ pub(crate) async fn verify(
     print(global.format(), &VerifiedView::of(key, version))
 }
 
-/// Verifies a code.
 pub(crate) async fn verify_mac(
     global: &GlobalOptions,
     arguments: VerifySignedArguments,
@@ -239,7 +236,6 @@ impl Output for VerifiedView {
     }
 }
 
-/// Random bytes, as shown.
 #[derive(Serialize)]
 struct RandomView<'a> {
     base64: &'a str,

@@ -66,7 +66,6 @@ impl FromStr for NodeAddress {
     }
 }
 
-/// Writes `endpoints.toml`.
 pub(super) async fn set(global: &GlobalOptions, arguments: SetArguments) -> Result<(), Failure> {
     let dir = match &arguments.config {
         Some(config) => IdentityDir::new(identity_dir_of(config)?),
@@ -128,7 +127,6 @@ async fn identify(identity: &Identity, nodes: Vec<NodeAddress>) -> Result<Vec<En
     Ok(endpoints)
 }
 
-/// The new list.
 #[derive(Serialize)]
 struct EndpointsView {
     identity_dir: PathBuf,

@@ -11,7 +11,6 @@ use serde::de::DeserializeOwned;
 
 use crate::error::{Failure, Reason};
 
-/// The gateway's flows.
 pub(crate) fn flows_of(config: &Path) -> Result<Vec<FlowState>, Failure> {
     Running::of(config)?.request(&Request::Flows)
 }

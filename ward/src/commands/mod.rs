@@ -327,7 +327,6 @@ fn verb_of(mut matches: &ArgMatches) -> Command {
     command
 }
 
-/// Runs the command.
 pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
     let Cli { global, verb } = cli;
     match verb {

@@ -68,7 +68,6 @@ pub(crate) async fn remove(global: &GlobalOptions, which: RemoveArguments) -> Re
 struct Removed {
     /// The N of `node-N`; null for a node that has joined again since.
     id: Option<u64>,
-    /// Its member id.
     node_id: u64,
     /// The member ids of the voters that remain.
     voters: Vec<u64>,

@@ -10,7 +10,6 @@ use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 /// otherwise.
 #[derive(Debug)]
 pub(crate) enum ServeOrManage<V, S = ServeArguments> {
-    /// Run one.
     Serve(S),
     /// Do something else about them.
     Verb(V),

@@ -20,7 +20,6 @@ const END: [u8; 2] = [0x1c, 0x0d];
 
 /// The server: acknowledges each message, and keeps the bytes of both directions.
 pub(super) struct Server {
-    /// Where it listens.
     pub(super) address: SocketAddr,
     bytes: Arc<Mutex<Bytes>>,
     _serving: AbortOnDrop<()>,
@@ -51,7 +50,6 @@ impl Server {
         })
     }
 
-    /// Everything so far.
     pub(super) fn bytes(&self) -> Bytes {
         locked(&self.bytes).clone()
     }
@@ -109,7 +107,6 @@ pub(super) struct Monitor {
 
 /// A message that was answered.
 pub(super) struct Exchange {
-    /// The bytes it sent.
     pub(super) sent: Vec<u8>,
     /// Whether the answer accepts this very message.
     pub(super) accepted: bool,
@@ -118,7 +115,6 @@ pub(super) struct Exchange {
 }
 
 impl Monitor {
-    /// Connects.
     pub(super) async fn connect(address: SocketAddr, unique_name: &str) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;

@@ -11,7 +11,6 @@ use super::stack::Home;
 use crate::error::Failure;
 use crate::output::{self, shell_quoted};
 
-/// Prints the demo.
 pub(super) struct Narration {
     begun: Instant,
     steps: u32,
@@ -20,7 +19,6 @@ pub(super) struct Narration {
 }
 
 impl Narration {
-    /// Prints the title.
     pub(super) fn begin() -> Self {
         let mut narration = Self {
             begun: sys::clock::monotonic(),
@@ -31,14 +29,12 @@ impl Narration {
         narration
     }
 
-    /// Begins a step.
     pub(super) fn step(&mut self, title: &str) {
         self.steps += 1;
         let number = self.steps;
         self.line(format_args!("\n{number}. {title}"));
     }
 
-    /// Prints one measurement.
     pub(super) fn report(&mut self, what: &str, line: impl Display) {
         self.line(format_args!("   {what:<10} {line}"));
     }

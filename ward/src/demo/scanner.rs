@@ -21,7 +21,6 @@ pub(super) const SIDE: u16 = 256;
 
 /// The archive system: takes images, and keeps the first.
 pub(super) struct Pacs {
-    /// Where it listens.
     pub(super) address: SocketAddr,
     stored: Receiver<Outcome<Vec<u8>>>,
 }

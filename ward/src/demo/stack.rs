@@ -12,7 +12,6 @@ use tokio::time::{sleep, timeout};
 
 use crate::error::{Failure, Reason};
 
-/// Where the demo lives.
 pub(super) struct Home {
     dir: PathBuf,
     is_persistent: bool,
@@ -45,7 +44,6 @@ impl Home {
         Ok(Self { dir, is_persistent })
     }
 
-    /// The data directory.
     pub(super) fn dir(&self) -> &Path {
         &self.dir
     }
@@ -68,7 +66,6 @@ impl Drop for Home {
     }
 }
 
-/// A running `ward up`.
 pub(super) struct Up {
     child: Child,
     /// It stops when this closes, so it cannot outlive the demo.
@@ -148,7 +145,6 @@ impl Up {
         drop(self.child.wait().await);
     }
 
-    /// Stops everything in order.
     pub(super) async fn stop(mut self) -> Result<(), Failure> {
         drop(self.pipe.take());
         let ended = timeout(TIMEOUT, self.child.wait()).await;
@@ -170,9 +166,7 @@ impl Up {
 /// What a verb of the tool answered.
 pub(super) struct VerbOutput {
     pub(super) succeeded: bool,
-    /// To standard output.
     pub(super) stdout: String,
-    /// To standard error.
     pub(super) stderr: String,
 }
 

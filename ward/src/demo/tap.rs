@@ -25,7 +25,6 @@ pub(super) struct Tap {
     _relaying: AbortOnDrop<()>,
 }
 
-/// What passed.
 #[derive(Default)]
 pub(super) struct CapturedTraffic {
     /// The bytes, as they came, of both directions.

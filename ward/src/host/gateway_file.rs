@@ -7,7 +7,6 @@ use super::quoted;
 
 /// What a new file says.
 pub(crate) struct GatewayFile<'a> {
-    /// The gateway's id.
     pub(crate) id: &'a str,
     /// Which half of a pair it is.
     pub(crate) role: GatewayRole,
@@ -18,7 +17,6 @@ pub(crate) struct GatewayFile<'a> {
 }
 
 impl GatewayFile<'_> {
-    /// The file.
     pub(crate) fn text(&self) -> String {
         let Self { home, port, .. } = self;
         let (id, role) = (quoted(self.id), quoted(self.role.as_str()));

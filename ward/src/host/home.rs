@@ -21,12 +21,10 @@ impl ProcessFolder {
         Ok(Self { root })
     }
 
-    /// The folder itself.
     pub(crate) fn root(&self) -> &Path {
         &self.root
     }
 
-    /// A path inside it.
     pub(crate) fn join(&self, name: &str) -> PathBuf {
         self.root.join(name)
     }
@@ -49,7 +47,6 @@ impl ProcessFolder {
         self.write(path, text).map(|()| true)
     }
 
-    /// Writes a settings file.
     pub(crate) fn write(&self, path: &Path, text: &str) -> Result<(), Failure> {
         sys::file::write_atomic(path, text.as_bytes(), 0o600)
             .map_err(|error| Failure::io("the settings", &error))

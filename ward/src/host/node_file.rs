@@ -15,14 +15,12 @@ pub(crate) struct NodeFile<'a> {
     pub(crate) host: &'a str,
     /// The first of the four ports.
     pub(crate) port: u16,
-    /// The root seal.
     pub(crate) seal: &'a str,
     /// The members that are known.
     pub(crate) members: &'a [Member],
 }
 
 impl NodeFile<'_> {
-    /// The file.
     pub(crate) fn text(&self) -> String {
         let data_dir = quoted(self.data_dir);
         let seal = quoted(self.seal);

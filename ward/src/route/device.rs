@@ -9,7 +9,6 @@ use std::str::FromStr;
 pub(crate) struct DeviceName(String);
 
 impl DeviceName {
-    /// The text.
     pub(crate) fn as_str(&self) -> &str {
         &self.0
     }

@@ -14,7 +14,6 @@ use protocols::protocol::{Protocol, UnknownProtocol};
 /// One route: the device connects to `listen`, the service behind the core is `upstream`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Route {
-    /// Whose traffic it is.
     pub(crate) device: DeviceName,
     /// What is spoken on it.
     pub(crate) protocol: Protocol,

@@ -35,16 +35,12 @@ pub(crate) struct Child {
 pub(crate) enum Event {
     /// It is ready; reported once.
     Ready,
-    /// It reports another status.
     Status(String),
-    /// It ended by itself.
     Ended(Exit),
 }
 
-/// How a process ended.
 #[derive(Debug)]
 pub(crate) struct Exit {
-    /// The exit status.
     pub(crate) status: ExitStatus,
     /// The reason, where it logged one.
     pub(crate) last_error: Option<Failure>,

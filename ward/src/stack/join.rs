@@ -20,7 +20,6 @@ use crate::ports::local;
 /// What a node is to its cluster, as a start finds it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MembershipState {
-    /// It has joined.
     Member,
     /// It has yet to join, perhaps again.
     Newcomer,

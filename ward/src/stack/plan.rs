@@ -44,12 +44,10 @@ impl Plan {
         }
     }
 
-    /// Where everything is.
     pub(crate) fn layout(&self) -> &Layout {
         &self.layout
     }
 
-    /// The device routes.
     pub(crate) fn listeners(&self) -> &[RouteListener] {
         &self.options.listeners
     }

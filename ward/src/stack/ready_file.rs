@@ -25,7 +25,6 @@ struct Content<'a> {
 }
 
 impl ReadyFile {
-    /// Names the file.
     pub(crate) fn at(path: PathBuf) -> Result<Self, Failure> {
         let file = Self {
             path: std::path::absolute(&path)

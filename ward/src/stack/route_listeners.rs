@@ -25,7 +25,6 @@ pub(crate) struct RouteListener {
     pub(crate) route: Route,
     /// What is bound.
     pub(crate) listen: SocketAddr,
-    /// Who connects there.
     pub(crate) direction: RouteDirection,
 }
 

@@ -36,7 +36,6 @@ impl Stack {
         }
     }
 
-    /// What is planned.
     pub(crate) fn plan(&self) -> &Arc<Plan> {
         &self.plan
     }

@@ -211,7 +211,6 @@ impl Settings<'_> {
             .filter(move |listener| listener.direction == direction)
     }
 
-    /// What both roles have.
     fn gateway(&self, name: ProcessName, role: gateway::Role, ops: u16) -> gateway::ConfigFile {
         gateway::ConfigFile {
             id: name.to_string(),

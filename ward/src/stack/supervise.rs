@@ -67,7 +67,6 @@ struct SupervisionLoop {
     backoff: Backoff,
 }
 
-/// What ended one start.
 enum RunOutcome {
     Died(Exit),
     Restart,

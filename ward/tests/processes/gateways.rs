@@ -9,7 +9,6 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{Stack, WARD, free_address, refused, succeeded, wait_for};
 
-/// An echo server.
 fn echo() -> std::net::SocketAddr {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = server.local_addr().unwrap();

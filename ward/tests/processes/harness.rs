@@ -64,7 +64,6 @@ impl Stack {
         self.clock = Some(clock);
     }
 
-    /// Its wall clock.
     pub(crate) fn clock(&self) -> &WallClock {
         self.clock.as_ref().unwrap()
     }
@@ -209,7 +208,6 @@ impl Stack {
         output
     }
 
-    /// Runs a verb.
     pub(crate) fn ward(&self, arguments: &[&str]) -> Output {
         self.ward_with(arguments, b"")
     }
@@ -289,7 +287,6 @@ pub(crate) fn free_address() -> SocketAddr {
     ReservedPort::take_for_good().unwrap()
 }
 
-/// All files below `dir`.
 pub(crate) fn files_below(dir: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(dir).unwrap() {

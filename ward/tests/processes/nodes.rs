@@ -152,7 +152,6 @@ impl Nodes {
         assert!(status.success(), "{status}:\n{}", self.log(number));
     }
 
-    /// Kills a node.
     pub(crate) fn kill(&mut self, number: u64) {
         self.end(number, Signal::KILL);
     }

@@ -8,7 +8,6 @@ use crate::archive_queries::{failure, field, text};
 use crate::harness::{Stack, free_address, refused, wait_for};
 use crate::servers::Server;
 
-/// Puts a policy.
 pub(crate) fn put_policy(stack: &Stack, name: &str, policy: &str) {
     let file = stack.dir().join(format!("{name}.cedar"));
     std::fs::write(&file, policy).unwrap();

@@ -422,7 +422,6 @@ fn python_hl7_receives_over_tls_what_it_received_first() {
 /// pynetdicom has programs of the same names, which may come first in `PATH`.
 pub(crate) const DCMTK: &str = "/usr/bin";
 
-/// An image for `dump2dcm`.
 fn image(number: usize) -> String {
     format!(
         "(0008,0005) CS [ISO_IR 192]\n(0008,0016) UI =SecondaryCaptureImageStorage\n\

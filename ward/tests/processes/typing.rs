@@ -138,7 +138,6 @@ impl PseudoTerminal {
         printed
     }
 
-    /// Types.
     pub(crate) fn send(&mut self, keys: &str) {
         self.keyboard.write_all(keys.as_bytes()).unwrap();
     }

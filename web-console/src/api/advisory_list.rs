@@ -18,7 +18,6 @@ struct Table<'a> {
     #[serde(flatten)]
     rows: Rows<Advisory<'a>>,
     feeds: Vec<Feed>,
-    /// Of the feeds.
     warnings: Vec<String>,
     /// Whether the findings could be read; otherwise an advisory may lack its own.
     has_findings: bool,
@@ -34,7 +33,6 @@ struct Advisory<'a> {
 
 #[derive(Serialize)]
 struct Feed {
-    /// With its first remarks.
     #[serde(flatten)]
     feed: v1::Feed,
     all_remarks: usize,

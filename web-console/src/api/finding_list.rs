@@ -19,7 +19,6 @@ struct Table<'a> {
     rows: Rows<&'a Finding>,
     /// `None` if the collector has not answered.
     totals: Option<&'a FindingTotals>,
-    /// Of all findings.
     rules: BTreeSet<&'a str>,
     /// Those with an acceptance that ends soon, the first to end first.
     ending: Rows<&'a Finding>,

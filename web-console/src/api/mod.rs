@@ -60,5 +60,4 @@ pub(crate) async fn respond(state: &State, request: &Request) -> Result<Response
     }
 }
 
-/// Has the session's key.
 const KEY_HEADER: &str = "x-ward-key";

@@ -41,7 +41,6 @@ struct Entry {
 }
 
 impl Progress {
-    /// Those of a row.
     pub(crate) async fn orders(&self, client: &Client, declared: &Declared, row: &Row) -> Orders {
         let mut shown = Orders {
             pending: Some(Vec::new()),

@@ -15,7 +15,6 @@ use crate::limits::{ATTENTION_ROWS_MAX, FILTER_VALUES_MAX};
 
 #[derive(Default, Serialize)]
 pub(crate) struct Overview {
-    /// Of all rows.
     totals: Counts,
     /// How many rows in use have each protection.
     protections: BTreeMap<Protection, usize>,

@@ -8,12 +8,9 @@ use std::process::{Child, Command, Stdio};
 
 use rustix::process::{Pid, Signal};
 
-/// What was counted.
 #[derive(Clone, Copy, Debug)]
 pub struct Counts {
-    /// System calls.
     pub calls: f64,
-    /// Allocations.
     pub allocations: f64,
 }
 

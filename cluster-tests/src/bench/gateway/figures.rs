@@ -9,9 +9,7 @@ pub const CONNECTIONS: [usize; 4] = [1, 8, 64, 512];
 
 /// One product, in all rounds.
 pub struct Column {
-    /// Its heading.
     pub name: String,
-    /// The product.
     pub peer: Peer,
     /// One for each round.
     pub rounds: Vec<Figures>,
@@ -51,9 +49,7 @@ pub struct Figures {
 pub struct RequestFigures {
     /// Requests a second, of all connections.
     pub rate: f64,
-    /// Microseconds.
     pub p50_us: f64,
-    /// Microseconds.
     pub p99_us: f64,
     /// CPU of both halves for a request and its answer, microseconds.
     pub cpu_us: f64,
@@ -67,7 +63,6 @@ impl Column {
 }
 
 impl Figures {
-    /// Nothing is measured yet.
     pub const NONE: Self = Self {
         bulk_gbit: f64::NAN,
         cpu_seconds_per_gb: f64::NAN,

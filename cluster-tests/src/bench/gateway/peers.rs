@@ -119,7 +119,6 @@ const NGINX_STREAM: &str = "/usr/lib/nginx/modules/ngx_stream_module.so";
 
 /// A running pair: plaintext in at `address`, mutual TLS 1.3 in between, plaintext out.
 pub struct Pair {
-    /// Where the load connects.
     pub address: SocketAddr,
     /// The same, for more flows than one device may have.
     pub addresses: Vec<SocketAddr>,

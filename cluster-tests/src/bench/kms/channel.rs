@@ -15,7 +15,6 @@ use tonic::client::Grpc;
 use tonic::transport::{Channel, Endpoint};
 use tonic_prost::ProstCodec;
 
-/// Connects to `address`.
 pub(super) async fn connect(
     address: SocketAddr,
     config: Arc<ClientConfig>,
@@ -35,7 +34,6 @@ pub(super) async fn connect(
     endpoint.connect_with_connector(connector).await
 }
 
-/// Makes one unary call.
 pub(super) async fn unary<Q, A>(
     channel: Channel,
     path: &'static str,

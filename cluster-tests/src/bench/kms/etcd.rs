@@ -30,7 +30,6 @@ struct Node {
     child: Child,
 }
 
-/// What a client requests.
 #[derive(Clone, Copy)]
 pub enum Op {
     /// A value of [`VALUE_BYTES`] under a new key.
@@ -40,7 +39,6 @@ pub enum Op {
 }
 
 impl Etcd {
-    /// Whether it is installed.
     pub fn installed() -> bool {
         Path::new(PROGRAM).exists()
     }
@@ -69,7 +67,6 @@ impl Etcd {
         Ok(etcd)
     }
 
-    /// Its processes.
     pub fn pids(&self) -> Vec<Pid> {
         let nodes = self.nodes.iter();
         nodes.map(|node| Pid::from_child(&node.child)).collect()

@@ -16,9 +16,7 @@ pub type Caller = Box<dyn FnMut() -> CallFuture + Send>;
 pub struct LoadResult {
     /// The duration of each call, in nanoseconds.
     pub latencies: Histogram<u64>,
-    /// What calls failed with.
     pub failures: Vec<String>,
-    /// How long it was.
     pub time: Duration,
 }
 

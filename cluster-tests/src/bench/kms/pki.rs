@@ -11,7 +11,6 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
 
 use crate::peers::authority::{Authority, CertificateExpiry};
 
-/// Where they are.
 #[derive(Clone)]
 pub struct Pki {
     dir: PathBuf,
@@ -33,7 +32,6 @@ impl Pki {
         Ok(pki)
     }
 
-    /// The authority's certificate.
     pub fn ca(&self) -> PathBuf {
         self.dir.join("ca.pem")
     }
@@ -43,12 +41,10 @@ impl Pki {
         self.dir.join("cert.pem")
     }
 
-    /// Its key.
     pub fn key(&self) -> PathBuf {
         self.dir.join("key.pem")
     }
 
-    /// For a gRPC client.
     pub fn client(&self) -> Arc<ClientConfig> {
         let (chain, key) = self.own();
         let config = ClientConfig::builder()

@@ -8,20 +8,15 @@ use crate::statistics::median;
 pub struct Figures {
     /// Calls a second.
     pub rate: f64,
-    /// Microseconds.
     pub p50_us: f64,
-    /// Microseconds.
     pub p99_us: f64,
     /// CPU of all nodes for one call, microseconds; of the echo, which shares its process with the
     /// load, it is not known.
     pub cpu_us: Option<f64>,
 }
 
-/// One load.
 pub struct Row {
-    /// The operation.
     pub name: String,
-    /// Of how many clients.
     pub clients: usize,
     /// The node that was called.
     pub node: &'static str,

@@ -41,7 +41,6 @@ struct Node {
     child: Child,
 }
 
-/// What a client requests.
 #[derive(Clone, Copy)]
 pub enum Op {
     /// One data key, with its plaintext.
@@ -50,7 +49,6 @@ pub enum Op {
     Decrypt,
     /// So many small values are opened at once.
     DecryptBatch(usize),
-    /// A key is made.
     CreateKey,
 }
 
@@ -139,7 +137,6 @@ impl Vault {
         Ok(())
     }
 
-    /// Its processes.
     pub fn pids(&self) -> Vec<Pid> {
         let nodes = self.nodes.iter();
         nodes.map(|node| Pid::from_child(&node.child)).collect()

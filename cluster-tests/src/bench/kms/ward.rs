@@ -15,10 +15,8 @@ use tokio::runtime::Runtime;
 use super::load::{CallFuture, Caller};
 use crate::cluster::{Cluster, FaultSupport, Plan, create_keys};
 
-/// What a client requests.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Op {
-    /// One data key.
     GenerateDataKey,
     /// So many data keys at once.
     GenerateDataKeys(u32),
@@ -32,13 +30,11 @@ pub enum Op {
     DecryptBatch(usize),
     /// 32 bytes are signed with Ed25519.
     Sign,
-    /// A key is made.
     CreateKey,
     /// A client's own key is rotated.
     RotateKey,
 }
 
-/// The cluster.
 pub struct Ward {
     cluster: Cluster,
     leader: usize,

@@ -21,7 +21,6 @@ use tokio_rustls::TlsConnector;
 
 use crate::process::descriptors;
 
-/// What is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attack {
     /// Connections of a device that send a byte a second.
@@ -61,7 +60,6 @@ pub(super) struct Targets {
     pub(super) anonymous_tls: Arc<ClientConfig>,
 }
 
-/// A running attack.
 pub(super) struct Attackers {
     tasks: JoinSet<()>,
     made: Arc<AtomicUsize>,
@@ -176,7 +174,6 @@ fn hold(
     }
 }
 
-/// Connects again and again.
 async fn flood<Done: Future<Output = ()>>(
     at: SocketAddr,
     made: Arc<AtomicUsize>,

@@ -36,7 +36,6 @@ use crate::site::Site;
 use crate::site::settings::{self, RESULTS};
 pub use probe_client::ClientStats;
 
-/// How much is done.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     /// Connections that are held, or are made at a time in floods a hundredth of.
@@ -52,7 +51,6 @@ pub struct Phase {
     pub attack: Option<Attack>,
     /// Connections that the attackers made.
     pub connections: usize,
-    /// The device's persistent connection.
     pub persistent: ClientStats,
     /// Its messages that each have a connection of their own.
     pub new: ClientStats,

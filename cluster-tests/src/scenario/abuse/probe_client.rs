@@ -11,7 +11,6 @@ use crate::peers::hl7::{Hl7Client, exchange, message};
 use crate::process::wait::{self, DEADLINE};
 use crate::statistics::percentile;
 
-/// See the module.
 pub(super) struct ProbeClient {
     /// Exchanges since the last read: on the persistent connection, and on new ones.
     exchanges: [Arc<Mutex<Vec<Exchange>>>; 2],
@@ -27,12 +26,9 @@ struct Exchange {
     is_answered: bool,
 }
 
-/// Statistics of exchanges.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ClientStats {
-    /// Messages.
     pub sent: usize,
-    /// Those without an answer.
     pub failed: usize,
     /// Those that were answered before the attack ended.
     pub answered_during_attack: usize,
@@ -113,7 +109,6 @@ impl ProbeClient {
         })
     }
 
-    /// Stops sending.
     pub(super) fn stop(self) {
         self.stop.store(true, Ordering::Relaxed);
         for thread in self.threads {

@@ -34,31 +34,24 @@ use crate::stack::{Plan, Stack};
 pub struct Leak {
     /// The log, verb, answer or file.
     pub source: String,
-    /// Which canary.
     pub what: String,
     /// As what it was written.
     pub form: &'static str,
-    /// How often.
     pub count: usize,
 }
 
-/// The results.
 #[derive(Debug, Default)]
 pub struct Report {
     /// Canaries, and the forms they were searched in.
     pub planted: (usize, usize),
     /// Kinds of outputs, with their number and bytes.
     pub searched: Vec<(&'static str, usize, usize)>,
-    /// What was found.
     pub leaks: Vec<Leak>,
-    /// What must be found.
     pub controls: Controls,
 }
 
-/// The positive controls.
 #[derive(Debug, Default)]
 pub struct Controls {
-    /// Logs.
     pub logs: usize,
     /// Beginnings and ends of them without a line of level TRACE; at the beginning, of a library.
     pub without_trace: Vec<String>,
@@ -101,7 +94,6 @@ enum ExpectedExit {
     Success,
     /// With this `error[REASON]`.
     Refused(&'static str),
-    /// Used wrongly.
     UsageError,
 }
 
@@ -111,12 +103,10 @@ struct Setup {
     canaries: Canaries,
     outputs: Vec<Output>,
     controls: Controls,
-    /// The nodes' listeners.
     endpoints: Vec<Endpoint>,
     device_listeners: DeviceListeners,
 }
 
-/// Where devices connect.
 struct DeviceListeners {
     hl7: SocketAddr,
     dicom: SocketAddr,

@@ -22,7 +22,6 @@ pub enum Kind {
     Key,
 }
 
-/// Something planted.
 struct Canary {
     what: String,
     kind: Kind,
@@ -52,7 +51,6 @@ impl Canaries {
         });
     }
 
-    /// How many there are.
     pub fn count(&self) -> usize {
         self.planted.len()
     }
@@ -153,7 +151,6 @@ impl<'a> Search<'a> {
         self.needles.len()
     }
 
-    /// Looks through `hay`.
     pub fn find(&self, hay: &[u8]) -> Found<'a> {
         let mut found = Found::new();
         for (at, two) in hay.windows(2).enumerate() {

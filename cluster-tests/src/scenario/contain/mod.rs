@@ -17,7 +17,6 @@ use setup::Setup;
 /// How long a gateway's lease runs (docs/adr/0014-containment.md); no setting changes it.
 pub const LEASE: Duration = Duration::from_secs(10);
 
-/// How much is done.
 #[derive(Clone, Copy)]
 pub struct Size {
     /// Orders while all is well.
@@ -26,7 +25,6 @@ pub struct Size {
     pub flows: usize,
 }
 
-/// The results.
 pub struct Report {
     /// The devices with streaming flows, and how many flows they have.
     pub flows: (usize, usize),

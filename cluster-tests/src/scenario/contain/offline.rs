@@ -11,11 +11,9 @@ use crate::process::wait;
 
 /// What became of one device's order.
 pub struct Offline {
-    /// Who was cut off.
     pub cut_off: Vec<String>,
     /// Whom the order was pending for, as it was answered last before it was complete.
     pub pending: BTreeSet<String>,
-    /// The offline allowance.
     pub allowance: Duration,
     /// From the order to the deadline in `pending`; `None` when the order was complete in the first
     /// answer.

@@ -12,7 +12,6 @@ use crate::site::DATA_THREADS;
 
 /// What became of one device's order.
 pub struct Paused {
-    /// Who was paused.
     pub paused: Vec<String>,
     /// Whom the order was pending for.
     pub pending: BTreeSet<String>,

@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::setup::Setup;
 use crate::process::wait;
 
-/// What one order did.
 pub struct Round {
     /// From the order to the last byte of the device at either end; zero when none came after it.
     pub last_byte: Duration,

@@ -105,7 +105,6 @@ impl Setup {
         self.retry(|| self.client.describe_containment(device, wait))
     }
 
-    /// Ends the order.
     pub(super) fn release(&self, device: &str) {
         self.retry(|| self.client.release_device(device));
     }
@@ -218,7 +217,6 @@ impl Device {
         });
     }
 
-    /// When something arrived last.
     pub(super) fn last_received_at(&self) -> Instant {
         self.flows
             .iter()

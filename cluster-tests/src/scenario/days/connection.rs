@@ -13,7 +13,6 @@ use tokio::time::timeout;
 use super::Fault;
 use crate::process::wait;
 
-/// See the module.
 pub(super) struct Association {
     pub(super) protocol: &'static str,
     /// The faults since it was last used.

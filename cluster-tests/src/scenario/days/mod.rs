@@ -28,10 +28,8 @@ use crate::process::ports::free_address;
 use crate::process::wait;
 use crate::site::{Site, settings};
 
-/// How much is done.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
-    /// Hours that pass.
     pub hours: usize,
     /// Connections of each protocol.
     pub connections: usize,
@@ -42,9 +40,7 @@ pub struct Size {
 /// What is done to connections, the worst last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
-    /// No known fault.
     Nothing,
-    /// Every tunnel was reset.
     Reset,
     /// The link was away for some seconds.
     Outage,
@@ -54,10 +50,8 @@ pub enum Fault {
     Replacement,
 }
 
-/// The results.
 #[derive(Debug)]
 pub struct Report {
-    /// How much was done.
     pub size: Size,
     /// How often each fault was injected, and the sum of the tunnels at these times.
     pub faults: BTreeMap<Fault, (usize, usize)>,

@@ -7,7 +7,6 @@ use std::time::Duration;
 use crate::peers::hl7::{Hl7Client, is_timeout, message};
 use crate::process::wait;
 
-/// See the module.
 pub(super) struct Device {
     pub(super) id: String,
     /// The prefix of its messages' control ids, which is unique.
@@ -22,11 +21,9 @@ pub(super) struct Device {
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was answered normally.
     Answered,
     /// It waited, and was answered when all was well again.
     AnsweredLater,
-    /// The connection ended.
     Ended,
     /// It waited, and then the connection ended.
     EndedLater,

@@ -41,9 +41,7 @@ pub enum Cause {
 /// One device under one cause.
 #[derive(Debug)]
 pub struct Row {
-    /// The cause.
     pub cause: Cause,
-    /// Whose flows.
     pub device: String,
     /// What a connection saw that there was before.
     pub live: Outcome,
@@ -60,7 +58,6 @@ pub struct Row {
 }
 
 impl Cause {
-    /// All of them.
     pub const ALL: [Self; 7] = [
         Self::KmsPaused,
         Self::KmsKilled,

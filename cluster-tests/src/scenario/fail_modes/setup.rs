@@ -163,7 +163,6 @@ impl Setup {
         ids.map(device).collect()
     }
 
-    /// Lets the cause begin.
     pub(super) fn begin(&mut self, cause: Cause) -> ActiveFault {
         let nodes = 1..=3;
         let mut frozen = None;
@@ -179,7 +178,6 @@ impl Setup {
         ActiveFault { cause, frozen }
     }
 
-    /// Lets it end.
     pub(super) fn end(&mut self, fault: ActiveFault) {
         let nodes = 1..=3;
         drop(fault.frozen);

@@ -14,7 +14,6 @@ use crate::cluster::NodeProxy;
 use crate::history::audit::digest;
 use crate::history::record::{Answer, Intent, Op, Recorder, Subject};
 
-/// See the module.
 pub(super) struct Worker {
     pub(super) number: usize,
     /// The node that it calls, then all others.

@@ -15,14 +15,10 @@ use tokio::runtime::Runtime;
 use crate::cluster::Cluster;
 use crate::process::wait;
 
-/// Whose clocks jump.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Clocks {
-    /// That of one follower.
     Follower,
-    /// That of the leader.
     Leader,
-    /// Those of all nodes.
     All,
 }
 

@@ -42,11 +42,9 @@ pub use nemesis::ClusterFault;
 pub struct Size {
     /// The seed of everything random.
     pub seed: u64,
-    /// Nodes.
     pub nodes: usize,
     /// Calls at least.
     pub calls: usize,
-    /// The kinds of faults.
     pub faults: Vec<ClusterFault>,
 }
 

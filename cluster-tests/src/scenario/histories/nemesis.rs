@@ -11,7 +11,6 @@ use super::clock_jumps::{Clocks, Jump};
 use crate::cluster::Cluster;
 use crate::process::wait;
 
-/// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ClusterFault {
     /// SIGKILL, started again later.
@@ -26,7 +25,6 @@ pub enum ClusterFault {
     Deaf,
     /// What it sends to others is delayed.
     Slow,
-    /// Its power is cut.
     PowerCut,
     /// The power of all nodes is cut at once.
     Blackout,

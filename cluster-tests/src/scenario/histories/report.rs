@@ -15,13 +15,10 @@ pub struct Report {
     pub faults: BTreeMap<ClusterFault, usize>,
     /// How often a node ended at which of its named points.
     pub crashes: BTreeMap<&'static str, usize>,
-    /// What the checkers found.
     pub verdict: Verdict,
-    /// The duration.
     pub time: Duration,
 }
 
-/// The results of several.
 #[derive(Default)]
 pub struct Total {
     histories: usize,
@@ -44,7 +41,6 @@ impl Total {
         self.violations.is_empty()
     }
 
-    /// Adds one.
     pub fn add(&mut self, report: &Report) {
         self.histories += 1;
         for (sum, count) in self.calls.iter_mut().zip(report.calls) {

@@ -9,7 +9,6 @@ use envelope::context::EncryptionContext;
 
 use crate::history::record::Subject;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct SharedState {
     keys_begun: AtomicUsize,
@@ -20,7 +19,6 @@ pub(super) struct SharedState {
     sealed: Mutex<VecDeque<Sealed>>,
 }
 
-/// What a key sealed.
 #[derive(Clone)]
 pub(super) struct Sealed {
     pub(super) subject: Subject,
@@ -29,7 +27,6 @@ pub(super) struct Sealed {
     pub(super) bytes: SealedBytes,
 }
 
-/// What it is.
 #[derive(Clone)]
 pub(super) enum SealedBytes {
     Blob(Vec<u8>),
@@ -103,7 +100,6 @@ impl SharedState {
         }
     }
 
-    /// Something that was sealed.
     pub(super) fn some_sealed(&self, random: &mut fastrand::Rng) -> Option<Sealed> {
         let all = self.sealed.lock().expect("no task panicked");
         random.choice(all.iter()).cloned()

@@ -34,7 +34,6 @@ pub(super) struct Model {
     pub(super) tls: &'static str,
 }
 
-/// When a device sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rhythm {
     Always,

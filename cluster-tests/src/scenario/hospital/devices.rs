@@ -17,7 +17,6 @@ pub(super) const DAY_MS: u64 = 24 * HOUR_MS;
 /// What has happened to a device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Case {
-    /// Nothing.
     Usual,
     /// It was first seen in the last days.
     New,
@@ -33,7 +32,6 @@ pub enum Case {
     Duplicate,
 }
 
-/// One device.
 pub(super) struct Device {
     pub(super) index: usize,
     pub(super) id: String,
@@ -138,7 +136,6 @@ impl Device {
         }
     }
 
-    /// Its MAC address.
     pub(super) fn mac(&self) -> String {
         let bytes = (self.model.mac_prefix << 24 | (0x10_0000 + self.index as u64)).to_be_bytes();
         let parts: Vec<_> = bytes[2..]

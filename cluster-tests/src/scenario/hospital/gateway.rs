@@ -18,7 +18,6 @@ use ring::digest::{SHA256, digest};
 /// as a restored host has it.
 #[derive(Clone)]
 pub struct SimulatedGateway {
-    /// Its id.
     pub id: String,
     /// Its client of the cluster.
     pub client: Client,

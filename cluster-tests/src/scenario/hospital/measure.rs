@@ -14,9 +14,7 @@ use super::Hospital;
 pub struct Figures {
     /// The devices in its table.
     pub devices: usize,
-    /// Their conversations.
     pub conversations: usize,
-    /// The encoded table.
     pub table_bytes: usize,
     /// The first table of a new client, with connecting and the cluster's decision.
     pub first_table: Duration,

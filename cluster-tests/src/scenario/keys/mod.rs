@@ -18,10 +18,8 @@ use crate::process::files;
 use crate::process::usage;
 use crate::stack::{Plan, Stack};
 
-/// How much is done.
 #[derive(Clone, Copy)]
 pub struct Size {
-    /// Keys to make.
     pub keys: usize,
     /// The longest time for a start, and for a node to have all keys after it.
     pub timeout: Duration,
@@ -29,9 +27,7 @@ pub struct Size {
 
 const NODES: u64 = 3;
 
-/// The results.
 pub struct Report {
-    /// Keys made.
     pub keys: usize,
     /// How long their creation took.
     pub filling: Duration,
@@ -50,7 +46,6 @@ pub struct Report {
 
 /// The cluster at one time.
 pub struct Stage {
-    /// What had happened.
     pub what: &'static str,
     /// From the start of `ward up` until it is ready.
     pub ready: Duration,
@@ -120,7 +115,6 @@ pub fn run(ward: &Path, dir: &Path, size: Size, progress: &mut dyn FnMut(&str)) 
     }
 }
 
-/// Measures stage after stage.
 struct StageRecorder<'a> {
     stages: Vec<Stage>,
     timeout: Duration,

@@ -17,12 +17,10 @@ use crate::process::wait;
 /// What became of one fault.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The fault.
     pub name: &'static str,
     /// When the monitor was cut off, nothing called it well, and the cause was named; `None` if
     /// that took more than a minute.
     pub noticed_after: Option<Duration>,
-    /// The last diagnosis.
     pub diagnosis: String,
     /// The commands and pages that still called it well; `device` if it was still answered.
     pub well: Vec<&'static str>,

@@ -100,7 +100,6 @@ fn wait_for_snapshot(snapshots: &Path) {
     }
 }
 
-/// What one writer saw.
 struct Writes {
     /// Sorted.
     latencies: Vec<Duration>,

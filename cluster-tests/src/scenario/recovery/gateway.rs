@@ -20,7 +20,6 @@ pub(super) struct Gateway {
     pub(super) tool: Tool,
 }
 
-/// What to start.
 pub(super) struct GatewayPlan<'a> {
     pub(super) program: &'a Path,
     pub(super) root: &'a Path,

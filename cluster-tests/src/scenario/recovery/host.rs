@@ -74,7 +74,6 @@ impl Host {
         self.root.join(&self.name)
     }
 
-    /// The node's data directory.
     pub(super) fn home(&self) -> PathBuf {
         self.folder().join("node")
     }
@@ -129,7 +128,6 @@ impl Host {
         sys::file::write_atomic(&self.seal_file(), &secret, 0o600).expect("a file");
     }
 
-    /// Creates a cluster.
     pub(super) fn init(&self) {
         self.configure(None);
         self.tool.run(&strs(&self.init_arguments()));

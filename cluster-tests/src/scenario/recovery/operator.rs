@@ -157,7 +157,6 @@ impl Tool {
 pub struct ShareCount {
     /// Needed.
     pub threshold: usize,
-    /// Made.
     pub count: usize,
 }
 
@@ -203,7 +202,6 @@ pub(super) fn succeeded(what: &str, output: Output) -> Value {
     serde_json::from_slice(&output.stdout).unwrap_or_default()
 }
 
-/// Standard error.
 pub(super) fn errors(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).trim().to_owned()
 }

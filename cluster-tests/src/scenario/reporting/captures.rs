@@ -15,7 +15,6 @@ use crate::peers::recorder::Transcript;
 use crate::process::{files, wait};
 use crate::stack::Plan;
 
-/// What it needs.
 pub const TOOLS: &str = "tshark (install tshark)";
 
 /// One connection of a capture. Facts are `NAME=VALUE`, `server NAME=VALUE` and `kind=KIND`.
@@ -23,9 +22,7 @@ pub const TOOLS: &str = "tshark (install tshark)";
 pub struct Compared {
     /// The capture's file name, and tshark's number of the connection.
     pub name: String,
-    /// What tshark has found.
     pub expected: BTreeSet<String>,
-    /// What the collector has.
     pub reported: BTreeSet<String>,
 }
 

@@ -21,10 +21,8 @@ use crate::process::programs::{KillOnDrop, python_with};
 use crate::process::{files, wait};
 use crate::stack::{Plan, Stack};
 
-/// What it needs.
 pub const TOOLS: &str = "DCMTK, mosquitto, curl, and pip's pynetdicom and hl7";
 
-/// What was found.
 #[derive(Debug)]
 pub struct Report {
     /// By device; empty for one that gives itself no name.
@@ -38,7 +36,6 @@ pub struct Report {
 /// The event log, the store, or the answers.
 #[derive(Debug)]
 pub struct Searched {
-    /// Which of them.
     pub name: &'static str,
     /// Whether the patient's name is in it.
     pub has_canary: bool,
@@ -248,7 +245,6 @@ fn mosquitto(dir: &Path, address: SocketAddr) -> KillOnDrop {
     broker
 }
 
-/// Answers one request.
 fn http_server() -> SocketAddr {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("it is bound");

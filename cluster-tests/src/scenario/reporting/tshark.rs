@@ -18,7 +18,6 @@ pub(super) struct Connection {
     pub(super) facts: BTreeSet<String>,
 }
 
-/// Whether tshark is installed.
 pub(super) fn is_installed() -> bool {
     let mut version = Command::new("tshark");
     let version = version.arg("--version").stdout(Stdio::null());

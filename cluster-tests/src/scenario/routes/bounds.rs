@@ -15,7 +15,6 @@ use super::traffic::answered;
 /// An address outside the bounds that a gateway was told to use.
 #[derive(Debug)]
 pub struct Attempt {
-    /// The gateway.
     pub gateway: &'static str,
     /// Where it was to listen or connect.
     pub address: String,

@@ -21,11 +21,9 @@ use crate::peers::dicom;
 use crate::process::programs::python_with;
 use crate::process::tool::path_text;
 
-/// What is needed.
 pub const TOOLS: &str = "routes in network namespaces (run as root, with iproute2, dcmtk, and \
     pip's hl7 and pydicom)";
 
-/// What was seen.
 #[derive(Debug)]
 pub struct Report {
     /// The import, and the changes after it.
@@ -42,7 +40,6 @@ pub struct Report {
     pub answered_without_kms: usize,
 }
 
-/// Changes while clients speak.
 #[derive(Debug)]
 pub struct Changes {
     /// From the start of `ward route import` until the cluster lists all routes as in force.
@@ -52,7 +49,6 @@ pub struct Changes {
     /// Until each single change was in force: a new device, its move to another edge, and back.
     /// `None` where the device was not answered then.
     pub single: [Option<Duration>; 3],
-    /// Clients that spoke.
     pub clients: usize,
     /// Answers that they got from the beginning of the import on.
     pub answers: usize,

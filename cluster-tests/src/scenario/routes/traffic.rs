@@ -144,6 +144,5 @@ fn exchange(route: &Route) -> io::Result<Option<Vec<u8>>> {
     hl7::read_frame(&mut stream)
 }
 
-/// Where the monitors connect.
 pub(super) const HL7: u16 = 2575;
 const DICOM: u16 = 11112;

@@ -40,7 +40,6 @@ pub struct Report {
     pub received: usize,
     /// Numbers that count as delivered and are not there.
     pub missing: usize,
-    /// Further copies of records.
     pub duplicates: usize,
     /// Records that the collector says it has sent again.
     pub repeated: u64,

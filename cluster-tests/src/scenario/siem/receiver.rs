@@ -24,7 +24,6 @@ pub enum Program {
 
 /// Writes each message as a line: priority, MSGID and MSG, separated by a space.
 pub struct Receiver {
-    /// Where it listens.
     pub address: SocketAddr,
     dir: PathBuf,
     program: Program,

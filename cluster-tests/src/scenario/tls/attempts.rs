@@ -43,18 +43,14 @@ pub(super) enum TestedRequest {
     Call(&'static str),
 }
 
-/// How a client connects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ClientVariant {
     /// As the port expects it.
     Usual,
-    /// With another server name.
     OtherName,
     /// Naming no protocol, where one is agreed.
     NoProtocol,
-    /// Naming another protocol.
     OtherProtocol,
-    /// In TLS 1.2 alone.
     Tls12,
 }
 

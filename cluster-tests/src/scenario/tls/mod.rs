@@ -22,7 +22,6 @@ use crate::process::wait;
 use crate::site::Site;
 use crate::site::settings::{self, RESULTS};
 
-/// The results.
 #[derive(Debug)]
 pub struct Report {
     /// One a scanner and port; scanners that are not installed have none.

@@ -6,15 +6,12 @@ use std::{fmt, thread};
 
 use crate::site::Site;
 
-/// What can be installed.
 pub const TOOLS: [&str; 2] = ["sslscan", "testssl"];
 
 /// One scanner at one port.
 #[derive(Debug)]
 pub struct Scan {
-    /// Which scanner.
     pub tool: &'static str,
-    /// What listens there.
     pub port: &'static str,
     /// What must be fixed; for testssl.sh, everything that it rates low or worse.
     pub findings: Vec<String>,

@@ -23,11 +23,9 @@ pub(super) struct Archived {
 /// A kill of the gateway that archives, in milliseconds since 1970-01-01 UTC.
 pub(super) struct Kill {
     pub(super) at_ms: u64,
-    /// When it served again.
     pub(super) served_again_ms: u64,
 }
 
-/// A gap.
 pub(super) struct Missing {
     /// Whether the gateway found it when it started again. It recorded all others while it ran.
     pub(super) after_kill: bool,

@@ -31,7 +31,6 @@ use crate::process::wait;
 use crate::site::Site;
 use crate::site::settings::{self, RESULTS};
 
-/// How much is done.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     /// Messages of all devices, at least: they are rounded up to whole rounds.
@@ -56,10 +55,8 @@ pub enum MessageOutcome {
     Unaccounted,
 }
 
-/// The results.
 #[derive(Debug)]
 pub struct Report {
-    /// How much was done.
     pub size: Size,
     /// Messages of the devices in the mode `observe`: whether each was answered, and its outcome.
     pub observed: Tally,
@@ -67,7 +64,6 @@ pub struct Report {
     pub durable: Tally,
     /// Messages that the server had more than once, though each was sent once.
     pub duplicates: usize,
-    /// Gaps in the archive.
     pub gaps: usize,
     /// Gaps behind a stop that no kill explains, which excuse nothing.
     pub unexplained: usize,

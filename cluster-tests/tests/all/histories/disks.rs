@@ -184,7 +184,6 @@ fn a_device_is_contained_while_two_of_three_disks_are_full() {
     cluster.stop();
 }
 
-/// Large writes at once.
 const WRITERS: usize = 64;
 
 /// Their bytes are several times what the log reserves ahead.

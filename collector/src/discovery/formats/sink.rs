@@ -25,7 +25,6 @@ pub(super) type Row = Result<Vec<Sighting>, Omission>;
 /// Stores the hosts of the row in a line.
 type Store<'a> = &'a mut dyn FnMut(u64, Vec<Sighting>) -> Result<(), Omission>;
 
-/// See the module.
 pub(in crate::discovery) struct Sink<'a> {
     pub(super) now_ms: u64,
     pub(super) summary: Summary,

@@ -146,7 +146,6 @@ impl FetchError {
         }
     }
 
-    /// Names the file.
     pub(crate) fn at(mut self, url: &Url) -> Self {
         self.message = format!("{}: {}", shown(url), self.message);
         self

@@ -6,7 +6,6 @@ use url::Url;
 
 use crate::feeds::limits::{DOCUMENTS_MAX, INDEXES_MAX, PATH_BYTES_MAX};
 
-/// What a file lists.
 #[derive(Clone)]
 pub(super) enum Index {
     /// ROLIE feeds, or directories, which end with `/`.
@@ -15,7 +14,6 @@ pub(super) enum Index {
     Documents(Vec<Option<Link>>),
 }
 
-/// A listed document.
 #[derive(Clone)]
 pub(crate) struct Link {
     pub(crate) url: Url,

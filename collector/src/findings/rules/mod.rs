@@ -1,4 +1,5 @@
-//! The rules, one in each file; `evidence` has what they share. docs/devices/findings.md describes them.
+//! The rules, one in each file; `evidence` has what they share. docs/devices/findings.md describes
+//! them.
 
 mod advisory;
 mod archive_gap;
@@ -26,7 +27,6 @@ mod zeek_notice;
 
 use super::rule::Rule;
 
-/// Every rule.
 pub(super) const RULES: &[Rule] = &[
     advisory::RULE,
     archive_gap::RULE,

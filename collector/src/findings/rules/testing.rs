@@ -79,7 +79,6 @@ pub(in crate::findings) fn talking(change: impl FnOnce(&mut v1::Conversation)) -
     row
 }
 
-/// A peer past Ward.
 pub(in crate::findings) fn direct(transport: &str, address: &str, last_day: u64) -> Peer {
     Peer {
         name: address.to_owned(),

@@ -14,7 +14,6 @@ use super::*;
 use crate::cluster::view::Enrolled;
 use crate::limits::{DAY_MS, HOUR_MS};
 
-/// Noon of some day.
 const START_MS: u64 = 20_000 * DAY_MS + 12 * HOUR_MS;
 
 /// A collector without its network. `pump-1` is assigned to `edge-1`.

@@ -43,7 +43,6 @@ pub(in crate::siem) struct NodeLog {
     pub(in crate::siem) problem: Option<String>,
 }
 
-/// Follows one member.
 struct Follower {
     endpoint: Endpoint,
     /// The certificate that `client` has.

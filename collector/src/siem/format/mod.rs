@@ -15,7 +15,6 @@ use self::summary::Summary;
 use super::limits::RECORD_BYTES_MAX;
 use super::record::Record;
 
-/// The formats of records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
@@ -53,7 +52,6 @@ impl Format {
         line
     }
 
-    /// Its name in settings.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

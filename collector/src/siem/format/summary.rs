@@ -230,7 +230,6 @@ pub(super) fn vulnerabilities<'a>(
         .collect()
 }
 
-/// A detail as text.
 pub(super) fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), Into::into)
 }

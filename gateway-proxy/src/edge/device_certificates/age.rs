@@ -20,7 +20,6 @@ pub(super) struct Age {
 pub(super) enum Origin {
     /// The disk; it may have any age.
     Stored,
-    /// The KMS.
     Issued,
     /// The KMS, after a core had refused the one before for its dates.
     IssuedAfterRefusal,

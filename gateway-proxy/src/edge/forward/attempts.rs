@@ -213,7 +213,6 @@ fn update_health(pool: &TunnelPool, report: &FlowResult, made: TunnelGeneration,
 
 /// The result of offering a flow to a core.
 enum AttemptOutcome {
-    /// The flow has ended.
     Ended(FlowResult),
     /// Another core may take it.
     Refused(FlowResult),
@@ -244,7 +243,6 @@ fn begin(tunnel: &mut Tunnel, open: &Open) -> Result<FlowNumber, TunnelError> {
 enum RetryDecision {
     /// At the same core, on a new tunnel.
     Fresh,
-    /// At another core.
     Elsewhere,
     No,
 }

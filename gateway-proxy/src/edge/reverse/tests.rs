@@ -99,7 +99,6 @@ async fn a_ping_is_answered_by_its_own_pong_only() {
     assert!(ping.is_overdue(sys::clock::monotonic() + PING_TIMEOUT));
 }
 
-/// Receives the core's response.
 async fn exchange(tunnel: &mut Tunnel, core: &mut Tunnel) {
     let answering = async {
         loop {

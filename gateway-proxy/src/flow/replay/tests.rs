@@ -89,7 +89,6 @@ impl Side {
         self.wire.extend_from_slice(&bytes);
     }
 
-    /// Delivers what has come.
     fn receive(&mut self, mut bytes: &[u8]) {
         while let Some(item) = self.parser.next(&mut bytes).unwrap() {
             self.inbox.put(item).unwrap();

@@ -13,7 +13,6 @@ use crate::process::listeners::{NET_ADMIN, NewListeners};
 use crate::socket::tls::files::CertificateSource;
 use crate::socket::{self, InheritedListeners};
 
-/// For one merge.
 pub(super) struct HostChecks<'a> {
     listeners: NewListeners,
     before: &'a UsableTls,

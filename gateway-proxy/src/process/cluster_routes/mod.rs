@@ -55,7 +55,6 @@ pub struct OneMachine {
     pub reserved_ports: Vec<u16>,
 }
 
-/// See the module.
 pub(super) struct ClusterRoutes {
     machine: OneMachine,
     /// Of the table that is requested; `None` until the KMS has sent one to this process.

@@ -40,7 +40,6 @@ pub(in crate::process) struct Outcome {
 type Waiting = BTreeMap<EntryName, &'static str>;
 
 impl Outcome {
-    /// For `ward gateway status`.
     pub(in crate::process) fn state(&self, health: &Health) -> RoutesState {
         let lost = health.routes_without_address();
         let checked = self.with_firewall_errors().with_address_errors(&lost);

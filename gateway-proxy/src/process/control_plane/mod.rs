@@ -69,9 +69,7 @@ pub(super) struct ControlPlane {
     announced: watch::Sender<bool>,
     /// Every device has a certificate, or has had one since the start.
     certified: watch::Sender<bool>,
-    /// Renews the devices' certificates.
     certificates: Option<AbortOnDrop<()>>,
-    /// An edge's cores.
     cores: HealthChecker,
     /// Keep the orders and routes of the KMS, and acknowledge them.
     answers: Vec<AbortOnDrop<()>>,
@@ -143,7 +141,6 @@ impl ControlPlane {
         }
     }
 
-    /// Starts every background task.
     pub(super) fn start(&mut self) -> Result<(), Error> {
         self.announce();
         self.follow_orders();

@@ -21,14 +21,12 @@ pub(super) struct Reports {
 pub(in crate::process) type SharedStatus = Arc<ArcSwapOption<StatusReader>>;
 
 impl Reports {
-    /// Starts with the process.
     pub(super) fn new(config: &Config, client: &Client) -> Self {
         let mut reports = Self::default();
         reports.start(config, client, true);
         reports
     }
 
-    /// Logs what is left.
     pub(super) async fn stop(&mut self) {
         self.status.store(None);
         if let Some(reporter) = self.reporter.take() {
@@ -72,7 +70,6 @@ impl ControlPlane {
         }
     }
 
-    /// How reporting is doing.
     pub(in crate::process) fn reporting_status(&self) -> SharedStatus {
         Arc::clone(&self.reports.status)
     }

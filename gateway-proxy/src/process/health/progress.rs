@@ -20,7 +20,6 @@ impl Progress {
         self.changed.notify_one();
     }
 
-    /// Nothing new is accepted.
     pub(crate) fn stopping(&self) {
         self.state.store(STOPPING, Ordering::Release);
         self.changed.notify_one();

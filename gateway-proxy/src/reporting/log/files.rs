@@ -23,7 +23,6 @@ pub(super) struct LogFolder {
     _lock: Lock,
 }
 
-/// One file of records.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Segment {
     /// The number of its first record.

@@ -39,7 +39,6 @@ struct Numbers {
 }
 
 impl Head {
-    /// Of a new log.
     pub(in crate::reporting) fn random() -> Self {
         let id = common::ids::FlowId::random();
         let id = id

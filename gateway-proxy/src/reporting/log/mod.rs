@@ -20,7 +20,6 @@ use self::files::{LogFolder, Segment};
 use self::frame::frames;
 use super::limits::{REPORT_RECORDS_MAX, SEGMENT_BYTES_MAX};
 
-/// See the module.
 pub(super) struct EventLog {
     folder: LogFolder,
     bytes_max: u64,
@@ -106,7 +105,6 @@ impl EventLog {
         self.head.sequence.saturating_sub(batch.last)
     }
 
-    /// Its size.
     pub(super) fn bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }

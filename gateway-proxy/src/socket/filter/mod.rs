@@ -46,7 +46,6 @@ pub struct FilteredReader {
     decided: usize,
     /// So many behind them may, and have not come.
     awaited: u64,
-    /// Nothing behind them may.
     refused: Option<FilterViolation>,
     /// The parser can no longer interpret the server's responses.
     is_mute: bool,
@@ -123,7 +122,6 @@ impl FilteredReader {
         self.decided
     }
 
-    /// What was refused.
     pub fn refused(&self) -> Option<&FilterViolation> {
         self.refused.as_ref()
     }

@@ -10,20 +10,15 @@ use crate::limits::{HELLO_BYTES_MAX, RECORD_PLAINTEXT_BYTES};
 /// The best TLS that a client offers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OfferedVersion {
-    /// TLS 1.3.
     Tls13,
     /// TLS 1.2 with a cipher suite that BCP 195 recommends.
     Tls12,
     /// TLS 1.2 with none of them: no forward secrecy, or encryption that proves nothing. Also with
     /// some that are for certificates of another kind than the gateway has.
     Tls12Weak,
-    /// TLS 1.1.
     Tls11,
-    /// TLS 1.0.
     Tls10,
-    /// SSL 3.
     Ssl3,
-    /// SSL 2.
     Ssl2,
 }
 
@@ -34,7 +29,6 @@ pub enum FirstRecord {
     Unfinished,
     /// The hello of a TLS client.
     Hello(OfferedVersion),
-    /// Anything else.
     Other,
 }
 

@@ -30,10 +30,8 @@ use crate::{reporting, telemetry};
 /// A segment's certificates, ready to be shown.
 pub type DeviceTlsAcceptor = Reloading<Arc<TlsProfile>>;
 
-/// What a device speaks.
 #[derive(Debug)]
 pub enum DetectedTls {
-    /// TLS that ends here.
     Tls(Box<TlsStream>),
     /// TLS that the gateway does not end. Nothing of it was read.
     Weak(OfferedVersion),
@@ -47,7 +45,6 @@ pub enum DetectedTls {
 /// Why a device's connection is rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum DeviceTlsError {
-    /// It speaks no TLS.
     #[error(
         "it speaks no TLS: configure TLS on the device, or write `also_plain = true` for its \
         TLS profile"

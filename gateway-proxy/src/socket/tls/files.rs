@@ -20,10 +20,8 @@ use crate::limits::TLS_FILES_CHECK_INTERVAL;
 
 /// Settings that name files, and what is made of both.
 pub trait CertificateSource: Send + Sync + 'static {
-    /// What is made.
     type Made: Send + Sync + 'static;
 
-    /// The files.
     fn files(&self) -> Vec<&Path>;
 
     /// Reads them.
@@ -42,9 +40,7 @@ pub enum FilesError {
     /// The key is another certificate's, or of a kind that TLS does not know.
     #[error("{key} is not the key of the first certificate in {chain}")]
     WrongKey {
-        /// The certificates.
         chain: PathBuf,
-        /// The key.
         key: PathBuf,
         /// What the TLS library says.
         source: rustls::Error,
@@ -52,7 +48,6 @@ pub enum FilesError {
     /// A certificate cannot be used for what it is there for.
     #[error("{path} contains a certificate that is not usable")]
     Unusable {
-        /// The file.
         path: PathBuf,
         /// What the TLS library says.
         source: rustls::Error,
@@ -63,17 +58,13 @@ pub enum FilesError {
             2048 bits or more, or of P-256"
     )]
     SmallKey {
-        /// The file.
         path: PathBuf,
         /// How long the key is.
         bits: usize,
     },
     /// The key of a pinned certificate is of a kind that the gateway cannot use.
     #[error("{path} contains a key of an unknown kind: give the server one of RSA, P-256 or P-384")]
-    UnknownKey {
-        /// The file.
-        path: PathBuf,
-    },
+    UnknownKey { path: PathBuf },
     /// The settings contradict each other in the TLS library's eyes.
     #[error("TLS cannot be set up")]
     Settings(#[from] rustls::Error),
@@ -124,7 +115,6 @@ impl<S: CertificateSource> Reloading<S> {
         Ok(())
     }
 
-    /// The settings.
     pub fn source(&self) -> &S {
         &self.source
     }

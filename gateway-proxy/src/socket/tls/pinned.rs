@@ -12,7 +12,6 @@ use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 
 use super::files::{FilesError, certificates};
 
-/// See the module.
 #[derive(Debug)]
 pub(super) struct Pinned {
     certificates: Vec<PinnedCertificate>,

@@ -45,7 +45,6 @@ enum End {
 pub enum Progress {
     /// It needs more bytes of the peer before it can transfer data.
     Handshaking,
-    /// It transfers data.
     Established,
     /// The peer has sent close_notify.
     Closed,
@@ -56,7 +55,6 @@ pub enum Progress {
 pub struct Received {
     /// Bytes it is done with. The rest belongs in front of the next ones.
     pub used: usize,
-    /// Its state.
     pub progress: Progress,
 }
 

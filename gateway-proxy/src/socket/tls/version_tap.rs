@@ -8,7 +8,6 @@ use crate::limits::HELLO_BYTES_MAX;
 use crate::socket::tls::client_hello::{FirstRecord, parse};
 use crate::telemetry;
 
-/// See the module.
 pub(crate) struct TlsVersionTap {
     device: DeviceId,
     /// Nothing more once it has reported.

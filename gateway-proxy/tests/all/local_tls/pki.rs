@@ -23,7 +23,6 @@ pub(super) type Device = StreamOwned<ClientConnection, TcpStream>;
 /// A server that speaks TLS.
 pub(super) type Server = StreamOwned<ServerConnection, TcpStream>;
 
-/// Both versions, each alone.
 pub(super) const VERSIONS: [&SupportedProtocolVersion; 2] =
     [&rustls::version::TLS12, &rustls::version::TLS13];
 

@@ -90,7 +90,6 @@ fn a_late_reader_gets_each_byte_once() {
     }
 }
 
-/// Each is another.
 fn block(number: usize) -> Vec<u8> {
     let bytes = (0..BLOCK).map(|at| (at % 251) as u8 ^ number as u8);
     bytes.collect()

@@ -22,7 +22,6 @@ use crate::authority::{Authority, TRUST_DOMAIN};
 /// Longer than any test's fake clock runs ahead.
 pub(crate) const LIFETIME: Duration = Duration::from_secs(30 * 86_400);
 
-/// See the module.
 pub(crate) struct Collector {
     pub(crate) address: SocketAddr,
     service: Service,
@@ -40,7 +39,6 @@ pub(crate) enum Mode {
     Hang,
 }
 
-/// What it has stored.
 #[derive(Debug, Default)]
 pub(crate) struct Received {
     mode: Mode,

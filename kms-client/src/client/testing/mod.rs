@@ -17,7 +17,7 @@ use tokio::net::TcpListener;
 
 use crate::model::ContainLevel;
 
-/// See the module.
+/// A mock KMS node for tests; it serves from a `MockState` until it is dropped.
 pub struct MockNode {
     endpoint: Endpoint,
     shared: Shared,
@@ -101,7 +101,7 @@ impl MockNode {
         })
     }
 
-    /// Where it is.
+    /// Returns the node's id and the address it listens on.
     #[must_use]
     pub fn endpoint(&self) -> Endpoint {
         self.endpoint.clone()

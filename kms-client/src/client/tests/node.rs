@@ -34,9 +34,8 @@ pub(super) enum Behaviour {
     RefuseTimes(usize, Reason),
     /// Refuses once, then never answers.
     RefuseThenHang(Reason),
-    /// Names the leader.
+    /// Redirects the caller to the leader at this address.
     PointTo(String),
-    /// Never answers.
     Hang,
 }
 

@@ -60,7 +60,6 @@ pub(crate) async fn approve(
     })
 }
 
-/// Serves RejectRequest.
 pub(crate) async fn reject(
     call: &RequestContext,
     request: RejectRequestRequest,

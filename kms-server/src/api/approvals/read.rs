@@ -14,7 +14,6 @@ use crate::api::request::RequestContext;
 use crate::policy::Action;
 use crate::state::{ApprovalId, ApprovalRecord, RecordPath, Refusal};
 
-/// Serves ListApprovals.
 pub(crate) async fn list(
     call: &RequestContext,
     _: ListApprovalsRequest,
@@ -30,7 +29,6 @@ pub(crate) async fn list(
     Ok(ListApprovalsResponse { approvals, applied })
 }
 
-/// Serves DescribeApproval.
 pub(crate) async fn describe(
     call: &RequestContext,
     request: DescribeApprovalRequest,

@@ -22,7 +22,6 @@ use crate::raft::ProposeError;
 use crate::state::commands::{ChangeBackups, Command};
 use crate::state::{BackupId, BackupRecord, Proposal, Refusal};
 
-/// Serves ListBackups.
 pub(crate) async fn list(
     call: &RequestContext,
     _: ListBackupsRequest,
@@ -36,7 +35,6 @@ pub(crate) async fn list(
     Ok(ListBackupsResponse { backups, applied })
 }
 
-/// Serves ConfirmBackup.
 pub(crate) async fn confirm(
     call: &RequestContext,
     request: ConfirmBackupRequest,

@@ -12,7 +12,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::GatewayRole;
 use crate::state::commands::{AnnounceGateway, Command};
 
-/// Serves AnnounceGateway.
 pub(crate) async fn announce(
     call: &RequestContext,
     request: AnnounceGatewayRequest,

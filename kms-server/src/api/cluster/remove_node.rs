@@ -21,7 +21,6 @@ use crate::raft::peer::LeaderFitness;
 use crate::state::commands::{Command, RemoveNode};
 use crate::state::{NodeId, Proposal};
 
-/// Serves RemoveNode.
 pub(crate) async fn remove(
     call: &RequestContext,
     request: RemoveNodeRequest,

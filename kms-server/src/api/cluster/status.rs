@@ -128,7 +128,6 @@ fn automatic_seals(node: &NodeContext) -> Vec<String> {
     automatic.map(|seal| seal.name).collect()
 }
 
-/// What a member reports.
 struct MemberReport {
     status: NodeStatus,
     /// What it observes of the others, if it leads.

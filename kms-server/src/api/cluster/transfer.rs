@@ -19,7 +19,6 @@ use crate::raft::TransferError;
 use crate::raft::peer::LeaderFitness;
 use crate::state::NodeId;
 
-/// Serves TransferLeadership.
 pub(crate) async fn transfer(
     call: &RequestContext,
     request: TransferLeadershipRequest,

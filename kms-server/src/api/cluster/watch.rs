@@ -41,7 +41,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::{Change, Event, Role};
 use net::limiter::{KeyedPermit, LimitReached};
 
-/// The stream of Watch.
 type WatchStream = Pin<Box<dyn Stream<Item = Result<WatchEvent, Status>> + Send>>;
 
 #[tonic::async_trait]
@@ -86,7 +85,6 @@ pub(crate) fn watch_refusal(full: LimitReached) -> ApiError {
     }
 }
 
-/// One open stream.
 struct Watcher {
     node: Arc<NodeContext>,
     caller: Caller,

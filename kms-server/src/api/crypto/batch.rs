@@ -173,7 +173,6 @@ fn boxed<'a, T: 'a>(
 const ITEMS_MAX: usize = 256;
 const DATA_KEYS_MAX: u64 = 1_000;
 
-/// The stream of UseKeys.
 type UseStream = Pin<Box<dyn Stream<Item = Result<UseKeysResponse, Status>> + Send>>;
 
 /// Serves UseKeys. The stream ends when the client ends its side, when the node stops, and when the

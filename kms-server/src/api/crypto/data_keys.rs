@@ -78,7 +78,6 @@ impl DataKeyOrder {
     }
 }
 
-/// Serves GenerateDataKey.
 pub(crate) async fn generate_data_key(
     call: &RequestContext,
     request: GenerateDataKeyRequest,
@@ -148,7 +147,6 @@ fn answer(key: DataKey) -> proto::DataKey {
 /// The size of a data key beside the caller's context: id, plaintext, blob, Ward's own pairs.
 const KEY_BYTES: usize = 512;
 
-/// Serves GenerateDataKeyWithoutPlaintext.
 pub(crate) async fn generate_wrapped(
     call: &RequestContext,
     request: GenerateDataKeyWithoutPlaintextRequest,
@@ -195,7 +193,6 @@ fn wrapped_answer(key: WrappedDataKey) -> proto::WrappedDataKey {
     }
 }
 
-/// Serves UnwrapDataKey.
 pub(crate) async fn unwrap_data_key(
     call: &RequestContext,
     request: UnwrapDataKeyRequest,
@@ -239,7 +236,6 @@ async fn open(
     Ok((opened, used))
 }
 
-/// Serves RewrapDataKeys.
 pub(crate) async fn rewrap(
     call: &RequestContext,
     request: RewrapDataKeysRequest,
@@ -358,7 +354,6 @@ fn version_of(
 /// As many as in a batch.
 const ITEMS_MAX: usize = 256;
 
-/// Serves GenerateRandom.
 pub(crate) async fn generate_random(
     call: &RequestContext,
     request: GenerateRandomRequest,

@@ -36,7 +36,6 @@ use crate::quota::{Cost, Exceeded};
 use crate::raft::ReadBarrier;
 use crate::state::{KeyUsage, QuotaClass, QuotaLimit, Refusal};
 
-/// Serves Encrypt.
 pub(crate) async fn encrypt(
     call: &RequestContext,
     request: EncryptRequest,
@@ -85,7 +84,6 @@ async fn seal(
     Ok((blob, used))
 }
 
-/// Serves Decrypt.
 pub(crate) async fn decrypt(
     call: &RequestContext,
     request: DecryptRequest,
@@ -345,11 +343,9 @@ pub(crate) struct PendingResponse<T> {
     grants: Vec<ResponseGrant>,
 }
 
-/// What permitted a response.
 enum ResponseGrant {
     /// The use of a key.
     Key(AuthorizedKey),
-    /// The policies alone.
     Policies(Authorized),
 }
 

@@ -19,7 +19,6 @@ use crate::crypto::UnauditedSecret;
 use crate::policy::{Action, Authorized, DenialReason, Denied, RequestAttributes, Resource};
 use crate::state::{RecordPath, Refusal};
 
-/// Serves ReadSecret.
 pub(crate) async fn read(
     call: &RequestContext,
     request: ReadSecretRequest,

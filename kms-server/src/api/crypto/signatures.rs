@@ -16,7 +16,6 @@ use crate::crypto::UnauditedSecret;
 use crate::policy::{Action, RequestAttributes};
 use crate::state::KeyUsage;
 
-/// Serves Sign.
 pub(crate) async fn sign(
     call: &RequestContext,
     request: SignRequest,
@@ -56,7 +55,6 @@ async fn make(
     Ok((made, used))
 }
 
-/// Serves Verify.
 pub(crate) async fn verify(
     call: &RequestContext,
     request: VerifyRequest,
@@ -100,7 +98,6 @@ async fn check(
     Ok(used)
 }
 
-/// Serves GenerateMac.
 pub(crate) async fn generate_mac(
     call: &RequestContext,
     request: GenerateMacRequest,
@@ -139,7 +136,6 @@ async fn compute_mac(
     Ok((made, used))
 }
 
-/// Serves VerifyMac.
 pub(crate) async fn verify_mac(
     call: &RequestContext,
     request: VerifyMacRequest,

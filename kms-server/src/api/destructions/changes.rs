@@ -22,7 +22,6 @@ use crate::state::commands::{
 };
 use crate::state::{DESTRUCTION_WAIT_MAX_S, DESTRUCTION_WAIT_MIN_S, Role};
 
-/// Serves ScheduleDestruction.
 pub(crate) async fn schedule(
     call: &RequestContext,
     request: ScheduleDestructionRequest,

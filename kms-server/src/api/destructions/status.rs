@@ -16,7 +16,6 @@ use crate::ca::Statement;
 use crate::policy::{Action, RequestAttributes};
 use crate::state::{DestructionRecord, Index};
 
-/// Serves DescribeDestructions.
 pub(crate) async fn describe(
     call: &RequestContext,
     request: DescribeDestructionsRequest,

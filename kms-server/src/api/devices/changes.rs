@@ -19,7 +19,6 @@ use crate::state::commands::{
 };
 use crate::state::{ALLOWANCE_DEFAULT_S, DeviceState, KeyRecord, KeyType, Refusal};
 
-/// Serves EnrollDevice.
 pub(crate) async fn enroll(
     call: &RequestContext,
     request: EnrollDeviceRequest,

@@ -108,7 +108,6 @@ pub(crate) async fn wait_contained(
     })
 }
 
-/// As [`wait_contained`], for RevokeDevice.
 pub(crate) async fn wait_revoked(
     call: &RequestContext,
     order: AppliedOrder,
@@ -125,7 +124,6 @@ pub(crate) async fn wait_revoked(
     })
 }
 
-/// Serves ReleaseDevice.
 pub(crate) async fn release(
     call: &RequestContext,
     request: ReleaseDeviceRequest,
@@ -146,7 +144,6 @@ pub(crate) async fn release(
     })
 }
 
-/// Serves SetOfflineAllowance.
 pub(crate) async fn set_allowance(
     call: &RequestContext,
     request: SetOfflineAllowanceRequest,
@@ -324,7 +321,6 @@ pub(crate) fn level_name(level: ContainLevel) -> &'static str {
     }
 }
 
-/// Serves DescribeContainment.
 pub(crate) async fn describe(
     call: &RequestContext,
     request: DescribeContainmentRequest,

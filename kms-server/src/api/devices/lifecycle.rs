@@ -15,7 +15,6 @@ use crate::policy::{Action, RequestAttributes};
 use crate::state::commands::{Command, RetireDevice, UpdateDevice};
 use crate::state::{ContainLevel, Refusal};
 
-/// Serves UpdateDevice.
 pub(crate) async fn update(
     call: &RequestContext,
     request: UpdateDeviceRequest,

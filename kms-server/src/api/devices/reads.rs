@@ -17,7 +17,6 @@ use crate::audit::AuditRecord;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::{ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, RecordPath, Role};
 
-/// Serves DescribeDevice.
 pub(crate) async fn describe(
     call: &RequestContext,
     request: DescribeDeviceRequest,
@@ -49,7 +48,6 @@ fn find(
     })
 }
 
-/// Serves ListDevices.
 pub(crate) async fn list(
     call: &RequestContext,
     request: ListDevicesRequest,

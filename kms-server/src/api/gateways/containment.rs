@@ -18,7 +18,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::{AcknowledgeContainment, Command};
 use crate::state::is_id;
 
-/// Serves AcknowledgeContainment.
 pub(crate) async fn acknowledge(
     call: &RequestContext,
     request: AcknowledgeContainmentRequest,

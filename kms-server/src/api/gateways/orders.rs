@@ -14,7 +14,6 @@ use crate::state::commands::{AdoptOrders, Command, EndedGateway, OrderContainmen
 use crate::state::is_id;
 use crate::state::names::is_case_id;
 
-/// Serves ReportOrders.
 pub(crate) async fn report(
     call: &RequestContext,
     request: ReportOrdersRequest,

@@ -15,7 +15,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::{Command, ForgetGateway, RevokeGateway};
 use crate::state::{IdentityState, Index, Refusal, Role, is_id};
 
-/// Serves RevokeGateway.
 pub(crate) async fn revoke(
     call: &RequestContext,
     request: RevokeGatewayRequest,
@@ -41,7 +40,6 @@ pub(crate) async fn revoke(
     })
 }
 
-/// Serves ConfirmGatewayOff.
 pub(crate) async fn confirm_off(
     call: &RequestContext,
     request: ConfirmGatewayOffRequest,

@@ -11,7 +11,6 @@ use crate::state::RecordPath;
 
 /// The authority, and its certificates for programs that shall trust it.
 pub(crate) struct OpenedAuthority {
-    /// Issues.
     pub(crate) authority: Authority,
     /// Newest first.
     pub(crate) certificates_der: Vec<Vec<u8>>,

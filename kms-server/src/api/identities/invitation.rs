@@ -10,7 +10,6 @@ use crate::api::request::RequestContext;
 use crate::policy::{Action, RequestAttributes};
 use crate::state::{IdentityState, OperatorRoles, Role};
 
-/// A requested join token.
 pub(crate) struct Invitation<'a> {
     role: Role,
     id: &'a str,

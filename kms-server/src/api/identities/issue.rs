@@ -18,7 +18,6 @@ use crate::ca::{CertificateRequest, Issued};
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::state::commands::{Command, RecordCertificate};
 
-/// Serves IssueCertificate.
 pub(crate) async fn issue(
     call: &RequestContext,
     request: IssueCertificateRequest,

@@ -16,7 +16,6 @@ use crate::policy::{Action, PolicySet, RequestAttributes, Resource};
 use crate::state::commands::{Command, RevokeIdentity, SetOperatorRoles};
 use crate::state::{IdentityRecord, IdentityState, Index, OperatorRoles, Role};
 
-/// Serves ListIdentities.
 pub(crate) async fn list(
     call: &RequestContext,
     _request: ListIdentitiesRequest,
@@ -56,7 +55,6 @@ fn describe(index: &Index, identity: &IdentityRecord, policies: Vec<String>) -> 
     }
 }
 
-/// Serves RevokeIdentity.
 pub(crate) async fn revoke(
     call: &RequestContext,
     request: RevokeIdentityRequest,
@@ -100,7 +98,6 @@ pub(crate) async fn revoke(
     })
 }
 
-/// Serves SetOperatorRoles.
 pub(crate) async fn set_roles(
     call: &RequestContext,
     request: SetOperatorRolesRequest,
@@ -140,7 +137,6 @@ pub(super) fn roles_note(roles: OperatorRoles) -> String {
     format!("roles={}", role_names(roles).join(","))
 }
 
-/// The names of roles.
 pub(crate) fn role_names(roles: OperatorRoles) -> Vec<String> {
     roles.iter().map(|role| role.to_string()).collect()
 }

@@ -62,7 +62,6 @@ pub(crate) async fn put(
     })
 }
 
-/// Serves DeleteAlias.
 pub(crate) async fn delete(
     call: &RequestContext,
     request: DeleteAliasRequest,
@@ -89,7 +88,6 @@ pub(crate) async fn delete(
     })
 }
 
-/// Serves ListAliases.
 pub(crate) async fn list(
     call: &RequestContext,
     request: ListAliasesRequest,

@@ -84,7 +84,6 @@ impl<F: Fn(&RequestContext, &ResolvedKey) -> Result<Command, ApiError>> KeyChang
     }
 }
 
-/// Serves RotateKey.
 pub(crate) async fn rotate(
     call: &RequestContext,
     request: RotateKeyRequest,
@@ -150,7 +149,6 @@ pub(super) fn next_version(
     })
 }
 
-/// Serves SetKeyLabels.
 pub(crate) async fn set_labels(
     call: &RequestContext,
     request: SetKeyLabelsRequest,
@@ -189,7 +187,6 @@ fn check_removed(remove: &[String]) -> Result<(), ApiError> {
     }
 }
 
-/// Serves SetKeyMinimum.
 pub(crate) async fn set_minimum(
     call: &RequestContext,
     request: SetKeyMinimumRequest,
@@ -223,7 +220,6 @@ pub(crate) async fn set_minimum(
     })
 }
 
-/// Serves SetKeyRotation.
 pub(crate) async fn set_rotation(
     call: &RequestContext,
     request: SetKeyRotationRequest,
@@ -265,7 +261,6 @@ fn random_up_to(max: u32) -> Result<u32, ApiError> {
     Ok(u32::from_be_bytes(bytes) % max.saturating_add(1))
 }
 
-/// Serves EnableKey.
 pub(crate) async fn enable(
     call: &RequestContext,
     request: EnableKeyRequest,
@@ -278,7 +273,6 @@ pub(crate) async fn enable(
     })
 }
 
-/// Serves DisableKey.
 pub(crate) async fn disable(
     call: &RequestContext,
     request: DisableKeyRequest,
@@ -315,7 +309,6 @@ async fn set<M: ApprovableRequest>(
     change.execute(call, request, write).await
 }
 
-/// Serves EnableKeyVersion.
 pub(crate) async fn enable_version(
     call: &RequestContext,
     request: EnableKeyVersionRequest,
@@ -329,7 +322,6 @@ pub(crate) async fn enable_version(
     })
 }
 
-/// Serves DisableKeyVersion.
 pub(crate) async fn disable_version(
     call: &RequestContext,
     request: DisableKeyVersionRequest,

@@ -16,7 +16,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::{Command, CreateKey, CreateTypedKey};
 use crate::state::{ALIAS_PREFIX, KeyType, Labels, is_key_name};
 
-/// Serves CreateKey.
 pub(crate) async fn create(
     call: &RequestContext,
     request: CreateKeyRequest,
@@ -35,7 +34,6 @@ pub(crate) async fn create(
     })
 }
 
-/// Serves CreateTypedKey.
 pub(crate) async fn create_typed(
     call: &RequestContext,
     request: CreateTypedKeyRequest,

@@ -20,7 +20,6 @@ use crate::raft::{Applied, ReadBarrier};
 use crate::state::commands::{Command, CreateImport, CreateKey, CreateTypedKey, ImportKey};
 use crate::state::{IMPORT_TTL_MAX_MS, ImportId, ImportRecord, Labels, Outcome, Refusal};
 
-/// Serves GetImportParameters.
 pub(crate) async fn parameters(
     call: &RequestContext,
     request: GetImportParametersRequest,
@@ -66,7 +65,6 @@ pub(crate) async fn parameters(
     Ok(answer)
 }
 
-/// Serves ImportKey.
 pub(crate) async fn import(
     call: &RequestContext,
     request: ImportKeyRequest,

@@ -20,7 +20,6 @@ use crate::limits::PAGE_SCAN_MAX;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::{Index, KeyRecord, Labels, Refusal};
 
-/// Serves DescribeKey.
 pub(crate) async fn describe(
     call: &RequestContext,
     request: DescribeKeyRequest,
@@ -69,7 +68,6 @@ fn find(
     })
 }
 
-/// Serves ListKeys.
 pub(crate) async fn list(
     call: &RequestContext,
     request: ListKeysRequest,
@@ -116,7 +114,6 @@ fn has_labels(index: &Index, key: &KeyRecord, required: &Labels) -> bool {
         .all(|(key, value)| own.get(key) == Some(value))
 }
 
-/// Serves GetPublicKey.
 pub(crate) async fn public_key(
     call: &RequestContext,
     request: GetPublicKeyRequest,

@@ -16,9 +16,7 @@ use crate::state::{Idempotency, KeyState, Outcome, Proposal, Refusal};
 /// A rotation that is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DueRotation {
-    /// Since when.
     pub(crate) due_ms: u64,
-    /// Of which key.
     pub(crate) key_id: KeyId,
 }
 

@@ -24,7 +24,6 @@ use crate::policy::{
 };
 use crate::state::is_key_name;
 
-/// Serves ExplainDecision.
 pub(crate) async fn explain(
     call: &RequestContext,
     request: ExplainDecisionRequest,
@@ -93,7 +92,6 @@ struct ExplainedRequest {
 /// The resource of the request.
 enum ExplainTarget {
     Cluster,
-    /// An existing key.
     Key(ResolvedKey),
     /// The name of a key that does not exist.
     NoKey(String),

@@ -24,7 +24,6 @@ use crate::policy::{
 use crate::state::commands::{Command, DeletePolicy, PutEndingPolicy, PutPolicy};
 use crate::state::{IdentityState, Index, RecordPath, Refusal, Role, Sealed};
 
-/// Serves PutPolicy.
 pub(crate) async fn put(
     call: &RequestContext,
     request: PutPolicyRequest,

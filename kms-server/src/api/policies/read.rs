@@ -12,7 +12,6 @@ use crate::api::request::RequestContext;
 use crate::policy::Action;
 use crate::state::{RecordPath, Refusal};
 
-/// Serves ListPolicies.
 pub(crate) async fn list(
     call: &RequestContext,
     _: ListPoliciesRequest,
@@ -46,7 +45,6 @@ pub(crate) async fn list(
     })
 }
 
-/// Serves DescribePolicy.
 pub(crate) async fn describe(
     call: &RequestContext,
     request: DescribePolicyRequest,

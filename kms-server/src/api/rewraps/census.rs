@@ -11,7 +11,6 @@ use crate::api::page::Page;
 use crate::api::request::RequestContext;
 use crate::policy::Action;
 
-/// Serves ReadCensus.
 pub(crate) async fn census(
     call: &RequestContext,
     request: ReadCensusRequest,

@@ -17,7 +17,6 @@ use crate::raft::ReadBarrier;
 use crate::state::commands::{CancelRewrap, Command, StartRewrap};
 use crate::state::{KeyUsage, REWRAP_RATE_MAX};
 
-/// Serves StartRewrap.
 pub(crate) async fn start(
     call: &RequestContext,
     request: StartRewrapRequest,
@@ -45,7 +44,6 @@ pub(crate) async fn start(
     })
 }
 
-/// Serves CancelRewrap.
 pub(crate) async fn cancel(
     call: &RequestContext,
     request: CancelRewrapRequest,

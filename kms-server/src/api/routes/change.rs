@@ -143,7 +143,6 @@ fn refusal(reason: Reason, error: &EntryError) -> ApiError {
     }
 }
 
-/// Serves CheckRoutes.
 pub(crate) async fn check(
     call: &RequestContext,
     request: CheckRoutesRequest,

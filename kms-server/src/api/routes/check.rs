@@ -68,7 +68,6 @@ impl Plan {
     }
 }
 
-/// Builds a [`Plan`].
 struct Checker<'a> {
     index: &'a Index,
     /// The entries with the changes so far.

@@ -26,7 +26,6 @@ use crate::state::{
     RouteKey, RouteProgressRecord, RouteReportRecord,
 };
 
-/// Serves GetRouteTable.
 pub(crate) async fn table(
     call: &RequestContext,
     request: GetRouteTableRequest,

@@ -18,7 +18,6 @@ use crate::limits::PAGE_BYTES_MAX;
 use crate::policy::Action;
 use crate::state::{EntryRecord, GatewayRecord, GatewayRole, IdentityState, Index, Role, RouteKey};
 
-/// Serves ListRoutes.
 pub(crate) async fn list(
     call: &RequestContext,
     request: ListRoutesRequest,

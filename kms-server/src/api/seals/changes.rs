@@ -225,7 +225,6 @@ fn prove_again(change: &mut KeyRingChange, secret: &SealSecret) -> Result<(), Ap
     Ok(())
 }
 
-/// Serves RemoveSeal.
 pub(crate) async fn remove(
     call: &RequestContext,
     request: RemoveSealRequest,
@@ -281,7 +280,6 @@ fn check_unattended(change: &KeyRingChange, trials: &Trials, remedy: &str) -> Re
     Ok(())
 }
 
-/// Serves RotateKeyRing.
 pub(crate) async fn rotate(
     call: &RequestContext,
     request: RotateKeyRingRequest,

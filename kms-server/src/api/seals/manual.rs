@@ -25,7 +25,6 @@ pub(crate) async fn seal(
     Ok(SealClusterResponse { applied })
 }
 
-/// Serves UnsealCluster.
 pub(crate) async fn unseal(
     call: &RequestContext,
     request: UnsealClusterRequest,

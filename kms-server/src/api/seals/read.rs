@@ -12,7 +12,6 @@ use crate::state::{Index, KeyRingRecord, NodeId, Refusal, SealKind};
 /// What the members that answered can open.
 pub(super) type Trials = [(NodeId, GetKeyStatusResponse)];
 
-/// Serves ListSeals.
 pub(crate) async fn list(
     call: &RequestContext,
     _: ListSealsRequest,

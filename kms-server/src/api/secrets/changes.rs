@@ -20,7 +20,6 @@ use crate::raft::Applied;
 use crate::state::commands::{Command, DeleteSecret, PutSecret, UpdateSecret};
 use crate::state::{Outcome, RecordPath, Refusal, SecretRecord};
 
-/// Serves PutSecret.
 pub(crate) async fn put(
     call: &RequestContext,
     mut request: PutSecretRequest,
@@ -54,7 +53,6 @@ pub(crate) async fn put(
     })
 }
 
-/// Serves GenerateSecret.
 pub(crate) async fn generate(
     call: &RequestContext,
     request: GenerateSecretRequest,
@@ -90,7 +88,6 @@ pub(crate) async fn generate(
     })
 }
 
-/// Serves UpdateSecret.
 pub(crate) async fn update(
     call: &RequestContext,
     request: UpdateSecretRequest,
@@ -115,7 +112,6 @@ pub(crate) async fn update(
     })
 }
 
-/// Serves DeleteSecret.
 pub(crate) async fn delete(
     call: &RequestContext,
     request: DeleteSecretRequest,

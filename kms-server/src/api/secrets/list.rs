@@ -10,7 +10,6 @@ use crate::limits::PAGE_SCAN_MAX;
 use crate::policy::Action;
 use crate::state::SecretRecord;
 
-/// Serves ListSecrets.
 pub(crate) async fn list(
     call: &RequestContext,
     request: ListSecretsRequest,

@@ -27,7 +27,6 @@ use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL}
 use crate::raft::ReplicaRole;
 use crate::time::rfc3339;
 
-/// What the pages report.
 #[derive(Clone)]
 pub(crate) struct Ops {
     node: Arc<NodeContext>,

@@ -52,7 +52,6 @@ impl Estimate {
             .unwrap_or(own.ms)
     }
 
-    /// The cluster time.
     pub(super) fn now_ms(&self, own: Reading) -> u64 {
         self.cluster.at(own).max(self.agreed_ms(own))
     }

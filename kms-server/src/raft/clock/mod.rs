@@ -44,7 +44,6 @@ impl Replica {
         self.with_estimate(|estimate, own| estimate.correction(own).is_some())
     }
 
-    /// Reads the voters' clocks.
     pub(crate) async fn compare_clocks(&self) {
         let _alone = self.inner.clock.comparing.lock().await;
         self.read_clocks().await;

@@ -163,7 +163,6 @@ pub(super) struct Recovered {
     pub(super) tail_dropped: bool,
 }
 
-/// The engine, open.
 pub(super) struct LogEngine {
     engine: Engine<Files>,
     watch: Arc<Watch>,

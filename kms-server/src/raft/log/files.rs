@@ -63,7 +63,6 @@ impl Synced {
     }
 }
 
-/// The engine's file system.
 pub(super) struct Files {
     inner: DefaultFileSystem,
     watch: Arc<Watch>,

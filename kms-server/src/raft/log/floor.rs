@@ -16,7 +16,6 @@ struct Text {
     index: u64,
 }
 
-/// The file.
 #[derive(Clone, Debug)]
 pub(crate) struct LogFloor {
     path: PathBuf,

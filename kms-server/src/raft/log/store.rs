@@ -34,7 +34,6 @@ pub(crate) struct Opened {
     pub(crate) empty: bool,
     pub(crate) purged: Option<LogIdOf<TypeConfig>>,
     pub(crate) last: Option<LogIdOf<TypeConfig>>,
-    /// See [`super::engine::Recovered::tail_dropped`].
     pub(crate) tail_dropped: bool,
 }
 

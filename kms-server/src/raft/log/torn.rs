@@ -9,7 +9,6 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The file.
 #[derive(Clone, Debug)]
 pub(crate) struct TornMarker {
     path: PathBuf,
@@ -23,7 +22,6 @@ impl TornMarker {
         }
     }
 
-    /// Whether it exists.
     pub(crate) fn is_set(&self) -> io::Result<bool> {
         self.path.try_exists()
     }

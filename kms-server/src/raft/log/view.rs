@@ -95,7 +95,6 @@ impl LogView {
         self.evict();
     }
 
-    /// Removes everything after `last`.
     pub(super) fn truncate_after(&mut self, last: Option<LogIdOf<TypeConfig>>) {
         let end = last.map_or(0, |last| last.index + 1);
         while self.recent.back().is_some_and(|r| r.entry.index() >= end) {

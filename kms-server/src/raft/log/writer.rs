@@ -21,7 +21,6 @@ use crate::raft::limits::{LOG_GROUP_BYTES_MAX, LOG_GROUP_JOBS_MAX};
 pub(super) enum Job {
     /// Entries; openraft is notified when they are durable.
     Append(Vec<StoredEntry>, IOFlushed<TypeConfig>),
-    /// A vote.
     Vote(VoteOf<TypeConfig>, Done),
     /// How far the log is committed; a hint that needs no fsync.
     Committed(Option<LogIdOf<TypeConfig>>),

@@ -23,7 +23,6 @@ pub(crate) struct Builder {
 }
 
 impl Builder {
-    /// Pins the present point.
     pub(super) fn pin(core: Arc<AppliedState>) -> Self {
         let pin = core.pin();
         let format = core.format();

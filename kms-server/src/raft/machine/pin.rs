@@ -14,7 +14,6 @@ use crate::state::{Index, Record, RecordId};
 /// One pinned point, until the builder drops it.
 #[derive(Debug)]
 pub(crate) struct SnapshotPin {
-    /// Where it was pinned.
     pub(crate) applied: AppliedPosition,
     progress: Mutex<Progress>,
 }

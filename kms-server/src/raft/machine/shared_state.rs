@@ -43,7 +43,6 @@ impl SharedState {
         }
     }
 
-    /// Reads the index.
     pub(crate) fn index(&self) -> RwLockReadGuard<'_, Index> {
         // Writers only insert and remove whole records: a panic leaves none half-made.
         self.index.read().unwrap_or_else(PoisonError::into_inner)
@@ -64,7 +63,6 @@ impl SharedState {
         self.applied.subscribe()
     }
 
-    /// Follows what changes.
     pub(crate) fn watch_changes(&self) -> broadcast::Receiver<Change> {
         self.changes.subscribe()
     }

@@ -30,7 +30,6 @@ use crate::state::NodeId;
 
 type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 
-/// Makes clients.
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
     own_id: NodeId,

@@ -29,9 +29,7 @@ use crate::state::NodeId;
 pub(crate) enum ChannelKind {
     /// Heartbeats, votes, read indexes, forwarded writes.
     Control,
-    /// Log entries.
     Replication,
-    /// Snapshots.
     Snapshot,
 }
 

@@ -31,13 +31,11 @@ pub(super) fn read_format(request: &Request<RaftMessage>) -> Option<u32> {
 /// a full disk.
 const URGENT_METADATA: &str = "ward-urgent";
 
-/// Says so.
 pub(super) fn add_urgent(request: &mut Request<RaftMessage>) {
     let urgent = MetadataValue::from_static("1");
     request.metadata_mut().insert(URGENT_METADATA, urgent);
 }
 
-/// Whether it was said.
 pub(super) fn is_urgent(request: &Request<RaftMessage>) -> bool {
     request.metadata().contains_key(URGENT_METADATA)
 }
@@ -46,13 +44,11 @@ pub(super) fn is_urgent(request: &Request<RaftMessage>) -> bool {
 /// ordinary writes.
 const FULL_METADATA: &str = "ward-full";
 
-/// Says so.
 pub(super) fn add_full(response: &mut Response<RaftMessage>) {
     let full = MetadataValue::from_static("1");
     response.metadata_mut().insert(FULL_METADATA, full);
 }
 
-/// Whether it was said.
 pub(super) fn is_full(response: &Response<RaftMessage>) -> bool {
     response.metadata().contains_key(FULL_METADATA)
 }

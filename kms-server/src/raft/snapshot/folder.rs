@@ -268,7 +268,6 @@ impl SnapshotFolder {
         Ok(stored)
     }
 
-    /// The newest snapshot.
     pub(crate) fn current(&self) -> Option<SnapshotOf<TypeConfig, SnapshotFile>> {
         let newest = self.newest().clone()?;
         Some(SnapshotOf::<TypeConfig, SnapshotFile> {

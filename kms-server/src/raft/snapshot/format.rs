@@ -130,7 +130,6 @@ pub(crate) fn read_snapshot(input: impl Read) -> io::Result<(SnapshotMetaOf<Type
 pub(crate) struct UnsupportedSnapshot(pub(crate) u32);
 
 impl UnsupportedSnapshot {
-    /// Whether `error` says so.
     pub(crate) fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
     }
@@ -139,7 +138,6 @@ impl UnsupportedSnapshot {
 struct DigestReader<R> {
     input: R,
     digest: Context,
-    /// What `sized` read last.
     last: Vec<u8>,
 }
 

@@ -14,11 +14,9 @@ use super::{LogId, sled_error};
 use crate::raft::{AppliedPosition, TypeConfig};
 use crate::state::{FORMAT_VERSION, Write};
 
-/// See the module.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct StoredChange<'a> {
     format_version: u32,
-    /// The entry before it.
     pub(super) follows: LogId,
     pub(super) log_id: LogIdOf<TypeConfig>,
     /// The membership that began with it.
@@ -48,7 +46,6 @@ impl<'a> StoredChange<'a> {
         self.writes.into_owned()
     }
 
-    /// Its key and value.
     pub(super) fn seal(&self) -> io::Result<([u8; 8], Vec<u8>)> {
         let key = self.log_id.index.to_be_bytes();
         let mut sealed = postcard::to_extend(self, vec![0; CHECKSUM_BYTES]).map_err(invalid)?;

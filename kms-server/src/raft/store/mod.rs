@@ -34,7 +34,6 @@ const UNLOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 type LogId = Option<LogIdOf<TypeConfig>>;
 
-/// The open store.
 #[derive(Debug)]
 pub(crate) struct Store {
     db: sled::Db,

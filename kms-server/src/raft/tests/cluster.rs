@@ -83,7 +83,6 @@ impl Cluster {
         cluster
     }
 
-    /// As many voters.
     pub(super) async fn of(count: u64) -> Self {
         let mut cluster = Self::begin().await;
         for number in 2..=count {

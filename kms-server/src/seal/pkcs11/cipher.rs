@@ -56,7 +56,6 @@ pub(super) fn encrypt(
     })
 }
 
-/// Decrypts what [`encrypt`] returned.
 pub(super) fn decrypt(
     settings: &TokenSettings,
     session: &Session,

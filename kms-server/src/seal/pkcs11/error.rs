@@ -8,19 +8,13 @@ use std::path::PathBuf;
 pub enum TokenError {
     /// The library is missing, or is no PKCS#11 module.
     #[error("cannot load the PKCS#11 module {} ({why}): install it, or correct `module`", .path.display())]
-    Module {
-        /// The library.
-        path: PathBuf,
-        /// What the loader reports.
-        why: String,
-    },
+    Module { path: PathBuf, why: String },
     /// No token has this label.
     #[error("the token `{0}` is not present: connect it, or correct `token`")]
     Away(String),
     /// The PIN file cannot be read.
     #[error("cannot read the PIN file {}", .path.display())]
     PinFile {
-        /// The file.
         path: PathBuf,
         /// What the file system reports.
         source: io::Error,
@@ -57,7 +51,6 @@ pub enum TokenError {
         "the token `{token}` encrypts neither with AES-GCM nor with AES-CBC ({why}): permit one of them for the key"
     )]
     NoMechanism {
-        /// The token's label.
         token: String,
         /// What the first attempt returned.
         why: String,
@@ -73,7 +66,6 @@ pub enum TokenError {
     /// Any other error of the module.
     #[error("the token `{token}` failed ({why}): check the device and its log")]
     Failed {
-        /// The token's label.
         token: String,
         /// The function and its return value.
         why: String,

@@ -13,13 +13,9 @@ use crate::state::{
 /// An approval whose signature the leader has verified. Who approves is the guard's caller.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApproveRequest {
-    /// Which request.
     pub approval_id: ApprovalId,
-    /// What was signed.
     pub request_sha256: [u8; 32],
-    /// What was signed.
     pub target_revision: u64,
-    /// What was signed.
     pub expires_ms: u64,
     /// The key that signed.
     pub spki_sha256: SpkiHash,
@@ -28,7 +24,6 @@ pub struct ApproveRequest {
 /// Ends a request, whether or not it was approved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RejectRequest {
-    /// Which.
     pub approval_id: ApprovalId,
 }
 
@@ -119,13 +114,11 @@ impl Approved {
 /// A request, sealed by the leader. The requester is the caller in the proposal's precondition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestApproval {
-    /// Of proposer and request.
     pub approval_id: ApprovalId,
     /// The name of the request's message.
     pub message: String,
     /// What it is about, as audit records name it.
     pub resource: String,
-    /// Names the request.
     pub request_sha256: [u8; 32],
     /// The sealed record of the request; of the next revision where one waits already.
     #[serde(with = "serde_bytes")]
@@ -216,7 +209,6 @@ pub(crate) fn sweep(index: &Index, now_ms: u64, writes: &mut Writes) {
     }
 }
 
-/// Deletes a request.
 pub(super) fn remove(writes: &mut Writes, expires_ms: u64, id: ApprovalId) {
     writes.remove(RecordId::Approval(id));
     writes.remove(RecordId::ApprovalExpiry(expires_ms, id));

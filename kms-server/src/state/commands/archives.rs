@@ -14,15 +14,12 @@ use crate::state::{
 /// Ledger entries that a gateway reports; its id is its certificate's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnchorArchive {
-    /// Which gateway.
     pub gateway_id: String,
-    /// Which of its archives.
     pub archive_id: [u8; 16],
     /// How many entries precede these.
     pub after: u64,
     /// The head that the gateway has there.
     pub head: [u8; 32],
-    /// One behind the other.
     #[serde(with = "serde_bytes")]
     pub entries: Vec<u8>,
 }
@@ -93,10 +90,8 @@ impl AnchorArchive {
     }
 }
 
-/// Which job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CancelRewrap {
-    /// Whose data keys.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
 }
@@ -115,7 +110,6 @@ impl CancelRewrap {
     }
 }
 
-/// Ends a job.
 pub(super) fn end(context: &mut ApplyContext<'_>, job: RewrapRecord, state: RewrapState) {
     let key_id = job.key_id;
     let ended = RewrapRecord {
@@ -132,7 +126,6 @@ pub(super) fn end(context: &mut ApplyContext<'_>, job: RewrapRecord, state: Rewr
 /// What a gateway reports, a bounded part at a time; its id is its certificate's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportArchive {
-    /// Which gateway.
     pub gateway_id: String,
     /// A new one each time the gateway starts.
     pub session: [u8; 16],
@@ -142,14 +135,12 @@ pub struct ReportArchive {
     pub damaged: u32,
     /// Keys whose data in the archive has changed.
     pub keys: Vec<ReportedKey>,
-    /// Jobs with progress.
     pub rewraps: Vec<ReportedRewrap>,
 }
 
 /// What the archive contains under one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportedKey {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// In the order of versions; none when there is nothing any more.
@@ -159,20 +150,13 @@ pub struct ReportedKey {
 /// How far the gateway is with one job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportedRewrap {
-    /// Of which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
-    /// Which of its jobs.
     pub number: u64,
-    /// As in [`RewrapProgress`].
     pub left: u64,
-    /// Likewise.
     pub leased: bool,
-    /// Likewise.
     pub cursor: u64,
-    /// Likewise.
     pub failed: u64,
-    /// Likewise.
     pub reason: String,
 }
 
@@ -323,10 +307,8 @@ const REPORT_REWRAPS_MAX: usize = REWRAPS_MAX;
 /// The longest word for a failure.
 const REASON_BYTES_MAX: usize = 64;
 
-/// The requested job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartRewrap {
-    /// Whose data keys.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// The primary version that the leader saw; another one by now is a conflict.

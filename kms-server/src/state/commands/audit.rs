@@ -16,9 +16,7 @@ pub struct AnchorAudit {
 /// The newest signed line of one log, as its node reported it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditHead {
-    /// Whose log it is.
     pub node_id: NodeId,
-    /// The line's number.
     pub sequence: u64,
     /// Its SHA-256.
     pub hash: [u8; 32],

@@ -11,9 +11,7 @@ use crate::state::{BackupId, BackupPoint, BackupRecord, Outcome, Record, RecordI
 pub enum ChangeBackups {
     /// A backup is about to be written.
     Begin(Box<BackupRecord>),
-    /// Its file is whole.
     Complete {
-        /// Which backup.
         backup_id: BackupId,
         /// The size of its file.
         bytes: u64,
@@ -22,14 +20,12 @@ pub enum ChangeBackups {
     },
     /// It has one more increment.
     Extend {
-        /// Which backup.
         backup_id: BackupId,
         /// The point of that increment.
         through: BackupPoint,
     },
     /// An operator has opened it with a seal.
     Verify(BackupId),
-    /// Its files are deleted.
     Remove(BackupId),
 }
 

@@ -16,7 +16,6 @@ pub struct Genesis {
     /// Random.
     #[serde(with = "crate::state::wire::id16")]
     pub cluster_id: ClusterId,
-    /// Of every SPIFFE URI.
     pub trust_domain: String,
     /// Of everything stored from here on: that of the first node's program, not of the program that
     /// applies this.
@@ -31,24 +30,19 @@ pub struct Genesis {
     pub ca_key: Vec<u8>,
     /// The authority's certificates, DER, newest first.
     pub ca_certificates: Vec<Vec<u8>>,
-    /// The first node.
     pub node: NodeRecord,
     /// The first node's identity, and whoever else is known from the start.
     pub identities: Vec<FirstIdentity>,
-    /// The built-in policies.
     pub policies: Vec<PutPolicy>,
 }
 
 /// An identity that needs no join token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FirstIdentity {
-    /// What it is.
     pub role: Role,
     /// Which one; a node's is its number.
     pub id: String,
-    /// Its public key.
     pub spki_sha256: SpkiHash,
-    /// When its certificate ends.
     pub not_after_ms: u64,
 }
 
@@ -112,7 +106,6 @@ impl FirstIdentity {
     }
 }
 
-/// A new format version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RaiseFormat {
     /// The version from now on.
@@ -188,7 +181,6 @@ mod tests {
 /// A node that is removed permanently.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemoveNode {
-    /// Which node.
     pub node_id: NodeId,
 }
 

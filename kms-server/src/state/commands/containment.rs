@@ -15,9 +15,7 @@ use crate::state::{
 pub struct AcknowledgeContainment {
     /// Which gateway; its id is its certificate's.
     pub gateway_id: String,
-    /// Which device.
     pub device_id: String,
-    /// Of its containment.
     pub epoch: u64,
 }
 
@@ -52,9 +50,7 @@ pub(crate) const SERVICES_MAX: usize = 32;
 /// An order, which replaces the previous one; level none releases the device.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderContainment {
-    /// Which device.
     pub device_id: String,
-    /// How far.
     pub level: ContainLevel,
     /// At level restrict, and only there: the services that its flows may still reach.
     pub services: Vec<String>,
@@ -178,7 +174,6 @@ fn revoke(context: &mut ApplyContext<'_>, device: &DeviceRecord) {
 /// A device's allowance from now on. A gateway acts on the former one until it has acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetOfflineAllowance {
-    /// Which device.
     pub device_id: String,
     /// At most [`ALLOWANCE_MAX_S`].
     pub allowance_s: u32,
@@ -217,7 +212,6 @@ impl SetOfflineAllowance {
 /// Every gateway has acknowledged this epoch, or could forward no longer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettleContainment {
-    /// Which device.
     pub device_id: String,
     /// Of its containment; an older one settles nothing.
     pub epoch: u64,

@@ -13,12 +13,10 @@ use crate::state::{
 /// Disables a key or version, and begins its waiting period.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScheduleDestruction {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// Which version; 0 for all.
     pub version: u32,
-    /// The waiting period.
     pub wait_s: u32,
 }
 
@@ -66,12 +64,10 @@ impl ScheduleDestruction {
 /// A step of a destruction that was scheduled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdvanceDestruction {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// Which version; 0 for all.
     pub version: u32,
-    /// Which step.
     pub step: DestructionStep,
 }
 
@@ -173,10 +169,8 @@ pub struct RecordKeyUses(pub Vec<KeyUse>);
 /// The last use of a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyUse {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
-    /// Which version.
     pub version: u32,
     /// Milliseconds since 1970-01-01 UTC.
     pub used_ms: u64,

@@ -11,7 +11,6 @@ use crate::state::{ContainLevel, DeviceRecord, Outcome, Record, RecordId, Record
 /// The new inventory of a device.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UpdateDevice {
-    /// Which device.
     pub device_id: String,
     /// A sealed record of the next revision.
     #[serde(with = "serde_bytes")]
@@ -38,7 +37,6 @@ impl UpdateDevice {
 /// A device that is revoked and loses its routes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RetireDevice {
-    /// Which device.
     pub device_id: String,
     /// The epoch of its containment when this was decided: retiring ends any order in force.
     pub expected_epoch: u64,

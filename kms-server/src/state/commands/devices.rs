@@ -18,7 +18,6 @@ use crate::state::{
 /// A device and its key `device/<id>`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrollDevice {
-    /// Its id.
     pub device_id: String,
     /// The edge gateway that acts on its behalf; empty means any.
     pub gateway: String,
@@ -76,7 +75,6 @@ impl EnrollDevice {
 /// A device with the id of a revoked one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReenrollDevice {
-    /// The id of both.
     pub device_id: String,
     /// The edge gateway that acts on its behalf; empty means any.
     pub gateway: String,
@@ -182,7 +180,6 @@ impl ReenrollDevice {
 /// A device and the gateway that acts on its behalf from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveDevice {
-    /// Which device.
     pub device_id: String,
     /// The edge gateway; empty means any.
     pub gateway: String,

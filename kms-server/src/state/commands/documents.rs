@@ -13,14 +13,12 @@ use crate::state::{
 /// Writes or deletes a document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WriteDocument {
-    /// Which one.
     pub key: DocumentKey,
     /// The revision that it replaces, also of a deleted one; 0 when there never was one.
     pub expected_revision: u64,
     /// The sealed body; empty to delete the document.
     #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
-    /// The operator's id.
     pub author: String,
 }
 

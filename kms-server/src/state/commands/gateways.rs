@@ -12,13 +12,10 @@ use crate::state::{
 /// A gateway's announcement; its id is its certificate's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnnounceGateway {
-    /// Which gateway.
     pub gateway_id: String,
-    /// Its side.
     pub role: GatewayRole,
     /// Where its tunnel listener is (core), or empty.
     pub address: String,
-    /// Its process id.
     pub pid: u32,
 }
 
@@ -119,7 +116,6 @@ mod tests {
 /// A gateway that is lost, stolen or taken out of use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokeGateway {
-    /// Which gateway.
     pub gateway_id: String,
 }
 
@@ -159,7 +155,6 @@ fn withdraw_readmission(context: &mut ApplyContext<'_>, gateway_id: &str) {
 /// A former gateway's leases and allowances have run out by the leader's clock, or its host is off.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForgetGateway {
-    /// Which gateway.
     pub gateway_id: String,
     /// Of its record; an older one deletes nothing.
     pub epoch: u64,

@@ -18,7 +18,6 @@ use crate::state::{
 /// A joiner with the hash of its token's secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsumeJoinToken {
-    /// SHA-256 of the secret.
     pub secret_sha256: [u8; 32],
     /// What the joiner takes the token to be for. Nothing in a token's text proves it: the record
     /// does.
@@ -34,7 +33,6 @@ pub struct ConsumeJoinToken {
 /// What a joining node reports about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeJoin {
-    /// Where it is reached.
     pub addresses: Addresses,
     /// SubjectPublicKeyInfo, DER.
     #[serde(with = "serde_bytes")]
@@ -43,11 +41,9 @@ pub struct NodeJoin {
 
 /// A joiner with its token, and what it joins as.
 pub(crate) struct TokenClaim<'a> {
-    /// SHA-256 of the secret.
     pub(crate) secret_sha256: &'a [u8; 32],
     /// The role that it joins as.
     pub(crate) role: Role,
-    /// Its public key.
     pub(crate) spki_sha256: &'a SpkiHash,
 }
 
@@ -205,9 +201,7 @@ fn joined(role: Role, id: String) -> Result<Outcome, Refusal> {
 /// A token, without its secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreateJoinToken {
-    /// SHA-256 of the secret.
     pub secret_sha256: [u8; 32],
-    /// What the joiner becomes.
     pub role: Role,
     /// Which one; empty for a node.
     pub id: String,
@@ -318,11 +312,8 @@ pub(super) fn token_id(secret_sha256: &[u8; 32]) -> [u8; 16] {
 /// A certificate about to be issued: a renewal, or a device's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordCertificate {
-    /// Whose.
     pub role: Role,
-    /// Which one.
     pub id: String,
-    /// Its public key.
     pub spki_sha256: SpkiHash,
     /// When it ends, milliseconds since 1970-01-01 UTC.
     pub not_after_ms: u64,

@@ -22,7 +22,6 @@ pub struct CreateImport {
     pub key_type: KeyType,
     /// The role of the caller.
     pub role: Role,
-    /// Which one.
     pub id: String,
     /// What the material is sealed to.
     pub public_key: [u8; 32],
@@ -80,7 +79,6 @@ pub(crate) fn sweep(index: &Index, now_ms: u64, writes: &mut Writes) {
     }
 }
 
-/// Deletes an import.
 pub(super) fn remove(writes: &mut Writes, expires_ms: u64, import_id: ImportId) {
     writes.remove(RecordId::Import(import_id));
     writes.remove(RecordId::ImportExpiry(expires_ms, import_id));

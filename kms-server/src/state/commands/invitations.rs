@@ -10,7 +10,6 @@ use crate::state::{IdentityState, OperatorRoles, Outcome, Record, RecordId, Refu
 /// A join token for an operator, with the roles that it gives.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InviteOperator {
-    /// The token.
     pub token: CreateJoinToken,
     /// They replace those that the id had.
     pub roles: OperatorRoles,
@@ -31,9 +30,7 @@ impl InviteOperator {
 /// An operator or application whose requests are refused from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokeIdentity {
-    /// What it is.
     pub role: Role,
-    /// Which one.
     pub id: String,
 }
 

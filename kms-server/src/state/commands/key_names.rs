@@ -10,9 +10,7 @@ use crate::state::{AliasRecord, Labels, Outcome, Record, RecordId, Refusal};
 /// Which alias, as it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteAlias {
-    /// The whole name.
     pub name: String,
-    /// The revision it has.
     pub expected_revision: u64,
 }
 
@@ -131,7 +129,6 @@ pub(super) fn put_record(
 /// Labels to set and to remove; the others remain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetKeyLabels {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// Set or replaced.

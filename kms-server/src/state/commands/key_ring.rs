@@ -21,11 +21,9 @@ use crate::state::{
 pub struct ChangeKeyRing {
     /// The revision it was decided on; another one is a conflict.
     pub expected_revision: u64,
-    /// All of them.
     pub seals: Vec<SealRecord>,
     /// The one that waits for its proof.
     pub pending_seal: Option<PendingSeal>,
-    /// A new term.
     pub staged: Option<StagedTerm>,
 }
 
@@ -76,7 +74,6 @@ impl ChangeKeyRing {
 pub enum AdvanceRotation {
     /// A quorum has the erase key of the staged term.
     Activate {
-        /// That term.
         term: u32,
         /// How many sealed records there are, for the progress.
         records: u64,
@@ -95,7 +92,6 @@ pub enum AdvanceRotation {
     ConfirmErasure {
         /// Of the terms below this one.
         below: u32,
-        /// Which nodes.
         nodes: Vec<NodeId>,
     },
 }
@@ -105,7 +101,6 @@ pub enum AdvanceRotation {
 pub struct Rewrapped {
     /// The record of the state that has it.
     pub id: RecordId,
-    /// The sealed record.
     #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
 }
@@ -209,7 +204,6 @@ impl Rewrapped {
 /// Seals the cluster by hand, or undoes that. The same again changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetManualSeal {
-    /// Which of the two.
     pub sealed: bool,
 }
 

@@ -153,7 +153,6 @@ pub(super) fn check_public_key(key_type: KeyType, public_key: &[u8]) -> Result<(
 /// A new version, sealed for exactly this revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RotateKey {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// The revision it was decided on; another one is a conflict.
@@ -221,7 +220,6 @@ impl RotateKey {
 /// A new version, as for any key, and its public key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RotateSigningKey {
-    /// The new version.
     pub rotation: RotateKey,
     /// A SubjectPublicKeyInfo in DER.
     #[serde(with = "serde_bytes")]
@@ -247,7 +245,6 @@ impl RotateSigningKey {
 /// The new minima; 0 leaves one as it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetKeyMinimum {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// For what makes something new; at most the primary. It rises with the other one.
@@ -301,7 +298,6 @@ impl SetKeyMinimum {
 /// every day does not delay the rotation for ever.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetKeyRotation {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// How often, in seconds; 0 for never.
@@ -375,10 +371,8 @@ fn await_next(context: &mut ApplyContext<'_>, key: &KeyRecord, next: Option<KeyR
 /// The new state of a key. The same state again changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetKeyState {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
-    /// The new state.
     pub state: KeyState,
 }
 
@@ -415,12 +409,9 @@ impl SetKeyState {
 /// too: then the key makes nothing new until it is rotated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetVersionState {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
-    /// Which version.
     pub version: u32,
-    /// The new state.
     pub state: KeyState,
 }
 

@@ -89,7 +89,6 @@ pub use time::SetTimeBack;
 // it, whether it waits for space on a full disk, and the revision of what it changes. No row may
 // move or be removed: logs have their order.
 commands! {
-    /// Begins the cluster.
     0 genesis: Genesis(Box<Genesis>), 5, waits, none;
     /// Makes a key with its first version.
     1 create_key: CreateKey(CreateKey), 5, waits, |it, index| revision::key_named(index, &it.name);
@@ -122,7 +121,6 @@ commands! {
     12 acknowledge_containment: AcknowledgeContainment(AcknowledgeContainment), 5, urgent, none;
     /// Records that an order waits for no gateway.
     13 settle_containment: SettleContainment(SettleContainment), 5, urgent, none;
-    /// Revokes a gateway.
     14 revoke_gateway: RevokeGateway(RevokeGateway), 5, urgent, none;
     /// Deletes the record of a revoked gateway.
     15 forget_gateway: ForgetGateway(ForgetGateway), 5, urgent, none;
@@ -149,7 +147,6 @@ commands! {
         |it, index| revision::key(index, &it.key_id);
     /// Makes an alias or moves it.
     24 put_alias: PutAlias(PutAlias), 5, waits, |it, index| revision::alias(index, &it.name);
-    /// Deletes an alias.
     25 delete_alias: DeleteAlias(DeleteAlias), 5, waits,
         |it, index| revision::alias(index, &it.name);
     /// Gives a key a rotation period, or takes it away.
@@ -161,9 +158,7 @@ commands! {
     /// Makes a key of material from outside the cluster.
     28 import_key: ImportKey(Box<ImportKey>), 5, waits,
         |it, index| revision::key_named(index, &it.key.key.name);
-    /// Sets a quota.
     29 put_quota: PutQuota(PutQuota), 5, waits, |it, index| revision::quota(index, it.role, &it.id);
-    /// Deletes a quota.
     30 delete_quota: DeleteQuota(DeleteQuota), 5, waits,
         |it, index| revision::quota(index, it.role, &it.id);
     /// Stores a request that waits for a second operator.
@@ -179,13 +174,11 @@ commands! {
     35 put_ending_policy: PutEndingPolicy(PutEndingPolicy), 5, waits,
         |it, index| index.policy_revision(&it.put.policy_id);
     // Urgent, for it may be an order for plain text that ends.
-    /// Deletes a policy.
     36 delete_policy: DeletePolicy(DeletePolicy), 5, urgent,
         |it, index| index.policy_revision(&it.policy_id);
     /// Starts a job that moves archived data keys to newer versions.
     37 start_rewrap: StartRewrap(StartRewrap), 5, waits,
         |it, index| revision::key(index, &it.key_id);
-    /// Cancels such a job.
     38 cancel_rewrap: CancelRewrap(CancelRewrap), 5, waits,
         |it, index| revision::key(index, &it.key_id);
     /// Records what the archive of a gateway holds.

@@ -25,9 +25,7 @@ pub struct AdoptOrders {
 /// A gateway whose incarnations up to one are refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedGateway {
-    /// Its id.
     pub gateway_id: String,
-    /// The last of them.
     pub through: u32,
 }
 

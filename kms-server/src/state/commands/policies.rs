@@ -13,7 +13,6 @@ use crate::state::{
 /// A policy, validated and sealed by the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutPolicy {
-    /// Its name.
     pub policy_id: String,
     /// The revision it replaces, also of one that was deleted; 0 when there never was one.
     pub expected_revision: u64,
@@ -22,19 +21,15 @@ pub struct PutPolicy {
     pub sealed: Vec<u8>,
 }
 
-/// A policy that expires.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutEndingPolicy {
-    /// The policy.
     pub put: PutPolicy,
     /// By the state's clock.
     pub ends_ms: u64,
 }
 
-/// Deletes a policy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeletePolicy {
-    /// Its name.
     pub policy_id: String,
 }
 
@@ -121,7 +116,6 @@ pub(super) fn put_end(writes: &mut Writes, id: &str, ends_ms: u64) {
     );
 }
 
-/// Deletes a policy.
 pub(super) fn remove(index: &Index, writes: &mut Writes, id: &str) {
     forget_end(index, writes, id);
     writes.remove(RecordId::Policy(id.to_owned()));

@@ -6,12 +6,9 @@ use crate::state::context::ApplyContext;
 use crate::state::names::is_id;
 use crate::state::{Outcome, QuotaLimit, QuotaRecord, Record, RecordId, Refusal, Role};
 
-/// Which quota.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteQuota {
-    /// As it was put.
     pub role: Role,
-    /// As it was put.
     pub id: String,
 }
 
@@ -29,7 +26,6 @@ impl DeleteQuota {
 /// The new value of the quota.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutQuota {
-    /// What it is.
     pub role: Role,
     /// Which one; empty for all of the role that have none of their own.
     pub id: String,
@@ -80,7 +76,6 @@ pub(crate) fn check_limits(role: Role, limits: &[QuotaLimit]) -> Result<(), Refu
     }
 }
 
-/// Quotas of a cluster.
 pub(crate) const QUOTAS_MAX: usize = 1_024;
 /// Limits of one quota: each is counted apart.
 pub(crate) const LIMITS_MAX: usize = 8;

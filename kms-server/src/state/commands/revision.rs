@@ -4,7 +4,6 @@ use envelope::id::KeyId;
 
 use crate::state::{Index, Role};
 
-/// A key's.
 pub(super) fn key(index: &Index, id: &KeyId) -> u64 {
     index.key(id).map_or(0, |key| key.revision)
 }
@@ -19,7 +18,6 @@ pub(super) fn alias(index: &Index, name: &str) -> u64 {
     index.alias(name).map_or(0, |alias| alias.revision)
 }
 
-/// A device's.
 pub(super) fn device(index: &Index, id: &str) -> u64 {
     index.device(id).map_or(0, |device| device.revision)
 }
@@ -29,7 +27,6 @@ pub(super) fn order(index: &Index, device_id: &str) -> u64 {
     index.containment(device_id).epoch
 }
 
-/// A quota's.
 pub(super) fn quota(index: &Index, role: Role, id: &str) -> u64 {
     index.quota(role, id).map_or(0, |quota| quota.revision)
 }

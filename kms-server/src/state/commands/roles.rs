@@ -9,9 +9,7 @@ use crate::state::{Index, OperatorRoles, Outcome, Record, RecordId, Refusal, Rol
 /// The roles of an operator from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetOperatorRoles {
-    /// Which operator.
     pub id: String,
-    /// All of them.
     pub roles: OperatorRoles,
 }
 

@@ -28,9 +28,7 @@ pub struct ChangeRoutes {
 /// A route or service that is stored or removed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangedEntry {
-    /// Which one.
     pub key: RouteKey,
-    /// As in [`EntryRecord`].
     pub edge: String,
     /// As in [`EntryRecord`]; empty to remove it.
     #[serde(with = "serde_bytes")]
@@ -146,7 +144,6 @@ impl ReportRoutes {
 /// A gateway's report, with what is still under way.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportRouteProgress {
-    /// The report.
     pub routes: ReportRoutes,
     /// Replaces its former progress.
     pub progress: RouteProgressRecord,

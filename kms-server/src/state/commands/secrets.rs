@@ -13,7 +13,6 @@ use crate::state::{
 /// Adds a version. Beyond the limit, the oldest one that is not in use is deleted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutSecret {
-    /// Which secret.
     pub name: String,
     /// The revision that this was decided on, also of a deleted secret; 0 when there never was one.
     pub expected_revision: u64,
@@ -87,7 +86,6 @@ impl PutSecret {
 /// Changes the version in use, or the owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UpdateSecret {
-    /// Which secret.
     pub name: String,
     /// 0 leaves it unchanged.
     pub version_in_use: u32,
@@ -120,7 +118,6 @@ impl UpdateSecret {
 /// Deletes a secret, or one version that is not in use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteSecret {
-    /// Which secret.
     pub name: String,
     /// None for all versions.
     pub version: Option<u32>,

@@ -4,7 +4,7 @@ use crate::state::Index;
 
 macro_rules! commands {
     ($(
-        $(#[doc = $doc:literal])+
+        $(#[doc = $doc:literal])*
         $(#[cfg($cfg:meta)])?
         $number:literal $name:ident: $command:ident($content:ty), $format:expr, $urgency:expr,
         $revision:expr;
@@ -12,7 +12,7 @@ macro_rules! commands {
         /// A write, as the log has it.
         #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
         pub enum Command {
-            $($(#[doc = $doc])+ $(#[cfg($cfg)])? $command($content),)+
+            $($(#[doc = $doc])* $(#[cfg($cfg)])? $command($content),)+
         }
 
         // The log stores the position of a command, not the number in its row.

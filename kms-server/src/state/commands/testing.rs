@@ -31,7 +31,6 @@ pub(crate) fn begin() -> Command {
     Command::Genesis(Box::new(genesis()))
 }
 
-/// What [`begin`] begins with.
 pub(crate) fn genesis() -> Genesis {
     Genesis {
         cluster_id: CLUSTER,

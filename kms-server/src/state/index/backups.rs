@@ -31,7 +31,6 @@ impl Index {
             .max_by_key(|point| point.index)
     }
 
-    /// A backup.
     pub fn backup(&self, id: &BackupId) -> Option<&BackupRecord> {
         let Record::Backup(found) = self.get(&RecordId::Backup(*id))? else {
             return None;

@@ -28,7 +28,6 @@ impl Index {
             .take_while(move |destruction| destruction.key_id == key_id)
     }
 
-    /// All destructions.
     pub fn destructions(&self) -> impl Iterator<Item = &DestructionRecord> {
         self.destructions_from(LOWEST)
     }

@@ -14,7 +14,6 @@ impl Index {
         stored.or_else(|| self.cluster().map(initial_key_ring))
     }
 
-    /// The revision of [`Self::key_ring`].
     pub fn key_ring_revision(&self) -> u64 {
         self.stored_key_ring().map_or(0, |ring| ring.revision)
     }

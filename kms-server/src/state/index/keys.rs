@@ -76,7 +76,6 @@ impl Index {
 }
 
 impl Index {
-    /// An import under way.
     pub fn import(&self, id: &ImportId) -> Option<&ImportRecord> {
         let Record::Import(found) = self.get(&RecordId::Import(*id))? else {
             return None;

@@ -94,7 +94,6 @@ impl Index {
 }
 
 impl Index {
-    /// A policy.
     pub fn policy(&self, id: &str) -> Option<&PolicyRecord> {
         let Record::Policy(found) = self.get(&RecordId::Policy(id.to_owned()))? else {
             return None;

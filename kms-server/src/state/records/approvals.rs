@@ -20,13 +20,11 @@ pub type Operators = Vec<String>;
 pub struct ApprovalRecord {
     /// Of proposer and request: asking again makes no second one.
     pub approval_id: ApprovalId,
-    /// The operator who asks.
     pub proposer: String,
     /// The name of the request's message.
     pub message: String,
     /// What it is about, as audit records name it.
     pub resource: String,
-    /// Names the request.
     pub request_sha256: [u8; 32],
     /// The request itself: a sealed record of purpose approval.
     pub sealed: Sealed,
@@ -34,14 +32,11 @@ pub struct ApprovalRecord {
     pub target_revision: u64,
     /// By the state's clock.
     pub expires_ms: u64,
-    /// Who approved it.
     pub approver: Option<Approver>,
 }
 
-/// Who approved a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Approver {
-    /// The operator.
     pub id: String,
     /// The public key whose signature the leader verified; it must still be accepted when the
     /// request is carried out.

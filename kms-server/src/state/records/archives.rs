@@ -8,16 +8,13 @@ use serde::{Deserialize, Serialize};
 /// The archives that one gateway has had, in the order in which they were begun.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnchoredArchives {
-    /// Which gateway.
     pub gateway_id: String,
     /// None is ever deleted: a missing archive is what an auditor looks for.
     pub archives: Vec<AnchoredArchive>,
 }
 
-/// One ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnchoredArchive {
-    /// Which archive's.
     pub archive_id: [u8; 16],
     /// How many of its entries were reported.
     pub entries: u64,
@@ -54,7 +51,6 @@ pub struct KeyCensus {
 /// The report about the archive of one gateway.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArchiveReport {
-    /// Which gateway.
     pub gateway_id: String,
     /// A gateway that starts reports everything again, in a new session: what a complete session
     /// has not reported no longer exists.
@@ -70,11 +66,9 @@ pub struct ArchiveReport {
 /// How far a job is. New variants go to the end: their numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RewrapState {
-    /// Gateways work on it.
     Running,
     /// No gateway that was waited for holds anything under an older version.
     Complete,
-    /// An operator ended it.
     Cancelled,
 }
 
@@ -90,7 +84,6 @@ pub struct RewrapRecord {
     pub target: u32,
     /// So many data keys a second at each gateway, at most.
     pub rate: u32,
-    /// How far it is.
     pub state: RewrapState,
     /// By the clock of the leader that began it.
     pub started_ms: u64,
@@ -129,5 +122,4 @@ impl RewrapProgress {
 
 /// Data keys a second at each gateway, by default.
 pub const REWRAP_RATE_DEFAULT: u32 = 500;
-/// The maximum rate.
 pub const REWRAP_RATE_MAX: u32 = 100_000;

@@ -7,7 +7,6 @@ use crate::state::NodeId;
 /// One node's log, as a majority of nodes saw it grow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditAnchors {
-    /// Whose log it is.
     pub node_id: NodeId,
     /// The keys that its checkpoints are signed with, newest last; none is ever removed.
     pub keys: Vec<AuditKey>,
@@ -31,7 +30,6 @@ pub struct AuditKey {
 /// A checkpoint line of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Anchor {
-    /// Its number.
     pub sequence: u64,
     /// Its SHA-256, which protects every line before it.
     pub hash: [u8; 32],

@@ -9,9 +9,7 @@ pub type BackupId = [u8; 8];
 /// destruction of a key must wait for every backup that has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupRecord {
-    /// Which backup.
     pub backup_id: BackupId,
-    /// Where it was written.
     pub location: String,
     /// Its name in the target, without extension; none for one that was saved by hand.
     pub name: Option<String>,

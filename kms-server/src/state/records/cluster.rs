@@ -10,8 +10,8 @@ use crate::state::Sealed;
 pub struct SealWrap {
     /// Which seal, `file` for instance.
     pub seal: String,
-    /// The sealed record (docs/reference/formats.md), purpose root wrap. It needs no revision here: a former
-    /// root does not open the key ring.
+    /// The sealed record (docs/reference/formats.md), purpose root wrap. It needs no revision here:
+    /// a former root does not open the key ring.
     #[serde(with = "serde_bytes")]
     pub record: Vec<u8>,
 }
@@ -22,7 +22,6 @@ pub struct ClusterRecord {
     /// Bound into every sealed record.
     #[serde(with = "crate::state::wire::id16")]
     pub cluster_id: ClusterId,
-    /// Of every SPIFFE URI.
     pub trust_domain: String,
     /// Of everything stored here; a node refuses to apply a newer one than it knows.
     pub format_version: u32,

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 /// How far a device is contained; a higher level permits less.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ContainLevel {
-    /// Not at all.
     #[default]
     None,
     /// Its flows continue and are reported.
@@ -23,9 +22,7 @@ pub enum ContainLevel {
 /// allowance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContainmentRecord {
-    /// Which device.
     pub device_id: String,
-    /// How far.
     pub level: ContainLevel,
     /// At level restrict: the services that its flows may still reach.
     pub services: Vec<String>,
@@ -75,7 +72,6 @@ impl ContainmentRecord {
 /// lease and the allowances have expired.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokedGateway {
-    /// Its id.
     pub gateway_id: String,
     /// How often this id was revoked.
     pub epoch: u64,
@@ -84,5 +80,4 @@ pub struct RevokedGateway {
 /// How long gateways without the KMS continue to forward for a device, unless it has an allowance
 /// of its own.
 pub const ALLOWANCE_DEFAULT_S: u32 = 3_600;
-/// The longest allowance.
 pub const ALLOWANCE_MAX_S: u32 = 86_400;

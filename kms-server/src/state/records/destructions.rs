@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The destruction of a key or of one version. It stays for ever once the material is deleted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DestructionRecord {
-    /// Which key.
     #[serde(with = "crate::state::wire::id16")]
     pub key_id: KeyId,
     /// Which version; 0 for all.

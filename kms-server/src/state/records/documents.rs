@@ -6,10 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::state::records::sealed::Sealed;
 
-/// Names a document.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DocumentKey {
-    /// Its kind.
     pub kind: String,
     /// Its name within that kind.
     pub name: String,
@@ -30,7 +28,6 @@ pub struct DocumentRecord {
     pub written_ms: u64,
     /// The operator's id.
     pub author: String,
-    /// The body.
     pub sealed: Sealed,
 }
 

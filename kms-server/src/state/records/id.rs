@@ -33,7 +33,6 @@ pub enum Role {
     Device,
     /// An application that uses keys.
     App,
-    /// A person who administers.
     Operator,
 }
 
@@ -86,10 +85,7 @@ impl GatewayRole {
 /// Where a node is reached, each `host:port`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addresses {
-    /// By clients.
     pub api: String,
-    /// By peers.
     pub peer: String,
-    /// By joiners.
     pub join: String,
 }

@@ -15,7 +15,6 @@ pub struct IdempotencyRecord {
     pub request_sha256: [u8; 32],
     /// The log index of the first answer.
     pub index: u64,
-    /// The answer.
     pub outcome: Outcome,
     /// By the state's clock.
     pub expires_ms: u64,

@@ -12,7 +12,6 @@ pub type SpkiHash = [u8; 32];
 /// Whether an identity is accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum IdentityState {
-    /// It is.
     Active,
     /// It is permanently refused.
     Revoked,
@@ -21,20 +20,15 @@ pub enum IdentityState {
 /// One public key an identity has a certificate for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IdentityKey {
-    /// Which key.
     pub spki_sha256: SpkiHash,
     /// When the newest certificate for it ends, milliseconds since 1970-01-01 UTC.
     pub not_after_ms: u64,
 }
 
-/// An identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IdentityRecord {
-    /// What it is.
     pub role: Role,
-    /// Which one.
     pub id: String,
-    /// Whether it is accepted.
     pub state: IdentityState,
     /// Its public keys, newest last; the oldest is dropped beyond a limit.
     pub keys: Vec<IdentityKey>,
@@ -51,7 +45,6 @@ impl IdentityRecord {
 /// A node as it joined; the Raft membership has its present address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeRecord {
-    /// Its id.
     pub node_id: NodeId,
     /// Its addresses when it joined.
     pub addresses: Addresses,
@@ -65,9 +58,7 @@ pub struct NodeRecord {
 /// A join token; its secret is not here.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenRecord {
-    /// SHA-256 of the secret.
     pub secret_sha256: [u8; 32],
-    /// What the joiner becomes.
     pub role: Role,
     /// Which one; empty for a node, whose id is given when the token is consumed.
     pub id: String,
@@ -75,7 +66,6 @@ pub struct TokenRecord {
     pub replaces: Option<NodeId>,
     /// By the state's clock.
     pub expires_ms: u64,
-    /// By whom, once consumed.
     pub consumed: Option<Consumption>,
 }
 
@@ -84,25 +74,20 @@ pub struct TokenRecord {
 pub struct Consumption {
     /// The only public key that may repeat the join.
     pub spki_sha256: SpkiHash,
-    /// The identity it got.
     pub id: String,
 }
 
 /// Whether a device may communicate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeviceState {
-    /// It may.
     Active,
     /// It is permanently forbidden to communicate.
     Revoked,
 }
 
-/// An enrolled device.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceRecord {
-    /// Its id.
     pub device_id: String,
-    /// Whether it may communicate.
     pub state: DeviceState,
     /// Its key, `device/<id>`.
     #[serde(with = "crate::state::wire::id16")]
@@ -122,7 +107,6 @@ pub struct DeviceRecord {
 pub struct GatewayRecord {
     /// Its id, as its certificate says.
     pub gateway_id: String,
-    /// Its role.
     pub role: GatewayRole,
     /// Where its tunnel listener is (core), or empty.
     pub address: String,

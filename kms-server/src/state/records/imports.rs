@@ -23,7 +23,6 @@ pub struct ImportRecord {
     pub name: String,
     /// What the key will be.
     pub key_type: KeyType,
-    /// What asked for it.
     pub role: Role,
     /// Which one; nobody else may use it.
     pub id: String,

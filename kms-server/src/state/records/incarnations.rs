@@ -33,10 +33,7 @@ impl Default for IncarnationRecord {
 /// One public key that a gateway has, or had, for a device.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldKey {
-    /// Which key.
     pub spki_sha256: SpkiHash,
-    /// Whose it is.
     pub gateway_id: String,
-    /// In which incarnation.
     pub incarnation: u32,
 }

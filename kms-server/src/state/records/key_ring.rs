@@ -84,9 +84,7 @@ pub const FIRST_ERASABLE_TERM: u32 = 2;
 pub struct SealRecord {
     /// Its kind and a fingerprint of its secret.
     pub name: String,
-    /// Where its secret is.
     pub kind: SealKind,
-    /// The root key.
     pub wrap: RootWrap,
     /// Milliseconds since 1970-01-01 UTC.
     pub added_ms: u64,
@@ -99,11 +97,8 @@ pub struct SealRecord {
 pub enum SealKind {
     /// In a file on each node.
     File,
-    /// Split among people.
     Shares {
-        /// How many are needed.
         threshold: u8,
-        /// How many there are.
         count: u8,
     },
     /// Here, encrypted by a key in a PKCS#11 token.
@@ -150,7 +145,6 @@ pub enum RootWrap {
 pub struct PendingSeal {
     /// Its kind and a fingerprint of its secret.
     pub name: String,
-    /// Where its secret is.
     pub kind: SealKind,
     /// Whether it replaces the other seals of its kind.
     pub replaces: bool,
@@ -170,7 +164,6 @@ pub struct ManualSeal {
 /// A node that was removed or lost. Its disk may still have erase keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DepartedNode {
-    /// Which node.
     pub node_id: NodeId,
     /// It had erased the terms below this one.
     pub erased_below: u32,

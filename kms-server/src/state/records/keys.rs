@@ -11,7 +11,6 @@ use crate::state::Sealed;
 /// Whether a key or version may be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeyState {
-    /// Encrypts and decrypts.
     Enabled,
     /// Refuses every use until enabled again.
     Disabled,
@@ -38,7 +37,6 @@ pub struct KeyRecord {
 }
 
 impl KeyRecord {
-    /// The version that encrypts.
     pub fn primary_version(&self) -> KeyVersion {
         KeyVersion(self.primary)
     }
@@ -60,14 +58,11 @@ pub struct VersionRecord {
 /// The type of a key, fixed when it is made. New variants go to the end: their numbers are stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum KeyType {
-    /// Encrypts and decrypts.
     #[default]
     Aes256Gcm,
     /// Makes and verifies message authentication codes.
     HmacSha256,
-    /// Signs and verifies.
     Ed25519,
-    /// Signs and verifies.
     EcdsaP256,
 }
 
@@ -76,9 +71,7 @@ pub enum KeyType {
 pub enum KeyUsage {
     /// Encrypt, Decrypt, ReEncrypt, data keys.
     EncryptDecrypt,
-    /// GenerateMac, VerifyMac.
     Mac,
-    /// Sign, Verify, GetPublicKey.
     SignVerify,
 }
 
@@ -153,7 +146,6 @@ pub type Labels = BTreeMap<String, String>;
 /// revision of it never comes a second time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AliasRecord {
-    /// The whole name.
     pub name: String,
     /// Previous plus one at each change.
     pub revision: u64,
@@ -162,7 +154,6 @@ pub struct AliasRecord {
     pub key_id: Option<KeyId>,
 }
 
-/// The shortest period.
 pub const PERIOD_MIN_S: u32 = 60 * 60;
 
 /// The longest period: ten years.

@@ -43,27 +43,19 @@ use super::{
 /// Where a record is found. The order of the variants is the order of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum RecordId {
-    /// The counters.
     Counters,
-    /// The cluster.
     Cluster,
-    /// A key.
     Key(#[serde(with = "super::wire::id16")] KeyId),
     /// One version of a key.
     KeyVersion(#[serde(with = "super::wire::id16")] KeyId, u32),
     /// A key's id by its name.
     KeyName(String),
-    /// A device.
     Device(String),
-    /// An identity.
     Identity(Role, String),
-    /// A node.
     Node(NodeId),
     /// A join token, by the first 16 bytes of SHA-256 of its secret.
     Token([u8; 16]),
-    /// A gateway.
     Gateway(String),
-    /// A policy.
     Policy(String),
     /// An answer kept for repetitions, by SHA-256 of caller and idempotency key.
     Idempotency([u8; 32]),
@@ -91,7 +83,6 @@ pub enum RecordId {
     KeyRotation(#[serde(with = "super::wire::id16")] KeyId),
     /// When such a key is to be rotated next; none while it is disabled.
     RotationDue(u64, #[serde(with = "super::wire::id16")] KeyId),
-    /// An import under way.
     Import(ImportId),
     /// When such an import expires.
     ImportExpiry(u64, ImportId),
@@ -107,7 +98,6 @@ pub enum RecordId {
     ApprovalExpiry(u64, ApprovalId),
     /// Who made a join token for an operator, by the token's id.
     TokenMakers([u8; 16]),
-    /// Who invited an identity.
     Inviters(Role, String),
     /// When a policy ends by itself; none of one that does not.
     PolicyEnd(String),
@@ -139,7 +129,6 @@ pub enum RecordId {
     DepartedNode(NodeId),
     /// How many changes there were that a backup must have.
     Changes,
-    /// A backup.
     Backup(BackupId),
     /// The destruction of a version; with version 0, of a whole key.
     Destruction(#[serde(with = "super::wire::id16")] KeyId, u32),
@@ -161,7 +150,6 @@ pub enum RecordId {
     OperatorRoles(String),
     /// The roles that a join token gives, by the token's id.
     TokenRoles([u8; 16]),
-    /// A document.
     Document(DocumentKey),
     /// The size of all documents.
     DocumentBytes,
@@ -187,31 +175,21 @@ pub enum RecordId {
 /// the largest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Record {
-    /// The counters.
     Counters(Counters),
-    /// The cluster.
     Cluster(Box<ClusterRecord>),
-    /// A key.
     Key(KeyRecord),
     /// One version of a key.
     KeyVersion(VersionRecord),
     /// A key's id by its name.
     KeyName(#[serde(with = "super::wire::id16")] KeyId),
-    /// A device.
     Device(Box<DeviceRecord>),
-    /// An identity.
     Identity(IdentityRecord),
-    /// A node.
     Node(Box<NodeRecord>),
-    /// A join token.
     Token(Box<TokenRecord>),
-    /// A gateway.
     Gateway(GatewayRecord),
-    /// A policy.
     Policy(PolicyRecord),
     /// An answer kept for repetitions.
     Idempotency(IdempotencyRecord),
-    /// Nothing but its id.
     IdempotencyExpiry,
     /// How far a device is contained.
     Containment(Box<ContainmentRecord>),
@@ -227,17 +205,12 @@ pub enum Record {
     PublicKey(#[serde(with = "serde_bytes")] Vec<u8>),
     /// The labels of a key.
     KeyLabels(Labels),
-    /// An alias.
     Alias(AliasRecord),
-    /// Nothing but its id.
     KeyAlias,
     /// How often a key is rotated.
     KeyRotation(KeyRotation),
-    /// Nothing but its id.
     RotationDue,
-    /// An import under way.
     Import(Box<ImportRecord>),
-    /// Nothing but its id.
     ImportExpiry,
     /// Nothing but its id: there is one other origin, and no record of it.
     KeyOrigin,
@@ -247,21 +220,16 @@ pub enum Record {
     Quota(QuotaRecord),
     /// A request that waits for a second operator, or was approved.
     Approval(Box<ApprovalRecord>),
-    /// Nothing but its id.
     ApprovalExpiry,
-    /// Operators.
     TokenMakers(Operators),
-    /// Operators.
     Inviters(Operators),
     /// By the state's clock.
     PolicyEnd(u64),
-    /// Nothing but its id.
     PolicyEnding,
     /// The last revision.
     DeletedPolicy(u64),
     /// The last job of a key that rewraps.
     Rewrap(Box<RewrapRecord>),
-    /// Nothing but its id.
     RunningRewrap,
     /// How far a gateway is with it.
     RewrapProgress(Box<RewrapProgress>),
@@ -275,27 +243,19 @@ pub enum Record {
     Incarnation(IncarnationRecord),
     /// The keys that gateways have for a device, newest last.
     HeldKeys(Vec<HeldKey>),
-    /// The seals and terms.
     KeyRing(Box<KeyRingRecord>),
     /// Who sealed the cluster by hand.
     ManualSeal(ManualSeal),
     /// A node that was removed or lost.
     DepartedNode(DepartedNode),
-    /// The count.
     Changes(u64),
-    /// A backup.
     Backup(Box<BackupRecord>),
-    /// A destruction.
     Destruction(Box<DestructionRecord>),
-    /// Nothing but its id.
     DestructionDue,
-    /// Nothing but its id.
     UncertifiedDestruction,
     /// Milliseconds since 1970-01-01 UTC.
     LastUse(u64),
-    /// Nothing but its id.
     AwaitedOrders,
-    /// The revision.
     RoutesRevision(u64),
     /// A route or a service.
     RouteEntry(Box<EntryRecord>),
@@ -303,7 +263,6 @@ pub enum Record {
     RouteReport(Box<RouteReportRecord>),
     /// The roles of an operator, or of a join token.
     OperatorRoles(OperatorRoles),
-    /// A document.
     Document(Box<DocumentRecord>),
     /// The size of all documents.
     DocumentBytes(u64),

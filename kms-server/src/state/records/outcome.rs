@@ -8,17 +8,13 @@ use crate::state::{ApprovalId, ImportId, KeyState, NodeId, Role};
 /// The answer to a command. New variants go to the end: their numbers are stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// The cluster has begun.
     Begun,
-    /// The key exists.
     KeyCreated {
-        /// Which key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
     },
     /// The key has a new primary version.
     KeyRotated {
-        /// Which key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
         /// The new primary.
@@ -26,15 +22,11 @@ pub enum Outcome {
     },
     /// The key has this state.
     KeyStateSet {
-        /// Which key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
-        /// Its state.
         state: KeyState,
     },
-    /// The device exists.
     DeviceEnrolled {
-        /// Its key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
     },
@@ -42,7 +34,6 @@ pub enum Outcome {
     TokenCreated,
     /// The joiner is this identity.
     Joined {
-        /// What it is.
         role: Role,
         /// Which one; a node's is its number.
         id: String,
@@ -51,26 +42,19 @@ pub enum Outcome {
     },
     /// The certificate may be handed out.
     CertificateRecorded,
-    /// The announcement is stored.
     GatewayAnnounced,
-    /// The policy is stored.
     PolicyPut {
         /// The policy epoch from now on.
         policy_epoch: u64,
     },
-    /// The order is stored.
     ContainmentOrdered,
-    /// The allowance is stored.
     OfflineAllowanceSet,
-    /// The acknowledgement is stored.
     ContainmentAcknowledged,
     /// Nobody waits for the order any more.
     ContainmentSettled,
-    /// The gateway is revoked.
     GatewayRevoked,
     /// The gateway can forward no longer.
     GatewayForgotten,
-    /// The heads are recorded.
     AuditAnchored,
     /// The node is no longer accepted.
     NodeRemoved,
@@ -78,42 +62,33 @@ pub enum Outcome {
     FormatRaised,
     /// The key has what was asked for.
     KeyChanged {
-        /// Which key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
     },
     /// The alias is this key's.
     AliasPut {
-        /// Which key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
-        /// The alias's revision.
         revision: u64,
         /// Whose it was before; none when it was nobody's or is this key's still.
         #[serde(with = "crate::state::wire::optional_id16")]
         former: Option<KeyId>,
     },
-    /// The alias is nobody's.
     AliasDeleted {
-        /// Whose it was.
         #[serde(with = "crate::state::wire::id16")]
         former: KeyId,
     },
     /// Material can be sealed for the import.
     ImportCreated {
-        /// Which import.
         import_id: ImportId,
     },
-    /// The quota counts.
     QuotaPut {
-        /// The quota's revision.
         revision: u64,
     },
     /// There is no such quota any more.
     QuotaDeleted,
     /// The request waits for a second operator.
     ApprovalRequested {
-        /// Under this id.
         approval_id: ApprovalId,
         /// For so long, by the state's clock.
         expires_ms: u64,
@@ -124,21 +99,16 @@ pub enum Outcome {
     RequestRejected,
     /// There is no such policy any more.
     PolicyDeleted,
-    /// The job runs.
     RewrapStarted {
-        /// Of which key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
-        /// Which of its jobs.
         number: u64,
     },
     /// The job runs no longer.
     RewrapCancelled {
-        /// Of which key.
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
     },
-    /// The report is stored.
     ArchiveReported,
     /// The ledger is followed so far.
     ArchiveAnchored,
@@ -155,12 +125,10 @@ pub enum Outcome {
     },
     /// The document is written or deleted.
     DocumentWritten {
-        /// Its revision now.
         revision: u64,
     },
     /// The secret has a new version.
     SecretWritten {
-        /// That version.
         version: u32,
     },
 }

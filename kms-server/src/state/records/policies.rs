@@ -7,10 +7,8 @@ use crate::state::Sealed;
 /// The farthest end of a policy that ends by itself.
 pub const POLICY_TTL_MAX_MS: u64 = 366 * 24 * 60 * 60 * 1_000;
 
-/// One policy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolicyRecord {
-    /// Its name.
     pub policy_id: String,
     /// Previous plus one at each change.
     pub revision: u64,

@@ -8,11 +8,9 @@ use crate::state::Role;
 /// What is counted. New variants go to the end: their numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum QuotaClass {
-    /// What is opened.
     Opens,
     /// Data keys that are made.
     Makes,
-    /// All uses of keys.
     Uses,
 }
 
@@ -31,7 +29,6 @@ impl QuotaClass {
 /// So much, in any time of this length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuotaLimit {
-    /// What is counted.
     pub class: QuotaClass,
     /// At most so many, by the whole cluster.
     pub amount: u32,
@@ -42,7 +39,6 @@ pub struct QuotaLimit {
 /// The quota of one identity, or of a role.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuotaRecord {
-    /// What it is.
     pub role: Role,
     /// Which one; empty for all of the role that have none of their own.
     pub id: String,

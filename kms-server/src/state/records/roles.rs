@@ -16,7 +16,6 @@ impl OperatorRoles {
         self.0 & bit(role) != 0
     }
 
-    /// Each of them.
     pub fn iter(self) -> impl Iterator<Item = OperatorRole> {
         let all = OperatorRole::ALL.into_iter();
         all.filter(move |role| self.contains(*role))

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 pub struct RouteKey {
     /// The device, or empty.
     pub device_id: String,
-    /// The service.
     pub service: String,
 }
 
@@ -44,9 +43,7 @@ pub struct RouteReportRecord {
 /// Why a gateway cannot apply a route or service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportedError {
-    /// Which one.
     pub entry: RouteKey,
-    /// For people.
     pub message: String,
 }
 

@@ -3,8 +3,8 @@
 use envelope::record::RecordHeader;
 use serde::{Deserialize, Serialize};
 
-/// A sealed record (docs/reference/formats.md). Apply keeps one only after it has looked at its clear fields;
-/// whoever opens it demands the place that it is for and this revision.
+/// A sealed record (docs/reference/formats.md). Apply keeps one only after it has looked at its
+/// clear fields; whoever opens it demands the place that it is for and this revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sealed {
     /// The record's own revision: previous plus one whenever it is sealed again. Not that of the

@@ -86,15 +86,12 @@ pub(super) enum Credential {
     Foreign,
     /// A device's that is contained.
     Contained,
-    /// None.
     Nobodys,
 }
 
-/// One caller.
 pub(super) struct Holder {
     pub(super) who: Who,
     pub(super) credential: Credential,
-    /// For its own renewal.
     pub(super) csr: Vec<u8>,
     api: Channel,
     peer: Channel,
@@ -146,7 +143,6 @@ impl Holder {
     }
 }
 
-/// Makes them all.
 pub(super) async fn all(cluster: &Cluster) -> Vec<Holder> {
     let authority = ClustersOwn::open(cluster);
     let operator = IdentityDir::new(cluster.dir.path().join("operator"));

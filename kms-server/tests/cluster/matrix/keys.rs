@@ -27,14 +27,10 @@ impl KeyState {
     ];
 }
 
-/// Whose a key is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Scope {
-    /// The application's that asks.
     Own,
-    /// Another application's.
     Other,
-    /// A device's.
     Device,
 }
 

@@ -75,7 +75,6 @@ fn refused(status: &Status) -> String {
     }
 }
 
-/// Bytes as they are.
 struct Raw;
 
 impl Codec for Raw {

@@ -14,7 +14,6 @@ pub(crate) enum Relation {
     Mentioned,
     /// One of them names no vendor.
     Unknown,
-    /// Nothing.
     #[default]
     Other,
 }

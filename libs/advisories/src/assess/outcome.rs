@@ -24,7 +24,6 @@ pub(super) enum Strength {
     Cleared,
     /// The entry covers it, but under a condition, an investigation, or against its remediation.
     Possible,
-    /// The entry covers it.
     Covered,
 }
 
@@ -45,7 +44,6 @@ pub(super) struct Outcome<'a> {
 }
 
 impl<'a> Outcome<'a> {
-    /// Affected, or a question.
     pub(super) fn new(strength: Strength, reason: String) -> Self {
         let answer = if matches!(strength, Strength::Implied | Strength::Covered) {
             Answer::Affected(reason)
@@ -59,7 +57,6 @@ impl<'a> Outcome<'a> {
         }
     }
 
-    /// Not affected.
     pub(super) fn cleared(proof: Proof<'a>) -> Self {
         let strength = match proof {
             Proof::Stated(_) | Proof::Withdrawn => Strength::Cleared,

@@ -19,7 +19,6 @@ pub(super) struct Index {
     tokens: HashMap<String, Vec<usize>>,
 }
 
-/// Positions of an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Posting {
     advisory: usize,

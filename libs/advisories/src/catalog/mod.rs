@@ -30,7 +30,6 @@ pub enum Scope {
     Product,
     /// Also those that name its vendor.
     Vendor,
-    /// All.
     All,
 }
 

@@ -29,7 +29,6 @@ pub(crate) struct Statement {
 
 #[derive(Debug)]
 enum Effect {
-    /// They fix all vulnerabilities.
     Fixed,
     /// They fix some; the text does not state what is left.
     Partial,

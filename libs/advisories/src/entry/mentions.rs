@@ -27,7 +27,6 @@ pub(crate) struct Mention {
     pub(crate) source: Source,
 }
 
-/// Where a name stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Source {
     Title,

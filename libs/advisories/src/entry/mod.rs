@@ -43,7 +43,6 @@ pub enum Status {
     Affected,
     /// `under_investigation`, or no status.
     UnderInvestigation,
-    /// `known_not_affected`.
     NotAffected,
     /// `fixed` and `first_fixed`.
     Fixed,
@@ -64,7 +63,6 @@ pub enum Reading {
 /// A product entry, and how it is read.
 #[derive(Debug, Clone, Serialize)]
 pub struct EntrySummary {
-    /// Its text.
     pub entry: String,
     /// What the advisory states about it.
     pub status: Status,

@@ -17,9 +17,7 @@ const OPEN_ENDS: &str = "other others etc later newer higher successors similar"
 pub(crate) struct Subject {
     /// The entry as people read it.
     pub(crate) text: String,
-    /// Its version field.
     pub(crate) field: String,
-    /// Its name, for reasons.
     pub(crate) name: String,
     pub(crate) vendor: Vendor,
     /// What its name has in parentheses, which tells it from other variants.

@@ -63,7 +63,6 @@ fn inflate(content: &[u8]) -> Result<Vec<u8>, ParseError> {
     }
 }
 
-/// What follows the header.
 fn body(content: &[u8]) -> Option<&[u8]> {
     const CHECKSUM: u8 = 2;
     const EXTRA: u8 = 4;

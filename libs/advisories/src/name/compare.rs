@@ -16,7 +16,6 @@ use super::vocabulary::{Role, is_modality, is_platform};
 /// How well a name fits a model, the best first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Level {
-    /// The same keys.
     Exact,
     /// The model is one of those that the name covers, or has its model number.
     Covered,

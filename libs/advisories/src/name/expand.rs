@@ -123,7 +123,6 @@ impl Name {
     }
 }
 
-/// The names in `text`.
 pub(crate) fn expand(text: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     let (outside, remarks) = split_parentheses(text);
     let (outside, addition) = outside.split_once(" w/ ").unwrap_or((&outside, ""));

@@ -17,7 +17,6 @@ pub(crate) struct Model {
     pub(crate) terms: Vec<Term>,
     /// Where the implied terms begin.
     pub(super) implied_start: usize,
-    /// Where they end.
     pub(super) implied_end: usize,
     /// The keys under which the names that may resemble it are indexed.
     pub(crate) stems: Vec<u64>,

@@ -10,7 +10,6 @@ use crate::text::{fold, is_among, tokens};
 /// The name of a vendor, or of several.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Vendor {
-    /// All its tokens.
     tokens: Vec<String>,
     /// For each company in the name: its first token, and all its tokens joined.
     pub(super) keys: Vec<String>,

@@ -5,7 +5,6 @@ use super::claim::{has, terms};
 use crate::limits::ADVICE_BYTES_MAX;
 use crate::text::sentences;
 
-/// One remediation.
 pub(super) struct Part<'a> {
     /// In the advisory.
     pub(super) position: usize,

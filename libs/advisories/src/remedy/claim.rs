@@ -10,9 +10,7 @@ use crate::text::{fold, has_digit, is_among, sentences};
 pub(super) enum Claim {
     /// A fix exists, or is to be installed.
     Offered,
-    /// A fix is announced.
     Planned,
-    /// There is no fix.
     Denied,
     /// The version with the fix is named.
     Versioned,

@@ -8,7 +8,6 @@ use super::value::Version;
 /// The answer of a range. Of the answers of its parts the greatest counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Position {
-    /// Before an interval.
     Below,
     /// After an interval or a series.
     Above,
@@ -22,7 +21,6 @@ pub(crate) enum Position {
     Extends,
     /// In an interval or a series.
     Inside,
-    /// Named itself.
     Listed,
 }
 

@@ -10,15 +10,12 @@ use crate::text::{is_among, month_named, split_once, split_parentheses};
 /// The versions of an entry.
 #[derive(Debug, Clone)]
 pub(crate) enum Versions {
-    /// Every version.
     All,
-    /// These.
     Some(Range),
     /// The text could not be read.
     Unreadable,
 }
 
-/// Intervals and single versions.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Range {
     pub(crate) intervals: Vec<Interval>,

@@ -103,7 +103,7 @@ fn is_torn(bytes: &[u8]) -> bool {
     bytes.len() as u64 <= TORN_BYTES_MAX && first.is_none_or(|at| at == 0)
 }
 
-/// No record is longer.
+/// Upper bound on the length of a record, and so of a torn one.
 const TORN_BYTES_MAX: u64 = SUMMARY_BYTES_MAX as u64 + 32;
 
 impl Iterator for Deletions {

@@ -31,7 +31,7 @@ pub(super) struct EntryIterator {
     deleted: Option<Deleted>,
     /// Whether deleted segments were skipped since the last call that asks for it.
     passed_deleted: bool,
-    /// Segments that are skipped.
+    /// Sequence numbers of the segments to skip.
     outside: BTreeSet<u64>,
     /// Segments whose index does not name this device are skipped, too.
     device: Option<String>,

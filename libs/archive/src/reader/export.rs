@@ -23,12 +23,12 @@ use super::object::{EntryPosition, Filter, UnfinishedObject};
 use super::query::{Matcher, Query};
 use super::side_cars::SideCars;
 
-/// What was exported.
+/// What an export copied, and what it could not read.
 #[derive(Debug, Default)]
 pub struct Exported {
-    /// Objects.
+    /// The number of objects exported.
     pub objects: u64,
-    /// Their sealed bytes.
+    /// The total size of the exported objects in encrypted form, in bytes.
     pub bytes: u64,
     /// The wrapped data keys of all of them.
     pub keys: BTreeMap<DataKeyId, SideCarKey>,
@@ -38,7 +38,6 @@ pub struct Exported {
     pub damage: Option<Error>,
 }
 
-/// A copy under way.
 struct Export<'a> {
     archive: &'a Archive,
     matcher: Matcher,
@@ -46,7 +45,7 @@ struct Export<'a> {
     side_cars: SideCars,
     /// Objects that are copied and have not ended, with their data keys and flows.
     objects: HashMap<ObjectId, (DataKeyId, FlowId)>,
-    /// Flows that are.
+    /// Flows that are being copied and have not ended.
     flows: HashSet<FlowId>,
     segment: Option<Segment>,
     /// Segments of the copy so far, and those among them that replace deleted ones.

@@ -13,7 +13,6 @@ use super::store::Store;
 pub(super) enum ArchiveFile {
     /// On a disk of this machine.
     Here(File),
-    /// In a store.
     Stored(ReadCache),
 }
 

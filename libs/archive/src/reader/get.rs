@@ -25,7 +25,7 @@ pub(super) struct WrappedKeyLocation {
 
 /// How the fragments of an object end.
 pub(super) enum FragmentEnd {
-    /// With its last fragment.
+    /// The object's last fragment was read.
     Whole,
     /// With its flow, that the gateway lost.
     Truncated,

@@ -27,11 +27,11 @@ pub struct HoldOrder {
     pub time: String,
     /// Whether the device is held from then on, or released.
     pub held: bool,
-    /// The device.
+    /// The id of the device whose archived data is held or released.
     pub device: String,
-    /// Who ordered it.
+    /// Who gave the order, as stated by its writer; not authenticated.
     pub by: String,
-    /// Why.
+    /// The reason for the order, as one line of free text.
     pub reason: String,
 }
 

@@ -73,7 +73,7 @@ impl Index {
             && self.summary.segment_bytes == segment.file_bytes()?)
     }
 
-    /// What the segment holds.
+    /// Returns the summary of the segment: its devices, sizes and times.
     #[must_use]
     pub fn summary(&self) -> &Summary {
         &self.summary

@@ -59,7 +59,7 @@ impl Ledger {
         }
     }
 
-    /// Whose ledger it is.
+    /// Returns the id of the archive that the ledger belongs to.
     #[must_use]
     pub fn archive_id(&self) -> ArchiveId {
         self.archive_id

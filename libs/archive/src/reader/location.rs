@@ -184,7 +184,6 @@ impl ArchiveLocation {
         Ok(bytes)
     }
 
-    /// Opens a segment.
     pub(super) fn open_segment(&self, sequence: u64) -> Result<SegmentReader> {
         let name = segment_name(sequence);
         let opened = self.open(&name).and_then(SegmentReader::of);

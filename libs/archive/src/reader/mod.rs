@@ -1,8 +1,9 @@
 //! Opens an archive: lists its objects, reads them with keys from the KMS, checks it.
 //!
-//! An archive is the folder that a core gateway appends to (docs/reference/formats.md, "Archive segment"). It
-//! can be read while the gateway writes: unfinished entries are not listed yet. Listing and the
-//! structural check need no keys; reading an object requests its data key from the KMS.
+//! An archive is the folder that a core gateway appends to (docs/reference/formats.md, "Archive
+//! segment"). It can be read while the gateway writes: unfinished entries are not listed yet.
+//! Listing and the structural check need no keys; reading an object requests its data key from the
+//! KMS.
 //!
 //! Reads files and writes output without yielding; on a runtime that must not block, call from
 //! a blocking thread.

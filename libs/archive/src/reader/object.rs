@@ -30,7 +30,7 @@ const LABELS: [(&str, &str); 8] = [
     ("incarnations", reserved::INCARNATIONS),
 ];
 
-/// Which objects to list.
+/// Selects the archived objects to list.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
     /// Only those of this device.
@@ -46,13 +46,13 @@ pub struct ObjectInfo {
     pub device: String,
     /// The protocol of its route.
     pub protocol: String,
-    /// Which way it travelled.
+    /// Whether the object went from the device to the service or the other way.
     pub direction: Direction,
     /// The flow it is a part of.
     pub flow: FlowId,
     /// Where in its direction of the flow it begins.
     pub offset: u64,
-    /// Its length.
+    /// The length of the object's plaintext, in bytes.
     pub bytes: u64,
     /// When its first byte passed, RFC 3339 in UTC.
     pub time: String,
@@ -68,7 +68,7 @@ pub struct ObjectInfo {
     pub complete: bool,
     /// Whether the gateway stopped before it sealed the object's end; the bytes before can be read.
     pub truncated: bool,
-    /// Where it begins.
+    /// The position of the object's first fragment.
     pub(super) position: EntryPosition,
 }
 

@@ -8,10 +8,10 @@ use envelope::segment::{IndexBuilder, Summary, segment_name};
 use super::location::ArchiveLocation;
 use super::segment_reader::{SegmentReader, Step};
 
-/// What a segment holds.
+/// The result of reading a whole segment: its summary, index and any damage.
 #[derive(Debug)]
 pub struct SegmentScan {
-    /// At a glance.
+    /// The segment's devices, sizes and times.
     pub summary: Summary,
     /// The index of a segment that is whole; a damaged one has none, so that readers see the
     /// damage.

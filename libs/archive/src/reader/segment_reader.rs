@@ -186,11 +186,10 @@ impl SegmentReader {
 }
 
 enum Found {
-    /// A whole entry.
     Entry,
-    /// The file ends first.
+    /// The file ends before a whole entry.
     Nothing,
-    /// No entry.
+    /// The bytes here are not a valid entry.
     Other,
 }
 

@@ -11,10 +11,10 @@ use super::index::Index;
 use super::location::unreadable;
 use super::scan::survey_of;
 
-/// What an archive holds.
+/// Counts of an archive's segments, objects and bytes, in total and by device.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
-    /// Segments that are there.
+    /// The counts for the segments that are still in the archive.
     pub held: Counts,
     /// Segments that were deleted since everything in them had expired.
     pub deleted: Counts,
@@ -25,7 +25,7 @@ pub struct Stats {
 /// Segments, and what is in them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// How many segments.
+    /// The number of segments.
     pub segments: u64,
     /// Objects that begin in them.
     pub objects: u64,
@@ -40,9 +40,9 @@ pub struct Counts {
 /// What is there of one device.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DeviceCounts {
-    /// Its objects.
+    /// The number of the device's objects.
     pub objects: u64,
-    /// Their sealed bytes.
+    /// The total size of the device's objects in encrypted form, in bytes.
     pub bytes: u64,
 }
 

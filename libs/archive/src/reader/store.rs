@@ -27,7 +27,7 @@ pub trait Store: fmt::Debug + fmt::Display + Send + Sync {
 /// What was read of a file in a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// The bytes.
+    /// The bytes of the requested range; fewer if the file ends before it does.
     pub bytes: Vec<u8>,
     /// How long the whole file is.
     pub file_bytes: u64,

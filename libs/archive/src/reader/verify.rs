@@ -17,9 +17,9 @@ use super::side_cars::SideCars;
 /// What a check with keys found.
 #[derive(Debug, Default)]
 pub struct VerifyReport {
-    /// Objects that opened, whole.
+    /// The number of objects that were decrypted and authenticated in full.
     pub opened: u64,
-    /// Their bytes.
+    /// The total plaintext size of the objects counted in `opened`, in bytes.
     pub bytes: u64,
     /// Objects that lack their end because the gateway was stopped in them; their chunks opened.
     pub truncated: u64,
@@ -34,16 +34,16 @@ pub struct VerifyReport {
     pub withheld_why: Option<Error>,
     /// Why the check stopped early: the KMS or the store did not answer. The rest is in no count.
     pub stopped: Option<Error>,
-    /// Gaps that are recorded.
+    /// The number of recorded gaps, where traffic was forwarded but not archived.
     pub gaps: u64,
 }
 
-/// Something that failed.
+/// An object that did not open, or a part of the archive that could not be read.
 #[derive(Debug)]
 pub struct VerifyFailure {
     /// The object; `None` for a part that could not be read.
     pub object: Option<ObjectId>,
-    /// Why.
+    /// The error from opening the object or reading the archive.
     pub error: Error,
 }
 
@@ -223,7 +223,7 @@ struct VerifyCache {
     unwrapped: Unwrapped,
 }
 
-/// An output that counts.
+/// A writer that discards its input and counts the bytes.
 struct Count(u64);
 
 impl io::Write for Count {

@@ -18,7 +18,7 @@ use crate::kms::AnchoredArchives;
 /// What a comparison with the ledger found. Segments are named by their numbers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedgerReport {
-    /// Whose ledger it is.
+    /// The id of the archive that the ledger belongs to.
     pub archive_id: ArchiveId,
     /// How many entries it has.
     pub entries: u64,
@@ -26,7 +26,7 @@ pub struct LedgerReport {
     pub damaged: bool,
     /// Segments that are, to the byte, what they were when they were closed.
     pub good: u64,
-    /// Segments that are not.
+    /// The numbers of the segments that have changed since they were closed.
     pub changed: Vec<u64>,
     /// Segments that were closed, and are neither here nor deleted.
     pub missing: Vec<u64>,

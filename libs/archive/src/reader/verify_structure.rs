@@ -18,7 +18,7 @@ use super::side_cars::SideCars;
 pub struct StructureReport {
     /// Entries with the right checksum.
     pub entries: u64,
-    /// Objects that have ended.
+    /// The number of objects whose first and last fragments were both found.
     pub objects: u64,
     /// Objects that lack their end because the gateway was stopped in them.
     pub truncated: u64,
@@ -32,7 +32,7 @@ pub struct StructureReport {
     pub damaged: u64,
     /// Places where the objects and gaps of a flow's direction do not join, or not up to its end.
     pub uncovered: u64,
-    /// Gaps that are recorded.
+    /// The number of recorded gaps, where traffic was forwarded but not archived.
     pub gaps: u64,
     /// Segments that were deleted since everything in them had expired.
     pub deleted: u64,

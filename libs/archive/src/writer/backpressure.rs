@@ -49,18 +49,14 @@ pub struct Backpressure {
 /// Which capacities are used up.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExhaustedCapacity {
-    /// The whole archive.
     pub all: bool,
-    /// These devices.
     pub devices: HashSet<String>,
 }
 
-/// What the archive lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lack {
     /// A disk that takes what is written.
     Disk,
-    /// Space for this device.
     Space,
     /// A data key of this device.
     DataKey,

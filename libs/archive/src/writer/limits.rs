@@ -40,7 +40,6 @@ pub(super) const MISSING_KEYS_REQUESTED_MAX: usize = 64;
 /// Before a data key is requested again that did not arrive; twice as long each time …
 pub(super) const MISSING_KEY_PAUSE: Duration = Duration::from_secs(1);
 
-/// … up to this.
 pub(super) const MISSING_KEY_PAUSE_MAX: Duration = Duration::from_secs(120);
 
 /// How long the archive's thread may be blocked by its disk before devices that must lose nothing

@@ -6,7 +6,6 @@ use envelope::segment::GapCause;
 use metrics::{counter, gauge, histogram};
 use protocols::framer::Anomalies;
 
-/// An object was sealed.
 pub(super) fn object(bytes: u64) {
     counter!("ward_archive_objects_total").increment(1);
     counter!("ward_archive_object_bytes_total").increment(bytes);

@@ -84,7 +84,6 @@ pub struct WriterConfig {
 /// Which store has copies of closed segments, and from when on it alone.
 #[derive(Clone, Debug)]
 pub struct UploadSettings {
-    /// The store.
     pub store: StoreSettings,
     /// How long a segment also stays here; `None` until it expires.
     pub local_retention: Option<Duration>,

@@ -68,7 +68,6 @@ pub(super) struct CapturedBytes {
 pub(super) struct StreamHandle {
     pub(super) flow: FlowId,
     pub(super) direction: Direction,
-    /// Of its device.
     load: Arc<QueueUsage>,
 }
 

@@ -24,7 +24,6 @@ use super::{metrics, unclean_stop};
 use crate::reader::{SegmentReader, Step};
 use crate::tap::Direction;
 
-/// What was found.
 #[derive(Debug, Default)]
 pub(super) struct Recovered {
     /// The number of the next segment.
@@ -33,9 +32,7 @@ pub(super) struct Recovered {
     last_ms: u64,
     /// Since when the archive ran, where its last stop was not clean.
     unclean_since_ms: Option<u64>,
-    /// Flows that were open.
     lost: HashMap<FlowId, InterruptedFlow>,
-    /// Objects that were open.
     objects: HashMap<ObjectId, PartialObject>,
 }
 

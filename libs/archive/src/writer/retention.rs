@@ -13,9 +13,7 @@ pub struct RetentionRules {
     pub capacity_bytes: Option<u64>,
     /// For devices that have no rule of their own.
     pub others: RetentionRule,
-    /// For these devices.
     pub devices: HashMap<String, RetentionRule>,
-    /// What devices call themselves.
     pub names: ExpectedNames,
 }
 

@@ -42,7 +42,6 @@ pub(super) struct PendingTruncation {
     committed: u64,
 }
 
-/// How a commit failed.
 pub(super) enum WriteError {
     /// Before everything was written; the same can be written again.
     NotWritten(io::Error),

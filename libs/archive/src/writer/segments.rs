@@ -36,7 +36,6 @@ pub struct SegmentFolder {
 }
 
 impl SegmentFolder {
-    /// Where they are.
     #[must_use]
     pub fn dir(&self) -> &Path {
         &self.dir

@@ -228,7 +228,6 @@ impl ArchivedStream {
         }
     }
 
-    /// The deadline has passed.
     pub(super) fn handle_timeout(&mut self, info: &FlowInfo, context: &mut WriteContext<'_>) {
         let timeout = self.framer.idle_timeout();
         if timeout.is_some_and(|timeout| self.last_byte + timeout <= context.now) {

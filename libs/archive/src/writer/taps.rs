@@ -35,7 +35,6 @@ struct QueueTap {
     reply: Option<ReplyGate>,
     /// Of a device whose flows are blocked rather than lose anything.
     stops: Option<Blocking>,
-    /// Of all others.
     pace: Pace,
 }
 

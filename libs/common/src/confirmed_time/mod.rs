@@ -30,7 +30,6 @@ pub struct ConfirmedClock {
     history: Arc<Mutex<History>>,
 }
 
-/// What the file has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct History {
     boot_id: String,
@@ -60,7 +59,6 @@ impl ConfirmedClock {
         Self { path, history }
     }
 
-    /// Reads the wall clock.
     #[must_use]
     pub fn read(&self) -> ClockReading {
         self.history().observe(sys::clock::wall_ms(), boottime_ms())

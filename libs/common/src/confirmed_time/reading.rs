@@ -10,7 +10,6 @@ pub const TOLERANCE_MS: u64 = 60 * 60 * 1_000;
 /// A wall clock at one moment. Dates are milliseconds since 1970-01-01 UTC.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClockReading {
-    /// What it shows.
     pub now_ms: u64,
     /// What it showed after its last jump; 0 without one.
     pub since_ms: u64,
@@ -21,9 +20,7 @@ pub struct ClockReading {
 /// The dates that a clock has shown between two jumps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interval {
-    /// The first date.
     pub from_ms: u64,
-    /// The last date.
     pub to_ms: u64,
     /// The sum of the unconfirmed jumps since: these dates look so much older than they may be.
     pub lead_ms: i64,

@@ -12,7 +12,7 @@ use crate::reason::Reason;
 /// The rules for generated values. Nodes store them by position: no field may move.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PasswordRules {
-    /// Characters, 4 to 128.
+    /// The number of characters in a value, 4 to 128.
     pub length: u32,
     /// The classes that characters are taken from.
     pub alphabet: Vec<CharacterClass>,
@@ -30,13 +30,13 @@ pub struct PasswordRules {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum CharacterClass {
-    /// `a` to `z`.
+    /// The lower-case letters `a` to `z`.
     Lower,
-    /// `A` to `Z`.
+    /// The upper-case letters `A` to `Z`.
     Upper,
-    /// `0` to `9`.
+    /// The digits `0` to `9`.
     Digits,
-    /// [`PasswordRules::symbols`].
+    /// The punctuation characters listed in `PasswordRules::symbols`.
     Symbols,
 }
 
@@ -56,7 +56,7 @@ impl Default for PasswordRules {
 }
 
 impl PasswordRules {
-    /// Six digits.
+    /// Returns the rules for a PIN of six digits.
     #[must_use]
     pub fn pin() -> Self {
         Self {
@@ -152,7 +152,7 @@ impl fmt::Display for PasswordRules {
 }
 
 impl CharacterClass {
-    /// Every class.
+    /// All character classes.
     pub const ALL: [Self; 4] = [Self::Lower, Self::Upper, Self::Digits, Self::Symbols];
 
     /// Its name in commands and requests.

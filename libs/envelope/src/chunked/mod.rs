@@ -25,12 +25,10 @@ use crate::wire::Reader;
 
 /// Bytes of salt and commitment.
 pub(crate) const HEADER_BYTES: usize = SALT_BYTES + 32;
-/// Bytes of the salt.
 pub(crate) const SALT_BYTES: usize = 24;
 /// Bytes of every sealed chunk but the last.
 pub(crate) const SEALED_CHUNK_BYTES: usize = CHUNK_BYTES + TAG_BYTES;
 
-/// Splits salt and commitment.
 fn split_header(header: &[u8; HEADER_BYTES]) -> Result<([u8; SALT_BYTES], [u8; 32]), OpenFailed> {
     let mut reader = Reader::new("an object's header", header);
     let salt = reader.array().map_err(|_| OpenFailed)?;

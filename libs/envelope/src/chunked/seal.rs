@@ -6,7 +6,6 @@ use crate::limits::{CHUNK_BYTES, CHUNKS_MAX};
 use crate::secret::{SecretKey, SecretVec};
 use crate::{FormatError, derive, random};
 
-/// Seals one message.
 pub(crate) struct ChunkSealer {
     key: MessageKey,
     /// The number of the chunk that is sealed next.

@@ -31,7 +31,7 @@ pub struct Prologue {
 }
 
 impl Prologue {
-    /// Writes the prologue.
+    /// Returns the prologue encoded as the bytes that begin the object.
     pub fn encode(&self) -> Vec<u8> {
         let context = self.context.encode();
         let len = FIXED_BYTES + context.len();

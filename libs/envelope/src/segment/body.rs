@@ -5,10 +5,10 @@ use crate::FormatError;
 use crate::id::ObjectId;
 use crate::wire::Reader;
 
-/// Length of a [`Trailer`].
+/// The length of an encoded `Trailer`, in bytes.
 pub const TRAILER_BYTES: usize = 17;
 
-/// An unknown offset.
+/// The value that stands for a stream offset that is not known.
 pub const UNKNOWN_OFFSET: u64 = u64::MAX;
 
 const TRAILER: &str = "the trailer of an archived object";
@@ -39,11 +39,11 @@ pub struct FlowOpened {
     pub covered: [u64; 2],
     /// The object that begins there and is still open; to the service, to the device.
     pub open: [Option<ObjectId>; 2],
-    /// The device's id.
+    /// The id of the device at one end of the flow.
     pub device: String,
     /// The protocol its service is configured for.
     pub protocol: String,
-    /// The service's name.
+    /// The name of the service at the other end from the device.
     pub service: String,
 }
 
@@ -64,7 +64,7 @@ pub enum CloseCause {
 pub struct FlowClosed {
     /// When, in milliseconds since 1970-01-01 UTC.
     pub at_ms: u64,
-    /// How.
+    /// Whether the flow finished normally, was aborted or was lost.
     pub cause: CloseCause,
     /// Bytes of each direction, gaps included: to the service, to the device.
     pub bytes: [u64; 2],
@@ -96,10 +96,10 @@ pub struct Range {
 }
 
 impl Range {
-    /// Nothing is missing.
+    /// The empty range, for a direction in which no bytes are missing.
     pub const EMPTY: Self = Self { from: 0, to: 0 };
 
-    /// Whether nothing is missing.
+    /// Returns whether the range contains no bytes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.from == self.to
@@ -109,17 +109,17 @@ impl Range {
 /// Bytes that were forwarded and not archived.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
-    /// Why.
+    /// Why the bytes were not archived.
     pub cause: GapCause,
     /// From when, in milliseconds since 1970-01-01 UTC.
     pub from_ms: u64,
-    /// Until when.
+    /// When the gap ended, in milliseconds since 1970-01-01 UTC.
     pub to_ms: u64,
     /// Which bytes: to the service, to the device.
     pub ranges: [Range; 2],
     /// Whole flows that were not archived; their flow id is zeros.
     pub flows: u32,
-    /// The device's id.
+    /// The id of the device whose traffic was not archived.
     pub device: String,
 }
 

@@ -15,11 +15,11 @@ pub const CHECKSUM_BYTES: usize = 4;
 
 const WHAT: &str = "an archive entry";
 
-/// What an entry is.
+/// The type of an entry in an archive segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum EntryKind {
-    /// Bytes of an object.
+    /// A piece of a sealed object.
     Fragment = 1,
     /// A flow was opened, or continues in this segment.
     FlowOpened = 2,
@@ -31,7 +31,7 @@ pub enum EntryKind {
     Mark = 5,
 }
 
-/// An entry's flags.
+/// The flags in an entry's header that mark a first or last part.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Flags {
     /// A fragment that is the first of its object, or a flow carried over from the segment before.
@@ -62,7 +62,7 @@ impl Flags {
 /// The first 24 bytes of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EntryHeader {
-    /// What it is.
+    /// The entry's type, which determines how its body is read.
     pub kind: EntryKind,
     /// Whether a fragment is the first or last of its object.
     pub flags: Flags,
@@ -75,7 +75,7 @@ pub struct EntryHeader {
 /// Bytes of an object, with their offset in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fragment<'a> {
-    /// Which object.
+    /// The id of the object that the fragment is part of.
     pub object: ObjectId,
     /// Whether `bytes` begin with the object's prologue.
     pub first: bool,
@@ -85,10 +85,10 @@ pub struct Fragment<'a> {
     pub trailer: Option<Trailer>,
 }
 
-/// An entry, taken apart.
+/// A parsed entry of an archive segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Entry<'a> {
-    /// Bytes of an object.
+    /// A piece of a sealed object.
     Fragment(Fragment<'a>),
     /// A flow was opened, or continues in this segment.
     FlowOpened(FlowId, FlowOpened),
@@ -96,7 +96,7 @@ pub enum Entry<'a> {
     FlowClosed(FlowId, FlowClosed),
     /// Bytes were forwarded and not archived.
     Gap(FlowId, Gap),
-    /// A group commit.
+    /// The end of a group commit; the entries before it are committed.
     Mark(CommitMark),
 }
 

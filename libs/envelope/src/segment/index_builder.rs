@@ -28,7 +28,7 @@ pub struct IndexBuilder {
     outline: Vec<u8>,
 }
 
-/// An unknown flow.
+/// The all-zero id, used where an object's flow is unknown.
 const NO_FLOW: FlowId = FlowId::from_bytes([0; 16]);
 
 impl IndexBuilder {

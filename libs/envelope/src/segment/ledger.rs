@@ -23,7 +23,7 @@ pub const LEDGER_PART_ENTRIES: usize = 256;
 /// Length of a ledger's header.
 pub const LEDGER_HEADER_BYTES: usize = 24;
 
-/// Length of an entry.
+/// The length of an encoded ledger entry, in bytes.
 pub const LEDGER_ENTRY_BYTES: usize = 64;
 
 /// Length of an entry with the head behind it, as the file has it.
@@ -45,11 +45,11 @@ pub struct LedgerChain {
 /// What became of one segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LedgerEntry {
-    /// What it was.
+    /// Whether the segment was closed or deleted.
     pub event: LedgerEvent,
     /// The segment's number in the archive.
     pub sequence: u64,
-    /// Its id.
+    /// The segment's id.
     pub segment_id: SegmentId,
     /// The root of the Merkle tree over its header and entries.
     pub root: MerkleRoot,
@@ -74,7 +74,7 @@ impl LedgerChain {
         }
     }
 
-    /// Adds the next entry.
+    /// Extends the chain by one encoded entry, updating its hash and count.
     pub fn push(&mut self, entry: &[u8; LEDGER_ENTRY_BYTES]) {
         self.head = digest(&[&self.head, entry]);
         self.entries = self.entries.saturating_add(1);

@@ -13,10 +13,10 @@ const MAGIC: [u8; 4] = *b"WKEY";
 const VERSION: u8 = 1;
 const WHAT: &str = "an archive side-car";
 
-/// One wrapped data key.
+/// A wrapped data key in a side-car, with its id and encryption context.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SideCarKey {
-    /// Which data key.
+    /// The data key's id, by which objects refer to it.
     pub data_key_id: DataKeyId,
     /// The wrapped data key: a ciphertext blob of purpose 1.
     pub wrapped: Vec<u8>,
@@ -27,7 +27,7 @@ pub struct SideCarKey {
 /// The data keys of every object that has a fragment in the segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SideCar {
-    /// The segment's id.
+    /// The id of the segment that the side-car belongs to.
     pub segment_id: SegmentId,
     /// In the order of first use.
     pub keys: Vec<SideCarKey>,
@@ -90,7 +90,7 @@ impl SideCar {
         Ok(Self { segment_id, keys })
     }
 
-    /// Finds a data key.
+    /// Returns the wrapped data key with this id; `None` if the side-car lacks it.
     #[must_use]
     pub fn find(&self, id: &DataKeyId) -> Option<&SideCarKey> {
         self.keys.iter().find(|key| key.data_key_id == *id)

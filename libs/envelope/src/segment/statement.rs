@@ -23,9 +23,9 @@ const SIGNATURE_BYTES_MAX: usize = 512;
 pub struct SegmentStatement {
     /// Its number in the archive.
     pub sequence: u64,
-    /// Its id.
+    /// The segment's id.
     pub segment_id: SegmentId,
-    /// Length of its file.
+    /// The length of the segment's file, in bytes.
     pub segment_bytes: u64,
     /// When the last of it was written, in milliseconds since 1970-01-01 UTC.
     pub last_ms: u64,
@@ -36,11 +36,11 @@ pub struct SegmentStatement {
 /// A statement with its signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedStatement {
-    /// What is signed.
+    /// The facts about the segment that the signature covers.
     pub statement: SegmentStatement,
     /// The key that signed. The verifier must know from elsewhere which key may.
     pub key_id: KeyId,
-    /// Its version.
+    /// The version of the key that made the signature.
     pub key_version: KeyVersion,
     /// The signature over [`SegmentStatement::message`].
     pub signature: Vec<u8>,

@@ -49,7 +49,7 @@ pub struct DeviceShare {
 /// An object that has not ended where its segment does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenObject {
-    /// Which object.
+    /// The id of the object that continues in the next segment.
     pub object: ObjectId,
     /// The flow it is a part of; zeros when unknown.
     pub flow: FlowId,
@@ -62,11 +62,11 @@ pub struct OpenObject {
 /// A segment that was deleted because everything in it had expired.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Deletion {
-    /// The segment's number.
+    /// The deleted segment's sequence number in the archive.
     pub sequence: u64,
     /// When, in milliseconds since 1970-01-01 UTC.
     pub deleted_ms: u64,
-    /// What it held.
+    /// The summary of what the segment held before it was deleted.
     pub summary: Summary,
 }
 

@@ -1,5 +1,6 @@
-//! Both ways between this implementation and the one in Python, `libs/envelope/python/ward_formats.py`:
-//! what one seals, the other opens, and what was changed neither does.
+//! Both ways between this implementation and the one in Python,
+//! `libs/envelope/python/ward_formats.py`: what one seals, the other opens, and what was changed
+//! neither does.
 
 use std::io::Write;
 use std::path::PathBuf;

@@ -27,7 +27,6 @@ pub struct Answer {
     pub due: Option<String>,
     /// Its number in the maintenance system.
     pub work_order: Option<String>,
-    /// A person's note.
     pub note: Option<String>,
     /// The version that was installed.
     pub new_version: Option<String>,

@@ -23,13 +23,9 @@ pub struct PatchDocument {
 /// The state of one advisory's fix on one device, for as long as it has this version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PatchEntry {
-    /// The advisory's id.
     pub advisory: String,
-    /// The device id.
     pub device: String,
-    /// `Occurrence::version`.
     pub version: String,
-    /// The state.
     pub state: PatchState,
     /// The day for which it is planned, `YYYY-MM-DD`, or empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -37,7 +33,6 @@ pub struct PatchEntry {
     /// Its number in the maintenance system, or empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub work_order: String,
-    /// A person's note.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub note: String,
 }
@@ -52,7 +47,6 @@ pub enum PatchState {
     Available,
     /// The vendor forbids the fix.
     Forbidden,
-    /// Its installation is planned.
     Planned,
     /// Another measure reduces the risk.
     Mitigated,

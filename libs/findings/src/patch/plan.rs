@@ -18,10 +18,8 @@ use crate::documents::check_length;
 use crate::in_force::same_version;
 use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
-/// What answers change.
 #[derive(Debug, Default, Serialize)]
 pub struct Plan {
-    /// New states.
     pub changes: Vec<Change>,
     /// New versions; one for each device.
     pub installations: Vec<Installation>,
@@ -36,9 +34,7 @@ pub struct Plan {
 pub struct Change {
     /// The line of the answer.
     pub line: usize,
-    /// The state before.
     pub before: String,
-    /// What is recorded.
     #[serde(flatten)]
     pub entry: PatchEntry,
 }
@@ -48,11 +44,8 @@ pub struct Change {
 pub struct Installation {
     /// The line of the answer.
     pub line: usize,
-    /// The device id.
     pub device: String,
-    /// Its version before.
     pub before: String,
-    /// Its new version.
     pub version: String,
 }
 

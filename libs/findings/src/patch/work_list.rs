@@ -31,31 +31,21 @@ pub struct WorkItem {
     pub worst: String,
     /// Such as `F-31`.
     pub finding: String,
-    /// The advisory's id.
     pub advisory: String,
-    /// The advisory's title.
     pub title: String,
     /// Where people read the advisory.
     pub url: String,
-    /// What the advisory advises.
     pub what_to_do: String,
-    /// The device id.
     pub device: String,
     /// Its number in the maintenance system.
     pub asset_number: String,
-    /// Its serial number.
     pub serial: String,
-    /// Where it is.
     pub location: String,
-    /// Whom to call.
     pub contact: String,
     /// Such as `life-support`.
     pub criticality: String,
-    /// Its vendor.
     pub vendor: String,
-    /// Its model.
     pub model: String,
-    /// Its software version.
     pub version: String,
     /// The day on which the acceptance of the risk ends, or empty.
     pub accepted_until: String,
@@ -78,7 +68,6 @@ pub struct Status {
     pub due: String,
     /// Its number in the maintenance system.
     pub work_order: String,
-    /// A person's note.
     pub note: String,
 }
 

@@ -8,7 +8,6 @@ pub struct Document {
     pub(super) title: String,
     /// Whose it is, and of which period.
     pub(super) subtitle: String,
-    /// The conclusion.
     pub(super) summary: Text,
     pub(super) sections: Vec<Section>,
     /// Who made it, and when.
@@ -38,7 +37,6 @@ pub(super) enum Block {
 pub(super) struct Text {
     pub(super) strong: String,
     pub(super) rest: String,
-    /// Of `strong`.
     pub(super) tone: Tone,
 }
 

@@ -3,7 +3,6 @@
 use super::document::{Block, Document, Drawing, Label, Rect, Section, Shape, Table, Text, Tone};
 
 impl Document {
-    /// The whole file.
     #[must_use]
     pub fn html(&self) -> String {
         let sections: String = self.sections.iter().map(section).collect();

@@ -1,6 +1,5 @@
 //! Limits of the report. Together they bound every row to less than a page.
 
-/// Months of the trend.
 pub(super) const TREND_MONTHS_MAX: usize = 12;
 
 /// Open findings that are described.

@@ -27,7 +27,6 @@ impl Month {
         Self(self.0.saturating_sub((months as i64).months()))
     }
 
-    /// Its milliseconds.
     pub(super) fn range_ms(self) -> Range<u64> {
         let start_ms = |date: Date| {
             let start = date.to_zoned(TimeZone::UTC).ok()?;

@@ -21,7 +21,6 @@ pub struct Sources<'a> {
     pub month: Month,
     /// In which acceptances end with a day.
     pub zone: TimeZone,
-    /// The devices now.
     pub snapshot: &'a Snapshot,
     /// The open and accepted findings now, with their devices.
     pub findings: v1::ListFindingsResponse,

@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 use super::statement::{PRODUCT, Statement, Status, is_plain_url, note};
 use super::subject::{Subject, time};
 
-/// Who issues the documents.
 #[derive(Debug)]
 pub struct Publisher {
     name: String,
@@ -19,7 +18,6 @@ pub struct Publisher {
 /// The document of one device, and its statements in numbers.
 #[derive(Debug, Serialize)]
 pub struct Vex {
-    /// The device id.
     pub device: String,
     /// The name that section 5.1 of CSAF 2.0 gives its file.
     pub file: String,
@@ -31,7 +29,6 @@ pub struct Vex {
     pub under_investigation: usize,
     /// Those that a person has ruled out.
     pub not_affected: usize,
-    /// The document.
     #[serde(skip)]
     pub document: Value,
 }

@@ -6,13 +6,11 @@ use serde::Serialize;
 /// One line why, and one what to do. Both may have text that a device chose.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Diagnosis {
-    /// For programs.
     pub cause: Cause,
     /// With the cause `refused`: the gateway's reason. Otherwise empty.
     pub reason: String,
     /// Why it does not get through, or that it does.
     pub why: String,
-    /// What to do.
     pub advice: String,
     /// Good only with a recent positive answer of a server.
     pub status: Status,
@@ -38,15 +36,12 @@ pub enum Cause {
     GatewayNotReporting,
     /// Its edge gateway serves no device, or no core gateway is left.
     GatewayFailed,
-    /// A gateway refuses it.
     Refused,
     /// It is absent as planned.
     Absent,
-    /// It has no route.
     NoRoute,
     /// The collector was not read.
     NotObserved,
-    /// It has never connected.
     NeverSeen,
     /// It has always sent, and does not.
     Silent,

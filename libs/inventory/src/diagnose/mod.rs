@@ -26,7 +26,6 @@ pub(crate) struct Diagnoser<'a> {
     /// By id.
     pub(crate) gateways: &'a [GatewayRow],
     pub(crate) refusals: &'a Refusals,
-    /// Whether the collector answers.
     pub(crate) is_observed: bool,
     /// Whether the cluster's routes could not be read.
     pub(crate) lacks_routes: bool,

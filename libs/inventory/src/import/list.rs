@@ -20,12 +20,10 @@ pub struct DeviceList<'a> {
     sheet: &'a Sheet,
     mapping: &'a Mapping,
     status_columns: Vec<usize>,
-    /// One for each row.
     pub records: Vec<Record>,
 }
 
 impl<'a> DeviceList<'a> {
-    /// Reads all rows.
     #[must_use]
     pub fn read(sheet: &'a Sheet, mapping: &'a Mapping) -> Self {
         let columns = mapping.columns();

@@ -18,14 +18,12 @@ use crate::edit::put;
 use crate::field::Field;
 use crate::limits::COLUMNS_MAX;
 
-/// What a column is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Target {
     /// The device's id in Ward.
     Device,
     /// A declared field. Several columns of a location or a contact are joined.
     Field(Field),
-    /// Nothing that Ward keeps.
     Ignored,
 }
 

@@ -29,11 +29,9 @@ pub struct PlannedRow {
     pub line: usize,
     /// The id of its device; empty if that is not known.
     pub device: String,
-    /// What becomes of it.
     pub outcome: Outcome,
     /// `device`, `asset_number`, `serial`, `mac` or `observed_mac`; empty without a match.
     pub matched_by: &'static str,
-    /// The fields that change.
     pub changes: Vec<Change>,
     /// The fields in which the row, `after`, contradicts what was observed, `before`.
     pub not_as_observed: Vec<Change>,
@@ -50,7 +48,6 @@ pub enum Outcome {
     /// Its device has all its values.
     #[default]
     Match,
-    /// Its device is enrolled.
     New,
     /// Its device gets its values.
     Differs,
@@ -65,11 +62,8 @@ pub enum Outcome {
 /// A field with two values.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Change {
-    /// Which.
     pub field: Field,
-    /// What Ward has.
     pub before: String,
-    /// What the file has.
     pub after: String,
 }
 

@@ -16,7 +16,6 @@ pub struct Record {
     pub line: usize,
     /// The device's id as it is written.
     pub device: String,
-    /// Its fields.
     pub fields: Fields,
     /// Values that look damaged, and why. They count only if they would be stored.
     pub suspects: Vec<(Target, String)>,
@@ -232,7 +231,6 @@ fn malformed(target: Target, cell: &str) -> Option<String> {
     is_malformed.then(|| "write one MAC address, such as 00:a0:37:07:76:96".to_owned())
 }
 
-/// Of a device's id.
 const ID_BYTES_MAX: usize = 64;
 
 #[cfg(test)]

@@ -36,7 +36,6 @@ pub struct Report {
     pub against: String,
     /// How many devices are in service.
     pub devices: usize,
-    /// What the signer adds.
     pub comment: String,
     /// Why findings may be missing; sentences for people.
     pub caveats: Vec<String>,
@@ -44,12 +43,9 @@ pub struct Report {
     pub findings: Vec<Finding>,
 }
 
-/// One difference.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Finding {
-    /// Its section.
     pub kind: Kind,
-    /// The device or host.
     pub id: String,
     /// What and where that is.
     pub what: String,

@@ -27,7 +27,6 @@ use crate::limits::REPORT_PARTS_MAX;
 /// A report whose signature was made or verified by this process.
 #[derive(Debug, Clone, Serialize)]
 pub struct SignedReport {
-    /// The report.
     #[serde(flatten)]
     pub report: Report,
     /// The id of the operator who signed it.

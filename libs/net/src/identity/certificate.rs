@@ -19,7 +19,7 @@ use common::reason::Reason;
 /// Reading verifies nothing: the chain is the TLS verifier's business (see [`crate::tls`]).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateInfo {
-    /// Whose it is.
+    /// The SPIFFE id of the certificate's holder.
     pub id: SpiffeId,
     /// SHA-256 of its SubjectPublicKeyInfo.
     pub spki_sha256: [u8; 32],
@@ -46,7 +46,7 @@ impl CertificateInfo {
         })
     }
 
-    /// Whether it has expired.
+    /// Returns whether it has expired at `now_ms` (milliseconds since 1970-01-01 UTC).
     #[must_use]
     pub fn is_expired(&self, now_ms: u64) -> bool {
         now_ms > self.not_after_ms

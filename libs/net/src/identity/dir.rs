@@ -26,7 +26,7 @@ impl IdentityDir {
         Self { path: path.into() }
     }
 
-    /// Where it is.
+    /// Returns the path of the identity folder.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path

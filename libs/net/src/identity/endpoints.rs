@@ -30,11 +30,11 @@ impl std::fmt::Display for NodeId {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Endpoint {
-    /// Which node.
+    /// The node's id, the N in `node-N`.
     pub node_id: NodeId,
-    /// For clients, `host:port`.
+    /// The address that clients connect to, as `host:port`.
     pub api: String,
-    /// For joiners, `host:port`.
+    /// The address that accepts requests to join, as `host:port`; `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<String>,
 }

@@ -23,11 +23,11 @@ use common::reason::Reason;
 /// One of those that had an id. In text `gateway/edge#2`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Incarnation {
-    /// What it is.
+    /// The role of the identity, such as gateway or device.
     pub role: Role,
-    /// Its id.
+    /// The id of the identity, such as `edge` in `gateway/edge#2`.
     pub id: String,
-    /// Counts from 1.
+    /// The incarnation's number, starting at 1; it is 2 in `gateway/edge#2`.
     pub number: u32,
 }
 
@@ -87,7 +87,7 @@ impl Lineage {
         Ok(Self(lineage))
     }
 
-    /// All of them.
+    /// Returns the incarnations of the subject and, for a device, of its gateway.
     #[must_use]
     pub fn incarnations(&self) -> &[Incarnation] {
         &self.0
@@ -147,7 +147,7 @@ impl FormerIncarnations {
         !through.is_empty() && lineage.0.iter().any(is_former)
     }
 
-    /// Grows with each change.
+    /// Returns a counter that grows whenever the refused incarnations change.
     #[must_use]
     pub fn changes(&self) -> u64 {
         self.0.changes.load(Ordering::Acquire)

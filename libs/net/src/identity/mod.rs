@@ -64,7 +64,7 @@ impl Identity {
         })
     }
 
-    /// Whose identity it is.
+    /// Returns the SPIFFE id in this identity's certificate.
     #[must_use]
     pub fn id(&self) -> &SpiffeId {
         &self.facts.id
@@ -76,14 +76,14 @@ impl Identity {
         &self.facts
     }
 
-    /// The certificate, DER.
+    /// Returns this identity's own certificate, in DER.
     #[must_use]
     pub fn certificate(&self) -> &CertificateDer<'static> {
         // Made with exactly one certificate.
         &self.certified.cert[0]
     }
 
-    /// The cluster's authority, DER.
+    /// Returns the certificates of the cluster's certificate authority, in DER.
     #[must_use]
     pub fn ca(&self) -> &[CertificateDer<'static>] {
         &self.ca

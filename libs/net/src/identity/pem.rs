@@ -26,7 +26,6 @@ pub(super) fn parse_certificates(text: &[u8]) -> Option<Vec<CertificateDer<'stat
     found.ok().filter(|found| !found.is_empty())
 }
 
-/// Reads a private key.
 pub(super) fn parse_key(text: &[u8]) -> Option<PrivateKeyDer<'static>> {
     PrivateKeyDer::from_pem_slice(text).ok()
 }

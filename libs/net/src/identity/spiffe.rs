@@ -17,7 +17,7 @@ pub enum Role {
     Gateway,
     /// A device, whose key an edge gateway has.
     Device,
-    /// An application.
+    /// An application that uses the cluster's keys.
     App,
     /// A person or script that administers the cluster.
     Operator,
@@ -124,7 +124,7 @@ impl SpiffeId {
         })
     }
 
-    /// The cluster's name.
+    /// Returns the trust domain, which is the cluster's name in SPIFFE ids.
     #[must_use]
     pub fn trust_domain(&self) -> &str {
         &self.trust_domain

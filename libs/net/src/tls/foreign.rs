@@ -15,7 +15,7 @@ use crate::crypto_provider::provider;
 /// A certificate of any version that is trusted by itself, and not by its issuer.
 #[derive(Debug)]
 pub struct PinnedCertificate {
-    /// The whole certificate.
+    /// The whole certificate, in DER.
     pub der: CertificateDer<'static>,
     /// The size of its key, if that is for RSA.
     pub rsa_bits: Option<usize>,
@@ -26,7 +26,7 @@ pub struct PinnedCertificate {
     key_info: SubjectPublicKeyInfoDer<'static>,
     /// Of that, which algorithm the key is for, as the TLS library has it.
     algorithm: Vec<u8>,
-    /// The key itself.
+    /// The raw public key from `key_info`.
     key: Vec<u8>,
     algorithms: WebPkiSupportedAlgorithms,
 }

@@ -7,7 +7,6 @@ use rustls_pki_types::{CertificateDer, SignatureVerificationAlgorithm};
 
 use crate::crypto_provider::provider;
 
-/// The provider's signature algorithms.
 #[derive(Debug)]
 pub(super) struct Signatures(WebPkiSupportedAlgorithms);
 

@@ -22,7 +22,6 @@ const SYNTAXES_BYTES_MAX: usize = 4096;
 const PRESENTATION_CONTEXT_RQ: u8 = 0x20;
 const ABSTRACT_SYNTAX: u8 = 0x30;
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Associate {
     /// The fixed part, as far as it came.

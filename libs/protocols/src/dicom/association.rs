@@ -10,7 +10,6 @@ pub struct Association {
     pub called: Vec<u8>,
     /// The title of the requestor.
     pub calling: Vec<u8>,
-    /// The presentation contexts.
     pub contexts: Vec<PresentationContext>,
     /// The longest P-DATA-TF that its sender receives; 0: any.
     pub pdu_bytes_max: u32,
@@ -121,7 +120,6 @@ impl PresentationContext {
     }
 }
 
-/// An A-RELEASE-RQ.
 pub const RELEASE_REQUEST: [u8; 10] = [A_RELEASE_RQ, 0, 0, 0, 0, 4, 0, 0, 0, 0];
 
 /// An A-ABORT of the service user.

@@ -6,15 +6,12 @@ use super::headers::{A_ASSOCIATE_RQ, HEADER_BYTES, PduHeader};
 /// How far the first PDU has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AssociationRequest {
-    /// Not whole yet.
     Incomplete(PartialRequest),
     /// An A-ASSOCIATE-RQ was seen to its end.
     Whole,
-    /// It is something else.
     Other,
 }
 
-/// See [`AssociationRequest::Incomplete`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PartialRequest {
     header: [u8; HEADER_BYTES],
@@ -77,7 +74,6 @@ pub fn reject_for_now(why: TransientRejection) -> [u8; 10] {
     [3, 0, 0, 0, 0, 4, 0, result, source, reason]
 }
 
-/// Why not now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransientRejection {
     /// What is behind cannot be reached.

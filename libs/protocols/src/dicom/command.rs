@@ -16,7 +16,6 @@ const DATA_SET_TYPE: u16 = 0x0800;
 const STATUS: u16 = 0x0900;
 const AFFECTED_SOP_CLASS: u16 = 0x0002;
 const REQUESTED_SOP_CLASS: u16 = 0x0003;
-/// No data set follows.
 const NO_DATA_SET: u16 = 0x0101;
 
 /// A command set under way.

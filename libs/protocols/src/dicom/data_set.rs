@@ -4,7 +4,6 @@ use miniz_oxide::inflate::{
     TINFLStatus, decompress_to_vec_with_limit, decompress_to_vec_zlib_with_limit,
 };
 
-/// How elements are encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
     /// Implicit VR, little endian.
@@ -106,7 +105,6 @@ impl<'a> Elements<'a> {
         }
     }
 
-    /// What was not read.
     #[must_use]
     pub fn rest(&self) -> &'a [u8] {
         self.rest

@@ -3,7 +3,6 @@
 
 use super::command::{Command, CommandInfo};
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Messages(Vec<Message>);
 

@@ -8,9 +8,7 @@ use crate::cursor::Step;
 pub enum ExchangeEvent<'a> {
     /// A kind of message that is no acknowledgement, such as `ORU^R01`, `C-STORE` or `POST`.
     Kind(&'a str),
-    /// A positive answer.
     Accepted(Purpose),
-    /// A negative answer.
     Rejected(Purpose, Rejection),
     /// An answer that is neither, such as a redirection.
     Answered(Purpose),
@@ -28,9 +26,7 @@ pub enum Purpose {
 /// What counts of the sender of one direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Its requests.
     Client,
-    /// Its answers.
     Server,
     /// Both: where a server connects to a device, either may send the messages.
     Either,
@@ -39,7 +35,6 @@ pub enum Role {
 /// Which answer a flow waits for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Awaited {
-    /// None.
     #[default]
     Nothing,
     /// The answer to a delivery.

@@ -69,7 +69,6 @@ fn describe(name: &'static str, body: &[u8], exchange: &mut Exchange<'_>) {
     }
 }
 
-/// The quality of service.
 const QOS_BITS: u8 = 0b0110;
 /// Type and flags, and a length of at most four bytes.
 const HEADER_BYTES_MAX: usize = 5;

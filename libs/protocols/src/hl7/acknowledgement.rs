@@ -29,7 +29,6 @@ pub enum Condition {
     Never,
 }
 
-/// What a receiver answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     /// `AA`, `AE`, `AR`, `CA`, `CE` or `CR` (table 0008); `COMMIT-ACK` or `COMMIT-NAK` of MLLP

@@ -21,7 +21,6 @@ use crate::hl7::{CR, EB, SB, is_blank, is_filler, is_start, kind_of};
 /// The messages of a device.
 #[derive(Clone, Copy, Default)]
 pub(crate) enum Hl7 {
-    /// Outside of a frame.
     #[default]
     Between,
     /// Behind the beginning of a line, the message's first one or another.

@@ -80,7 +80,6 @@ impl Header {
         }
     }
 
-    /// The message has ended.
     pub(super) fn end(&mut self) {
         self.whole = true;
     }
@@ -287,7 +286,6 @@ pub(crate) fn code(text: &[u8]) -> Option<&'static str> {
     codes.into_iter().find(|code| code.as_bytes() == text)
 }
 
-/// An application's name.
 fn name(text: &[u8]) -> Option<String> {
     let is_ascii = text.iter().all(|byte| (b' '..=b'~').contains(byte));
     match std::str::from_utf8(text).ok().filter(|_| is_ascii) {

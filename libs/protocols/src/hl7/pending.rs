@@ -11,7 +11,6 @@ use super::header::{Acknowledgement, Taken};
 /// are not counted as unexpected.
 pub(crate) const OUTSTANDING_MAX: usize = 64;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct PendingMessages {
     messages: VecDeque<Message>,
@@ -28,7 +27,6 @@ struct Message {
     digest: u64,
     /// So many answers may still come.
     answers: u8,
-    /// One has to.
     is_awaited: bool,
 }
 

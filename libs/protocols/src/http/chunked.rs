@@ -15,7 +15,6 @@ const LINE_BYTES_MAX: usize = 4096;
 #[derive(Default)]
 pub(crate) struct Chunked {
     next: Next,
-    /// The line under way.
     line: Vec<u8>,
     /// Bytes of trailers so far.
     trailers: usize,

@@ -10,10 +10,15 @@ pub(crate) const FIELDS_MAX: usize = 128;
 
 /// The content of a head.
 pub(crate) enum Head {
-    /// From a client.
-    Request { method: Method, body: Option<Body> },
+    Request {
+        method: Method,
+        body: Option<Body>,
+    },
     /// From a server; its request can exclude a body.
-    Response { status: u16, body: Option<Body> },
+    Response {
+        status: u16,
+        body: Option<Body>,
+    },
 }
 
 /// The body behind the head. `Option<Body>` is `None` where the head is contradictory.
@@ -21,7 +26,6 @@ pub(crate) enum Head {
 pub(crate) enum Body {
     /// With so many bytes.
     Length(u64),
-    /// In chunks.
     Chunked,
     /// Up to the end of the connection.
     UntilEnd,

@@ -166,7 +166,6 @@ impl Stream {
         }
     }
 
-    /// Between messages.
     fn first(&mut self, bytes: &[u8], exchange: &Exchange) -> FramerStep {
         if exchange.has_left(self.role) {
             return FramerStep::Leave;

@@ -4,7 +4,6 @@
 use super::{Exchange, FramerState, FramerStep, Stream, WAITING_MAX};
 use crate::path::Method;
 
-/// See the module.
 #[derive(Default)]
 pub(crate) struct PendingResponses {
     stream: Stream,
@@ -14,7 +13,6 @@ pub(crate) struct PendingResponses {
 }
 
 impl PendingResponses {
-    /// A request was sent.
     pub(crate) fn expect(&mut self, method: Method) {
         self.lost |= self.exchange.waiting.len() == WAITING_MAX;
         if !self.lost {

@@ -226,7 +226,6 @@ fn response_length(header: &[u8]) -> Option<u32> {
     }
 }
 
-/// The packets of clients.
 const CLIENT_PACKETS: [&str; 11] = [
     "CONNECT",
     "PUBLISH",

@@ -51,8 +51,9 @@ enum State {
         have: usize,
         left: u32,
     },
-    /// Inside a packet.
-    Body { left: u32 },
+    Body {
+        left: u32,
+    },
 }
 
 /// Packets of which several are one object.
@@ -191,7 +192,6 @@ impl Mqtt {
     }
 }
 
-/// Before a packet.
 const HEADER: State = State::Header {
     held: [0; HEADER_BYTES_MAX],
     have: 0,

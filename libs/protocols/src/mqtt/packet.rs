@@ -1,6 +1,5 @@
 //! Reads whole MQTT packets, for people.
 
-/// A control packet.
 pub struct Packet<'a> {
     /// Its type, such as `PUBLISH`.
     pub name: &'static str,
@@ -14,7 +13,6 @@ pub struct Packet<'a> {
 pub enum Version {
     /// 3.1 and 3.1.1, without properties.
     V3,
-    /// 5.
     V5,
 }
 
@@ -28,15 +26,12 @@ impl Version {
 
 /// The parts of a PUBLISH.
 pub struct Publish<'a> {
-    /// The topic's name.
     pub topic: &'a [u8],
-    /// The quality of service.
     pub qos: u8,
     /// Whether the broker retains it.
     pub retain: bool,
     /// The properties of MQTT 5, encoded.
     pub properties: &'a [u8],
-    /// The application's message.
     pub payload: &'a [u8],
 }
 

@@ -9,7 +9,6 @@ use super::finding::{Finding, NAME_BYTES_MAX, NameKind, report, text};
 use crate::charset::Charset;
 use crate::dicom::data_set::{DELIMITERS, Encoding, Head};
 
-/// Reads one data set.
 #[derive(Default)]
 pub(super) struct Equipment {
     next: Next,

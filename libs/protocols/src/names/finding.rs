@@ -65,9 +65,7 @@ pub enum NameKind {
     DicomAeTitle,
     /// The called title of a request.
     DicomCalledAeTitle,
-    /// The implementation class UID.
     DicomImplementationUid,
-    /// The implementation version name.
     DicomImplementationVersion,
     /// Manufacturer (0008,0070) of a stored data set.
     DicomManufacturer,

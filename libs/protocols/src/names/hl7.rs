@@ -17,7 +17,6 @@ use crate::hl7::{CR, EB, SB, is_blank};
 /// Where in the stream the next byte is.
 #[derive(Clone, Copy, Default)]
 pub(super) enum Hl7 {
-    /// Between frames.
     #[default]
     Between,
     /// In a frame, before its MSH.

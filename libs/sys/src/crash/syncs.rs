@@ -45,7 +45,6 @@ impl Syncs {
         self.0.state().fail = Some(name_part.to_owned());
     }
 
-    /// Makes them succeed again.
     pub fn mend(&self) {
         self.0.state().fail = None;
     }

@@ -15,7 +15,6 @@ use tracing_subscriber::fmt::MakeWriter;
 /// Lines that wait at a time.
 const LINES_MAX: usize = 4_096;
 
-/// Bytes of those.
 const BYTES_MAX: usize = 4 << 20;
 
 /// How often a flush checks whether the queue has capacity for it.

@@ -49,7 +49,6 @@ struct Answer<'a> {
     fix_available: bool,
 }
 
-/// One product entry.
 #[derive(Serialize)]
 struct Entry {
     advisory: String,

@@ -48,7 +48,6 @@ pub(crate) enum AdvisoryVerb {
     Remove(RemoveArguments),
 }
 
-/// Runs a verb.
 pub(crate) fn run(global: &GlobalOptions, verb: AdvisoryVerb) -> Result<(), Failure> {
     let format = global.format();
     match verb {

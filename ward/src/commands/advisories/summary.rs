@@ -47,7 +47,6 @@ pub(super) enum Kind {
 }
 
 impl Summary {
-    /// Without any file yet.
     pub(super) fn new(feed: &str, origin: &str, kind: Kind) -> Self {
         Self {
             feed: feed.to_owned(),
@@ -197,7 +196,6 @@ pub(super) fn content_text(content: &v1::FeedContent) -> String {
     parts.join(", ")
 }
 
-/// An indented line.
 pub(super) fn remark_text(remark: &v1::FileRemark) -> String {
     let label = if remark.refused {
         "refused"

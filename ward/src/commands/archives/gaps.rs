@@ -19,7 +19,6 @@ pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
     }
 }
 
-/// A gap, as shown.
 #[derive(Serialize)]
 struct GapView {
     device: String,

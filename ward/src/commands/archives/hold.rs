@@ -52,7 +52,6 @@ fn in_line(text: &str, between: &str) -> String {
     visible_value(&parts.join(between)).into_owned()
 }
 
-/// An order, as shown.
 #[derive(Serialize)]
 pub(super) struct HoldView {
     device: String,
@@ -75,7 +74,6 @@ impl From<HoldOrder> for HoldView {
 }
 
 impl HoldView {
-    /// One line for people.
     pub(super) fn line(&self) -> String {
         let Self {
             device,

@@ -21,7 +21,6 @@ pub(super) struct LedgerView {
     entries: u64,
     /// Segments that are, to the byte, what they were when they were closed.
     good: u64,
-    /// Segments that are not.
     changed: Vec<String>,
     /// Segments that were closed, and are neither here nor deleted.
     missing: Vec<String>,
@@ -36,7 +35,6 @@ pub(super) struct LedgerView {
     damaged: bool,
     /// Null where there was no answer of the cluster.
     anchor: Option<AnchorView>,
-    /// Why there was none.
     #[serde(skip)]
     pub(super) not_compared: Option<Failure>,
 }
@@ -66,15 +64,11 @@ struct AnchorView {
 enum AnchorComparison {
     /// It has all of that.
     Holds,
-    /// It ends before.
     Shorter,
-    /// It is another one.
     Rewritten,
-    /// There is none.
     Missing,
 }
 
-/// Another archive.
 #[derive(Serialize)]
 struct OtherView {
     archive_id: String,

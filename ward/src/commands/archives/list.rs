@@ -43,7 +43,6 @@ enum SortKey {
 
 type Listed<'a> = Box<dyn Iterator<Item = common::error::Result<ObjectInfo>> + 'a>;
 
-/// Lists what was archived.
 pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
     let (query, period) = arguments.selection.query()?;
     let archive = archive(global)?;
@@ -94,7 +93,6 @@ fn sorted<'a>(objects: Listed<'a>, arguments: &ListArguments) -> Listed<'a> {
     Box::new(objects.into_iter().map(|it| Ok(*it)).chain(damage.map(Err)))
 }
 
-/// An object, as shown.
 #[derive(Serialize)]
 pub(super) struct ObjectView {
     object_id: String,

@@ -22,7 +22,6 @@ struct Group {
     /// The times of the first and the last of them in the archive.
     from: String,
     to: String,
-    /// What the KMS answered.
     what: String,
 }
 

@@ -125,7 +125,6 @@ pub(crate) struct HoldArguments {
     pub(crate) by: Option<String>,
 }
 
-/// Runs a verb.
 pub(crate) fn run(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failure> {
     match verb {
         ArchiveVerb::List(arguments) => list::run(global, &arguments),

@@ -28,7 +28,6 @@ pub(super) struct ReasonArgument {
 /// The source of data keys of one command.
 pub(super) struct Reading<'a> {
     client: &'a Client,
-    /// Without count and period.
     common: ArchiveRead,
     by_device: HashMap<String, ArchiveRead>,
 }

@@ -225,7 +225,6 @@ impl SignaturesView {
     }
 }
 
-/// Something that failed.
 #[derive(Serialize)]
 struct FindingView {
     /// Null for a place that could not be read.

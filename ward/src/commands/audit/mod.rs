@@ -71,7 +71,6 @@ pub(crate) struct ExportArguments {
     pub(crate) files: Vec<PathBuf>,
 }
 
-/// Runs a verb.
 pub(crate) fn run(global: &GlobalOptions, verb: AuditVerb) -> Result<(), Failure> {
     match verb {
         AuditVerb::Tail(arguments) => call_kms(global, tail::run(global, arguments)),

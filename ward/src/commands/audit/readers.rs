@@ -196,7 +196,6 @@ fn merged(mut calls: Vec<ReadingView>) -> Vec<ReadingView> {
     readings
 }
 
-/// The answer, as shown.
 #[derive(Serialize)]
 struct ReadersView {
     resource: String,

@@ -113,7 +113,6 @@ impl Tail {
         }
     }
 
-    /// What was recorded since.
     async fn next(&mut self) -> Result<Lines, Failure> {
         let mut lines = Vec::new();
         // Queried before the file is read: a file that is created later is read next time.
@@ -164,7 +163,6 @@ fn position(files: &[AuditFile], mut back_bytes: u64) -> (String, u64) {
     (first.unwrap_or_default(), 0)
 }
 
-/// A record, as shown.
 struct Shown {
     time: String,
     json: Value,

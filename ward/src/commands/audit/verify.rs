@@ -124,7 +124,6 @@ struct VerdictView {
     not_in_this_evidence: Vec<u64>,
 }
 
-/// A log, as shown.
 #[derive(Serialize)]
 struct LogView {
     node: String,
@@ -144,7 +143,6 @@ struct LogView {
     findings: Vec<FindingView>,
 }
 
-/// A finding, as shown.
 #[derive(Serialize)]
 struct FindingView {
     file: String,

@@ -77,7 +77,6 @@ fn warn_of_hidden_files(target: &TargetSettings) {
     }
 }
 
-/// What was copied.
 #[derive(Serialize)]
 struct DownloadView {
     out: PathBuf,

@@ -39,7 +39,6 @@ impl NewFile {
         })
     }
 
-    /// Appends.
     pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
         let written = self.file.write_all(bytes);
         written.map_err(|error| cannot_write(&self.path, &error))

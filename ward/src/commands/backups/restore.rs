@@ -137,7 +137,6 @@ fn secret_on_this_host(
     })
 }
 
-/// What was restored.
 #[derive(Serialize)]
 struct RestoredView {
     #[serde(flatten)]

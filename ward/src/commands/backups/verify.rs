@@ -160,7 +160,6 @@ struct VerifiedView {
     status: Status,
     /// Whether the cluster has recorded the verification.
     recorded: bool,
-    /// Why it has not.
     not_recorded: Option<String>,
 }
 

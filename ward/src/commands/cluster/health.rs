@@ -9,11 +9,9 @@ use kms_client::model::{ClusterHealth, NodeStatus};
 /// The health of one node.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// Nothing is wrong.
     Healthy,
     /// It reports no problem of its own, and no leader confirms that it takes part.
     NoLeader,
-    /// It catches up.
     CatchingUp,
     /// It has caught up for the first time, and votes after the second.
     CaughtUp(Duration, Duration),

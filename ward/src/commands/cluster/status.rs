@@ -23,7 +23,6 @@ pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
     print(global.format(), &StatusView::new(report, &names))
 }
 
-/// The cluster, as shown.
 #[derive(Serialize)]
 struct StatusView {
     cluster_id: String,
@@ -61,12 +60,10 @@ struct StatusView {
     summary: String,
 }
 
-/// A node, as shown.
 #[derive(Serialize)]
 struct NodeView {
     /// The N of `node-N`; null for the former membership of a node that joined again.
     id: Option<u64>,
-    /// Its member id.
     node_id: u64,
     address: String,
     role: &'static str,
@@ -92,7 +89,6 @@ struct NodeView {
     state: String,
 }
 
-/// A gateway, as shown.
 #[derive(Serialize)]
 struct GatewayView {
     id: String,

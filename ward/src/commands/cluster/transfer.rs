@@ -10,7 +10,6 @@ use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
 
-/// Lets another node lead.
 pub(crate) async fn run(global: &GlobalOptions, whom: TransferArguments) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;
     let to = whom.to.map(|number| names.id_of(number)).transpose()?;

@@ -37,7 +37,6 @@ enum StreamName {
     Audit,
 }
 
-/// Prints records.
 struct Printer {
     format: Format,
     is_quoted: bool,

@@ -14,7 +14,6 @@ use crate::output::{Output, print};
 use crate::text::{Table, grouped, size};
 use crate::time::local;
 
-/// Prints the status.
 pub(super) async fn run(
     global: &GlobalOptions,
     collector: &CollectorClient,

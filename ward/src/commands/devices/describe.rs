@@ -90,7 +90,6 @@ impl Output for Description {
     }
 }
 
-/// What the cluster knows.
 fn declared(view: &ContainmentView) -> String {
     let mut text = view.report.text();
     for warning in &view.warnings {

@@ -110,7 +110,6 @@ fn several(global: &GlobalOptions, outcomes: Vec<(String, Outcome)>) -> Result<(
 #[serde(transparent)]
 struct OutcomeList(Vec<OutcomeView>);
 
-/// An outcome, as shown.
 #[derive(Serialize)]
 struct OutcomeView {
     #[serde(flatten)]

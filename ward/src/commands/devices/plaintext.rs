@@ -18,7 +18,6 @@ use crate::error::Failure;
 use crate::output::{Output, print_note};
 use crate::text::time;
 
-/// An order, as shown.
 #[derive(Serialize)]
 pub(super) struct PlainView {
     device_id: String,

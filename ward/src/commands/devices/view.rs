@@ -116,7 +116,6 @@ fn lines(rows: impl Iterator<Item = (&'static str, String)>) -> String {
         .collect()
 }
 
-/// A device, as shown.
 #[derive(Serialize)]
 pub(super) struct DeviceView {
     pub(crate) device_id: String,
@@ -131,7 +130,6 @@ pub(super) struct DeviceView {
     enrolled: String,
     #[serde(skip)]
     pub(crate) enrolled_ms: u64,
-    /// Where it is reported.
     #[serde(flatten)]
     pub(crate) inventory: Option<Inventory>,
     offline_allowance_s: u64,
@@ -141,10 +139,8 @@ pub(super) struct DeviceView {
     #[serde(skip)]
     pub(crate) plain_until_ms: Option<u64>,
     pub(crate) containment: Containment,
-    /// Where it was read.
     #[serde(flatten)]
     document: Option<DocumentView>,
-    /// Where it was read.
     #[serde(flatten)]
     activity: Option<ActivityView>,
 }

@@ -39,7 +39,6 @@ pub(crate) struct RulesArguments {
     mirror: Vec<String>,
 }
 
-/// Runs a verb.
 pub(crate) fn run(global: &GlobalOptions, verb: DiscoveryVerb) -> Result<(), Failure> {
     match verb {
         DiscoveryVerb::List(arguments) => call_kms(global, list::run(global, &arguments)),

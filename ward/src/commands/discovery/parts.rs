@@ -5,7 +5,6 @@ use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 use encoding_rs::{Decoder, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use flate2::read::MultiGzDecoder;
 
-/// See the module.
 pub(super) struct Parts {
     pub(super) charset: &'static Encoding,
     pub(super) is_gzip: bool,
@@ -18,7 +17,6 @@ pub(super) struct Parts {
     header: Vec<u8>,
 }
 
-/// What one request has.
 pub(super) struct Part {
     pub(super) content: Vec<u8>,
     pub(super) line_offset: u64,

@@ -7,7 +7,6 @@ use serde::Serialize;
 use crate::output::Output;
 use crate::text::{counted, grouped};
 
-/// See the module.
 #[derive(Serialize)]
 pub(super) struct Summary<'a> {
     pub(super) file: String,

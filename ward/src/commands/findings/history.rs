@@ -32,7 +32,6 @@ pub(crate) struct HistoryArguments {
     limit: u32,
 }
 
-/// Prints the latest changes.
 pub(super) async fn run(
     collector: &Findings,
     format: Format,

@@ -51,7 +51,6 @@ pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
     )
 }
 
-/// Lists the gateway's flows.
 pub(crate) fn flows(config: &Path, format: Format) -> Result<(), Failure> {
     print(format, &FlowList(flows_of(config)?))
 }
@@ -344,7 +343,6 @@ impl Output for FlowList {
     }
 }
 
-/// What differs, as shown.
 #[derive(Serialize)]
 #[serde(transparent)]
 struct ChangeList(ConfigDiff);

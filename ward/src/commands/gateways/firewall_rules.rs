@@ -12,7 +12,6 @@ use crate::error::Failure;
 use crate::host::firewall::{Loader, recording_script};
 use crate::output::{Format, Output, line, print};
 
-/// Does what was typed.
 pub(crate) fn run(arguments: &RulesArguments, format: Format) -> Result<(), Failure> {
     let file = load(&arguments.config)?.meant;
     let mut loader = Loader::new(&file, arguments.save.clone());

@@ -8,7 +8,6 @@ use crate::commands::confirm;
 use crate::error::Failure;
 use crate::output::print_note;
 
-/// Revokes a gateway permanently.
 pub(crate) async fn run(
     global: &GlobalOptions,
     arguments: &RevokeGatewayArguments,

@@ -117,7 +117,6 @@ pub(super) const SIMILAR_COMMANDS: [&str; 5] = [
     "import load upload",
 ];
 
-/// The same for options.
 pub(super) const SIMILAR_OPTIONS: [&str; 15] = [
     "from last since after start begin",
     "to until before end",

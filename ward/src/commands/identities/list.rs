@@ -83,13 +83,11 @@ fn kind_or_role() -> PossibleValuesParser {
     PossibleValuesParser::new(["operator", "app", "gateway"].into_iter().chain(roles))
 }
 
-/// An identity, as shown.
 #[derive(Serialize)]
 struct IdentityView<'a> {
     identity: String,
     role: &'static str,
     id: &'a str,
-    /// Those of a person.
     roles: &'a [OperatorRole],
     state: &'static str,
     /// Of its newest certificate; null where the cluster has no record of one.

@@ -129,7 +129,6 @@ pub(super) fn role() -> impl TypedValueParser<Value = OperatorRole> {
     PossibleValuesParser::new(OperatorRole::ALL.map(described)).try_map(|name| name.parse())
 }
 
-/// Roles in one line.
 pub(super) fn roles_text(roles: &[OperatorRole]) -> String {
     Vec::from_iter(roles.iter().map(|role| role.as_str())).join(", ")
 }

@@ -151,7 +151,6 @@ fn no_authority() -> Failure {
     Failure::new(Reason::INTERNAL, "the new cluster has no authority")
 }
 
-/// What was made.
 #[derive(Serialize)]
 pub(crate) struct FirstNodeView {
     cluster_id: String,
@@ -161,12 +160,10 @@ pub(crate) struct FirstNodeView {
     /// Null for a restored node without a seal file.
     seal: Option<PathBuf>,
     pub(crate) operator: PathBuf,
-    /// For clients.
     pub(crate) address: String,
 }
 
 impl FirstNodeView {
-    /// What is where.
     pub(crate) fn summary(&self) -> String {
         let (config, operator) = (self.config.display(), self.operator.display());
         let seal = self.seal.as_ref().map(|seal| seal.display().to_string());

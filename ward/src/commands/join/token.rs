@@ -105,7 +105,6 @@ struct TokenView<'a> {
     #[serde(skip)]
     joiner: TokenRole,
     id: Option<String>,
-    /// Those of an operator.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     roles: Vec<OperatorRole>,
     /// Those that name an id which has joined before.

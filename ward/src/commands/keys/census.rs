@@ -27,7 +27,6 @@ pub(super) async fn run(
     )
 }
 
-/// The census, as shown.
 #[derive(Serialize)]
 struct CensusView {
     #[serde(flatten)]

@@ -152,7 +152,6 @@ fn waiting_period(text: &str) -> Result<Duration, &'static str> {
     crate::duration::read(text, "smhd", Duration::MAX).ok_or("write a number of days, 7d to 30d")
 }
 
-/// A destruction, as shown.
 #[derive(Serialize)]
 struct DestructionView {
     #[serde(flatten)]

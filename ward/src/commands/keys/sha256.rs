@@ -2,7 +2,6 @@
 
 use std::str::FromStr;
 
-/// A digest.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sha256(pub(crate) [u8; 32]);
 

@@ -36,7 +36,6 @@ pub(crate) enum PatchVerb {
     Import(ImportArguments),
 }
 
-/// Runs a verb.
 pub(crate) async fn run(global: &GlobalOptions, verb: PatchVerb) -> Result<(), Failure> {
     let (client, format) = (client(global)?, global.format());
     match verb {

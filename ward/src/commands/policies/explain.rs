@@ -66,7 +66,6 @@ pub(super) fn draft(arguments: DraftArguments) -> Result<Option<(String, String)
         .transpose()
 }
 
-/// A decision, as shown.
 #[derive(Serialize)]
 struct DecisionView {
     allowed: bool,
@@ -88,7 +87,6 @@ impl From<Decision> for DecisionView {
     }
 }
 
-/// What a ruling means.
 pub(super) fn because(ruling: DecisionOutcome) -> &'static str {
     match ruling {
         DecisionOutcome::Allowed => "a policy permits it, and none forbids it",

@@ -54,7 +54,6 @@ pub(super) async fn run(global: &GlobalOptions, arguments: TestArguments) -> Res
     }
 }
 
-/// A file of cases.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Cases {

@@ -42,7 +42,6 @@ impl Field {
         [Self::Profile].into_iter().chain(rules).chain(numbers)
     }
 
-    /// All of them.
     pub(super) fn all() -> impl Iterator<Item = Self> {
         Self::MAIN.into_iter().chain(Self::options())
     }
@@ -172,7 +171,6 @@ impl fmt::Display for Difference {
     }
 }
 
-/// Differences in one line.
 pub(super) fn joined(differences: &[Difference]) -> String {
     let texts: Vec<_> = differences.iter().map(ToString::to_string).collect();
     texts.join("; ")

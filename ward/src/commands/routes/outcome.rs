@@ -21,7 +21,6 @@ pub(super) enum Entry {
     Service(Service),
 }
 
-/// What happens to it.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Action {
@@ -66,7 +65,6 @@ impl Edit {
         Self::put(Entry::Service(after), differences)
     }
 
-    /// Removes an entry.
     pub(super) fn removal(entry: Entry) -> Self {
         Self {
             result: Action::Removed,

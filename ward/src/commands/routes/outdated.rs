@@ -14,7 +14,6 @@ pub(super) type Progress = BTreeMap<String, RouteProgress>;
 /// By the latest reports of the gateways.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct OutdatedConnections {
-    /// How many are open.
     pub(super) open: u64,
     /// How many this command has ended.
     pub(super) ended: u64,

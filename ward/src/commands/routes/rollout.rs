@@ -140,7 +140,6 @@ impl Change<'_> {
         Ok(rollout)
     }
 
-    /// Of all its entries.
     fn names(&self) -> BTreeSet<EntryName> {
         let others = self.changes.remove.iter().chain(&self.unchanged);
         self.stored().chain(others.cloned()).collect()

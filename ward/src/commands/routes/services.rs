@@ -212,7 +212,6 @@ impl ServiceOptions {
     }
 }
 
-/// A service, as shown.
 #[derive(Serialize)]
 struct ServiceView<'a> {
     #[serde(flatten)]

@@ -68,7 +68,6 @@ pub(super) async fn prove(
     finish_proof(global, client, &before, proved.seal, arguments.options).await
 }
 
-/// Removes a seal.
 pub(super) async fn remove(
     global: &GlobalOptions,
     client: &Client,

@@ -16,7 +16,6 @@ pub(super) async fn seal(global: &GlobalOptions, client: &Client) -> Result<(), 
     print(global.format(), &ManualSealView { sealed_by_hand })
 }
 
-/// Undoes that.
 pub(super) async fn unseal(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
     client.unseal_cluster().await?;
     let sealed_by_hand = false;

@@ -28,7 +28,6 @@ pub(super) fn description(seal: &Seal) -> String {
     }
 }
 
-/// The seals, as shown.
 #[derive(Serialize)]
 struct SealsView {
     #[serde(flatten)]

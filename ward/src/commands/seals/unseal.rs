@@ -57,7 +57,6 @@ pub(crate) fn with_share(
     print(global.format(), &view)
 }
 
-/// How far unsealing is.
 #[derive(Serialize)]
 struct ProgressView {
     collector: u64,

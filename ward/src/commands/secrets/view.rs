@@ -11,7 +11,6 @@ use crate::output::Output;
 use crate::text::{Table, time};
 use crate::time::local;
 
-/// A secret.
 #[derive(Serialize)]
 pub(super) struct SecretView {
     name: String,

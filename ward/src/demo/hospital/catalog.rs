@@ -3,14 +3,11 @@
 
 use serde_json::{Value, json};
 
-/// What a device sends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Traffic {
-    /// Observations in HL7.
     Observations,
     /// The same, on a route that permits only admissions.
     RefusedObservations,
-    /// Images in DICOM.
     Images,
     /// A login to an FTP server.
     Login,

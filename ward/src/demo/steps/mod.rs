@@ -24,14 +24,10 @@ use super::stack::{Home, Up, reserve_port};
 use super::tap::Tap;
 use crate::error::Failure;
 
-/// The monitor's id.
 const MONITOR: &str = "monitor-3w";
-/// The other device's.
 const SCANNER: &str = "scanner-2";
-/// The monitor's key.
 const MONITOR_KEY: &str = "device/monitor-3w";
 
-/// Everybody the story needs.
 pub(super) struct DemoStack<'a> {
     home: &'a Home,
     tap: Tap,
@@ -39,7 +35,6 @@ pub(super) struct DemoStack<'a> {
     /// Where the monitor connects: the edge, though it does not know.
     monitor_port: SocketAddr,
     pacs: Pacs,
-    /// Where the scanner connects.
     scanner_port: SocketAddr,
     /// For the edge, which binds both.
     _reserved_ports: [ReservedPort; 2],
@@ -69,7 +64,6 @@ impl<'a> DemoStack<'a> {
         })
     }
 
-    /// Stops what runs.
     pub(super) async fn leave(self) -> Result<(), Failure> {
         match self.up {
             Some(up) => up.stop().await,
@@ -89,13 +83,11 @@ impl<'a> DemoStack<'a> {
         [(MONITOR, self.monitor_port), (SCANNER, self.scanner_port)]
     }
 
-    /// The operator's client.
     pub(super) fn client(&self) -> Result<Client, Failure> {
         Ok(Client::open(self.home.dir().join("operator"))?)
     }
 }
 
-/// Runs all steps.
 pub(super) async fn run(
     narration: &mut Narration,
     stack: &mut DemoStack<'_>,

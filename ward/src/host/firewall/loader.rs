@@ -19,7 +19,6 @@ use super::script::script;
 use crate::error::Failure;
 use crate::output::json;
 
-/// For one gateway.
 pub(crate) struct Loader {
     id: GatewayId,
     state_dir: PathBuf,

@@ -9,7 +9,6 @@ use crate::harness::Stack;
 use crate::routes::{column, json_of, run};
 use crate::typing::{assert_prints, assert_refused};
 
-/// The exported table.
 struct Sheet(Vec<Vec<String>>);
 
 impl Sheet {

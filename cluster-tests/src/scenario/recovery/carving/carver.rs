@@ -1,5 +1,6 @@
-//! Recovers keys from disks and the file seal by docs/reference/formats.md, without the node's code: finds
-//! every sealed record, opens each with every key, and uses what it finds as further keys.
+//! Recovers keys from disks and the file seal by docs/reference/formats.md, without the node's
+//! code: finds every sealed record, opens each with every key, and uses what it finds as further
+//! keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -13,7 +13,6 @@ use std::path::Path;
 use self::rounds::Site;
 use super::Progress;
 
-/// How large it is.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     /// Power cuts, of the operations in turn.
@@ -24,7 +23,6 @@ pub struct Size {
     pub seed: u64,
 }
 
-/// What is interrupted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Operation {
     Save,
@@ -41,9 +39,7 @@ enum Outcome {
     Former,
     /// It was interrupted, and the cluster completed it.
     Resumed,
-    /// It was complete.
     New,
-    /// A check failed.
     Unusable,
 }
 

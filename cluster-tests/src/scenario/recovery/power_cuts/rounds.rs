@@ -54,7 +54,6 @@ impl fmt::Display for Cut {
     }
 }
 
-/// See the module.
 pub(super) struct Site {
     // Before the target's disk, which they use.
     nodes: Nodes,
@@ -73,7 +72,6 @@ pub(super) struct Site {
     shares: Vec<String>,
     /// The newest backup that was saved by hand.
     backup: PathBuf,
-    /// Numbers files and keys.
     serial: usize,
     /// How long the last operation took, if it was not cut.
     time: Duration,

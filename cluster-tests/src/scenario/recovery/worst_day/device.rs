@@ -24,7 +24,6 @@ pub(super) struct Counts {
     pub(super) failed: usize,
     /// When the newest message was sent that was answered.
     pub(super) last_answered: Option<Instant>,
-    /// Failures since then.
     failed_in_a_row: usize,
 }
 

@@ -42,7 +42,6 @@ impl Hospital {
         self.root.join("core-1/archive")
     }
 
-    /// `ward` on a host.
     pub(super) fn program(&self, host: &str) -> PathBuf {
         let path = self.root.join(format!("ward-on-{host}"));
         if path.exists() {

@@ -26,7 +26,6 @@ use crate::network::namespaces::Network;
 use crate::process::tool::{Tool, path_text, refusal};
 use crate::process::{files, wait};
 
-/// How large it is.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     /// Devices that get no order, and as many again that are enrolled after the full backup.

@@ -36,7 +36,6 @@ pub(super) struct Connection {
 pub(super) enum Ending {
     Orderly,
     Reset,
-    /// Nothing, within the timeout.
     Open,
 }
 

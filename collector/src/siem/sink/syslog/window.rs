@@ -47,7 +47,6 @@ impl Window {
         }
     }
 
-    /// Forgets what is unconfirmed.
     pub(super) fn restart(&mut self, is_repeating: bool) {
         (self.unconfirmed, self.of_last_round) = (0, 0);
         if is_repeating {

@@ -68,7 +68,6 @@ fn outcome(protocol: Protocol, allow: &str, stream: &[u8]) -> (usize, Option<Str
     whole
 }
 
-/// All of it passes.
 #[track_caller]
 fn passes(protocol: Protocol, allow: &str, stream: &[u8]) {
     assert_eq!(outcome(protocol, allow, stream), (stream.len(), None));

@@ -36,7 +36,6 @@ fn key_of(id: &str) -> [u8; 32] {
     [id.as_bytes()[0]; 32]
 }
 
-/// What an operator does.
 pub(super) fn by(state: &mut State, operator: &str, command: Command) -> Result<Outcome, Refusal> {
     let guard = Precondition {
         policy_epoch: state.index.counters().policy_epoch,

@@ -124,7 +124,6 @@ impl Cluster {
     }
 }
 
-/// What an auditor finds.
 fn found(rig: &TestArchive, cluster: &Cluster) -> crate::reader::LedgerReport {
     let found = rig.reader().verify_ledger(Some(&cluster.anchored()));
     found.unwrap().expect("the archive has a ledger")

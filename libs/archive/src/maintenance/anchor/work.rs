@@ -37,7 +37,6 @@ pub(super) struct AnchorWorker<K> {
 /// What a check has found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AnchorState {
-    /// The cluster has everything.
     Done,
     /// The ledger does not begin with what the cluster has.
     Diverged,
@@ -211,7 +210,6 @@ fn failed(error: io::Error) -> Error {
 /// Between two checks for new entries.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// After a failure.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 
 /// Only an operator can fix a ledger that diverges, and each check leaves an audit record.

@@ -24,7 +24,6 @@ pub(super) struct SegmentCatalog {
     growing_from: Option<u64>,
 }
 
-/// A closed segment.
 #[derive(Clone, Copy, Debug)]
 struct CatalogEntry {
     bytes: u64,

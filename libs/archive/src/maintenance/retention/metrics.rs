@@ -15,7 +15,6 @@ pub(super) fn used(share: f64) {
     gauge!("ward_archive_capacity_used").set(share);
 }
 
-/// A segment was deleted.
 pub(super) fn deleted(bytes: u64) {
     counter!("ward_archive_deleted_segments_total").increment(1);
     counter!("ward_archive_deleted_bytes_total").increment(bytes);

@@ -431,7 +431,6 @@ const RECOVERY_PAUSE: Duration = Duration::from_millis(20);
 /// Before a segment that could not be read is tried again.
 const ENTRY_PAUSE: Duration = Duration::from_secs(30);
 
-/// After a failed signature.
 const SIGNATURE_PAUSE: Duration = Duration::from_secs(30);
 
 /// Between two searches for expired segments, each of which reads the holds.

@@ -28,7 +28,6 @@ pub(super) fn add(side_car: &SideCar, counts: &mut Counts) -> bool {
     all
 }
 
-/// Subtracts what was added.
 pub(super) fn subtract(side_car: &SideCar, counts: &mut Counts) {
     for under in side_car.keys.iter().filter_map(version_of) {
         if let Some(count) = counts.get_mut(&under) {

@@ -11,7 +11,6 @@ use super::limits::{STEP_KEYS, STEP_SECONDS};
 use super::metrics;
 use crate::kms::{RewrapProgress, RunningRewrap};
 
-/// A job that runs.
 pub(super) struct Job {
     pub(super) request: RunningRewrap,
     /// Versions that the KMS has lost in a restore. Nothing can move their data keys, so the job
@@ -105,7 +104,6 @@ impl Job {
         }
     }
 
-    /// How far it is.
     pub(super) fn progress(&self, left: RemainingKeys, cursor: Option<u64>) -> RewrapProgress {
         let RunningRewrap { key_id, number, .. } = self.request;
         let reason = self.blocked.map(|(reason, _)| reason).or(self.reason);

@@ -15,7 +15,6 @@ use crate::kms::CensusRange;
 use crate::reader::read_side_car;
 use crate::writer::SegmentFolder;
 
-/// The side-cars.
 pub(super) struct WrappedKeyIndex {
     /// None without an archive.
     segments: Option<SegmentFolder>,

@@ -28,7 +28,6 @@ pub(super) enum ReplaceError {
 }
 
 impl ReplaceError {
-    /// The reason for reports.
     pub(super) fn reason(&self) -> Reason {
         match self {
             Self::Disk(error) if sys::file::is_full(error) => Reason::StorageFull,

@@ -16,7 +16,6 @@ use crate::maintenance::kms::Kms;
 
 /// Which data keys of a side-car are to be moved.
 pub(super) struct SelectedKeys {
-    /// Their places, by key.
     pub(super) positions: BTreeMap<KeyId, Vec<usize>>,
     /// Whether there were more than a step may move.
     pub(super) more: bool,

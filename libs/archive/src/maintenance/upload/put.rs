@@ -20,9 +20,7 @@ use crate::reader::{Index, scan};
 /// an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RemoteCopy {
-    /// The store has it.
     Same,
-    /// The store has none.
     Nothing,
     /// The store has one that may be replaced.
     Other,

@@ -37,7 +37,6 @@ pub(super) struct FileStamp {
 /// What is in the store. Written before the first upload, it means that there may be something.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct UploadRecord {
-    /// Which one.
     pub(super) store: String,
     versions: [Option<Version>; 4],
     /// The side-car of the moment when the store had everything; no other file changes. Not

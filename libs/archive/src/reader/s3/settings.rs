@@ -30,7 +30,6 @@ pub struct StoreSettings {
     pub credentials: Option<PathBuf>,
 }
 
-/// The credentials for requests.
 pub(super) struct Credentials {
     pub(super) access_key_id: String,
     pub(super) secret_access_key: String,

@@ -225,7 +225,6 @@ impl DataKeySource for TestKeys {
 }
 
 impl TestArchive {
-    /// Starts an archive.
     pub(crate) fn start() -> Self {
         Self::start_with(|_| {})
     }

@@ -17,7 +17,6 @@ use super::figures::Report;
 use super::limits::NAME_CHARS_MAX;
 
 impl Report {
-    /// The report in sentences.
     #[must_use]
     pub fn document(&self) -> Document {
         let board = match &*self.organization {

@@ -15,7 +15,6 @@ use crate::limits::DAY_MS;
 use crate::report::limits::ENDING_DAYS;
 use crate::report::sources::Sources;
 
-/// Decisions by their outcome.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(crate) struct DecisionCounts {
     pub(crate) accepted: u64,

@@ -49,7 +49,6 @@ pub(super) struct Today {
     pub(super) encryption: Encryption,
     /// Without questions.
     pub(super) open_findings: u64,
-    /// The first of them.
     pub(super) worst: Vec<Weakness>,
     /// Of the devices that an advisory affects, open or accepted.
     pub(super) patches: PatchCounts,

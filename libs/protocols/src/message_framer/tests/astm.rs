@@ -252,7 +252,6 @@ const ETX: u8 = 0x03;
 const ETB: u8 = 0x17;
 const ACK: u8 = 0x06;
 
-/// For streams of anything.
 pub(super) const PARTS: &[&[u8]] = &[
     b"\x05",
     b"\x06",

@@ -427,7 +427,6 @@ const ACCEPTED_IN_LINES: &[u8] =
     b"\x0bMSH|^~\\&|EHR|HOSP|MON|ICU|20261124120001||ACK^R01|A1|P|2.5\r\n\
     MSA|AA|C1\r\n\x1c\r";
 
-/// For streams of anything.
 pub(super) const PARTS: &[&[u8]] = &[
     RESULT,
     ACCEPTED,

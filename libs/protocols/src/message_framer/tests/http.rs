@@ -305,7 +305,6 @@ const CHUNKED_POST: &[u8] = b"POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n
 const CHUNKED: &[u8] = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: A\r\n\r\n\
     7;a=b\r\n0\r\n\r\n\r\n\r\nA \r\n0123456789\r\n0\r\nA: b\r\n\r\n";
 
-/// For streams of anything.
 pub(super) const PARTS: &[&[u8]] = &[
     GET,
     OK,

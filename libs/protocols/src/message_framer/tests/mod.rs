@@ -88,7 +88,6 @@ fn add(
 /// Both directions of a flow, as the archive shows them.
 struct Talk {
     observers: [MessageFramer; 2],
-    /// What waits for more.
     unread: [Vec<u8>; 2],
     objects: [Vec<(Object, MessageLabels)>; 2],
 }
@@ -160,7 +159,6 @@ impl Talk {
         }
     }
 
-    /// Ward loses bytes.
     fn loses(&mut self, side: usize) {
         self.finish_unread(side);
         let end = self.observers[side].resynchronize();

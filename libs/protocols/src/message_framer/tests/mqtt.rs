@@ -196,7 +196,6 @@ const PUBACK: &[u8] = b"\x40\x02\0\x0a";
 const PINGRESP: &[u8] = b"\xd0\0";
 const DISCONNECT: &[u8] = b"\xe0\0";
 
-/// For streams of anything.
 pub(super) const PARTS: &[&[u8]] = &[
     CONNECT,
     CONNACK,

@@ -14,7 +14,6 @@ enum Event {
     Pauses,
     /// An answer waits for the commit of what was sent.
     IsNeeded,
-    /// Ward loses bytes.
     Loses,
 }
 

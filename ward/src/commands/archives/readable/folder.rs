@@ -49,7 +49,6 @@ impl NewFolder {
         created.map_err(|error| unwritable(&path, &error))
     }
 
-    /// Writes a new file.
     pub(super) fn write(
         &mut self,
         name: &str,

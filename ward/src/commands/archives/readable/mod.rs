@@ -86,7 +86,6 @@ pub(super) async fn run(
     })
 }
 
-/// An export under way.
 struct Export<'a> {
     folder: NewFolder,
     decryptor: Decryptor<'a>,

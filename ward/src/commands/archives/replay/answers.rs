@@ -42,7 +42,6 @@ pub(super) enum Outstanding {
     Required,
 }
 
-/// How a connection ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ending {
     /// The replay closed it, and no error followed.

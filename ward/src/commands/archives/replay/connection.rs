@@ -12,14 +12,12 @@ use super::ReplayArguments;
 use super::tls::TlsClient;
 use crate::error::{Failure, Reason};
 
-/// Where a replay goes.
 pub(super) struct Receiver {
     address: HostPort,
     tls: Option<TlsClient>,
     pub(super) timeout: Duration,
 }
 
-/// An open connection.
 pub(super) struct Connection {
     stream: Box<dyn Stream>,
     timeout: Duration,

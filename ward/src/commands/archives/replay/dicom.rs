@@ -167,7 +167,6 @@ impl OpenAssociation {
         }
     }
 
-    /// Waits for a C-STORE-RSP.
     async fn response(&mut self) -> Result<DimseMessage, Failure> {
         let mut pdus = Vec::new();
         while pdus.len() <= RESPONSE_BYTES_MAX {

@@ -17,7 +17,6 @@ pub(super) enum Outcome {
     Unanswered,
     /// The same, and the receiver then reset the connection: it may not have read the message.
     Reset,
-    /// It was not sent.
     LeftOut(Omission),
 }
 

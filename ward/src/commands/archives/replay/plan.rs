@@ -113,7 +113,6 @@ fn omission(
     }
 }
 
-/// The plan, as shown.
 #[derive(Default, Serialize)]
 pub(super) struct PlanView {
     device: String,

@@ -308,7 +308,6 @@ impl AnswerLog<'_> {
     }
 }
 
-/// An answer, as shown.
 #[derive(Serialize)]
 struct AnswerView<'a> {
     number: usize,

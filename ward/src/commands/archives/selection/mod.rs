@@ -93,7 +93,6 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Lists what `query` selects.
     pub(super) fn read(archive: &Archive, query: &Query) -> Result<Self, Failure> {
         let (mut objects, mut damage) = (Vec::new(), Vec::new());
         let (mut kinds, of_any_kind) = KindFilter::split(query);

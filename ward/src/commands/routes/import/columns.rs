@@ -18,7 +18,6 @@ pub(super) struct Columns {
     pub(super) ignored: Vec<String>,
 }
 
-/// What a row says.
 pub(super) struct ParsedRow {
     /// Fields that are missing or wrong are empty.
     pub(super) route: Route,
@@ -33,7 +32,6 @@ impl Columns {
         name == UPSTREAM || Field::all().any(|field| field.to_string() == name)
     }
 
-    /// Reads a header.
     pub(super) fn of(header: &Row) -> Result<Self, String> {
         let names: Vec<_> = header.cells.iter().map(|it| column_name(it)).collect();
         let line = header.line;

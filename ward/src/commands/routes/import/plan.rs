@@ -39,7 +39,6 @@ pub(super) enum Comparison {
 }
 
 impl Plan {
-    /// Plans all rows.
     pub(super) fn new(list: &RouteList, columns: &Columns, rows: &[Row]) -> Self {
         let mut plan = Self::default();
         let mut parsed: Vec<_> = rows.iter().map(|it| (it.line, columns.parse(it))).collect();

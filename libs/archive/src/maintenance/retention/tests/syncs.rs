@@ -3,7 +3,6 @@
 
 use super::*;
 
-/// Closes one more segment.
 fn archive_more(rig: &TestArchive) {
     rig.keys.renew();
     let mut flow = rig.open_of("ct-2", Protocol::Hl7);

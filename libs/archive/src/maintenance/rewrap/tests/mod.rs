@@ -48,7 +48,6 @@ struct Script {
     moved: usize,
     /// The gateway stops once so many were moved.
     stop_after: Option<usize>,
-    /// Whether reports fail.
     unavailable: bool,
     cluster_generation: Generation,
     /// That of its last answer to a report.

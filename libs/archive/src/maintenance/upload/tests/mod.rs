@@ -50,7 +50,6 @@ type Script = Box<dyn FnMut(&str) -> Answer + Send>;
 /// Decides whether the store answers reads.
 type Reads = Box<dyn FnMut() -> bool + Send>;
 
-/// A store in memory.
 struct Memory {
     url: &'static str,
     files: Mutex<BTreeMap<String, Vec<u8>>>,
