@@ -10,7 +10,6 @@ mod config;
 mod discovery;
 mod equipment;
 mod feeds;
-mod findings;
 mod fingerprint;
 mod ingest;
 mod limits;

@@ -59,13 +59,9 @@ pub(crate) const DECLARATIONS_PAUSE_MIN: Duration = Duration::from_secs(3);
 /// Rules are evaluated this often even if no input has changed.
 pub(crate) const EVALUATION_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) const EVALUATION_PAUSE_MIN: Duration = Duration::from_secs(1);
-/// Findings on devices, with those that were resolved within a year.
-pub(crate) const OCCURRENCES_MAX: usize = 200_000;
 pub(crate) const CHANGES_PAGE_MAX: u32 = 5_000;
 pub(crate) const CHANGES_PAGE_BYTES_MAX: usize = 16 << 20;
 
-/// The registered ports of DICOM and HL7.
-pub(crate) const MEDICAL_PORTS: [u16; 5] = [104, 2575, 2761, 2762, 11112];
 
 // What one record may contain.
 
@@ -90,17 +86,10 @@ pub(crate) const DUPLICATES_SHOWN_MAX: usize = 8;
 // Hosts that do not pass Ward.
 
 pub(crate) const HOSTS_MAX: usize = 20_000;
-pub(crate) const HOST_PEERS_MAX: usize = 32;
-pub(crate) const HOST_PORTS_MAX: usize = 64;
-pub(crate) const HOST_ALERTS_MAX: usize = 32;
 pub(crate) const ALERT_CVES_MAX: usize = 4;
 pub(crate) const ALERT_TEXT_BYTES_MAX: usize = 128;
-/// An alert of a log counts for this long after the import that last advanced it.
-pub(crate) const ALERT_CURRENT_MS: u64 = 30 * DAY_MS;
 /// The ports and alerts of all hosts in one list.
 pub(crate) const LISTED_ALERTS_BYTES_MAX: usize = 24 << 20;
-/// A longer time in which a tool does not see a host ends the period in which it watches it.
-pub(crate) const LOG_PAUSE_MAX_MS: u64 = 7 * DAY_MS;
 /// Ranges of ports in one scan, and results of scripts for one host.
 pub(crate) const SCAN_RANGES_MAX: usize = 4_096;
 pub(crate) const SCAN_SCRIPTS_MAX: usize = 256;
@@ -141,12 +130,6 @@ pub(crate) const OUTAGE_MS: u64 = 10 * MINUTE_MS;
 pub(crate) const MOVE_OVERLAP_MS: u64 = MINUTE_MS;
 /// The former edge logs its last counters within this time after a move.
 pub(crate) const MOVE_COUNTERS_MS: u64 = 2 * HOUR_MS;
-/// Gateways repeat each day what a device still states.
-pub(crate) const FACT_IN_USE_MS: u64 = 2 * DAY_MS;
-/// A route, port, peer or certificate without traffic for this long is no longer in use.
-pub(crate) const UNUSED_MS: u64 = 30 * DAY_MS;
-/// A password ends when its conversation is active for so much longer without it.
-pub(crate) const PASSWORD_UNUSED_MS: u64 = DAY_MS;
 /// Between two events about the same lasting condition.
 pub(crate) const REPEATED_EVENT_MS: u64 = HOUR_MS;
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(2);

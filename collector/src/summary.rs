@@ -5,7 +5,8 @@ use std::collections::{HashMap, HashSet};
 use collector_api::{fact, v1};
 
 use crate::cluster::view::ClusterView;
-use crate::limits::{DUPLICATES_SHOWN_MAX, LOOP_ENDED_MS, UNUSED_MS};
+use crate::limits::{DUPLICATES_SHOWN_MAX, LOOP_ENDED_MS};
+use findings::limits::UNUSED_MS;
 use crate::model::{Conversation, Device, Observations};
 use crate::vendors::Vendors;
 use crate::{equipment, fingerprint, silent};

@@ -18,7 +18,8 @@ use super::routed::Routed;
 use super::scope::ForeignHosts;
 use crate::cluster::view::ClusterView;
 use crate::limits::{HOSTS_MAX, IMPORT_SCANS_MAX, NETWORKS_MAX};
-use crate::model::{Changes, Host, Observations, Retests, Scan, Sighting, Source, is_private};
+use crate::model::{Changes, Observations};
+use findings::host::{Host, Retests, Scan, Sighting, Source, is_private};
 
 /// What decides which parts of a file are stored.
 #[derive(Default)]

@@ -10,7 +10,8 @@ use super::matching::{self, Confidence, Matcher};
 use super::routed::Routed;
 use crate::cluster::view::ClusterView;
 use crate::limits::LISTED_ALERTS_BYTES_MAX;
-use crate::model::{Host, Observations, Peer, Port, Source};
+use crate::model::Observations;
+use findings::host::{Host, Peer, Port, Source};
 use crate::vendors::Vendors;
 
 /// The hosts by address, without the traffic that passes Ward and without servers and gateways.

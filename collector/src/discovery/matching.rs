@@ -10,7 +10,8 @@ use collector_api::fact;
 
 use crate::cluster::view::ClusterView;
 use crate::limits::{ADDRESS_MATCH_MS, ROUTER_ADDRESSES_MIN};
-use crate::model::{Host, Observations};
+use crate::model::Observations;
+use findings::host::Host;
 
 /// What an enrolled device can be recognised by.
 #[derive(Debug, Default)]

@@ -8,6 +8,8 @@ pub(crate) mod list;
 mod matching;
 mod routed;
 pub(crate) mod scope;
-pub(crate) mod stored;
+pub(crate) mod evidence;
+#[cfg(test)]
+mod resolution_tests;
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use collector_api::fact;
 
-use crate::model::{Observations, Peer};
+use crate::model::Observations;
+use findings::host::Peer;
 
 #[derive(Default)]
 pub(super) struct Routed {

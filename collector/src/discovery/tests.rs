@@ -4,8 +4,10 @@ use collector_api::v1::{self, ImportSightingsRequest};
 
 use super::import::{Import, Known};
 use crate::cluster::view::ClusterView;
-use crate::limits::{DAY_MS, HOST_ALERTS_MAX};
-use crate::model::{Changes, Host, Observations};
+use crate::limits::DAY_MS;
+use findings::limits::HOST_ALERTS_MAX;
+use crate::model::{Changes, Observations};
+use findings::host::Host;
 use crate::vendors::Vendors;
 
 /// The hosts of a collector, and its clock.

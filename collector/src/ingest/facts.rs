@@ -5,9 +5,8 @@ use collector_api::{event, fact};
 use kms_client::model::GatewayRole;
 
 use super::{Ignored, Ingest, validate};
-use crate::limits::{
-    CERTIFICATES_PER_USAGE_MAX, COUNT_MAX, FACT_IN_USE_MS, FACT_NAMES_MAX, FACT_VALUES_MAX,
-};
+use crate::limits::{CERTIFICATES_PER_USAGE_MAX, COUNT_MAX, FACT_NAMES_MAX, FACT_VALUES_MAX};
+use findings::limits::FACT_IN_USE_MS;
 use crate::model::Device;
 use crate::{equipment, fingerprint};
 

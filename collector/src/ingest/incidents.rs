@@ -10,7 +10,7 @@ use kms_client::model::GatewayRole;
 use super::{Ignored, Ingest, validate};
 use crate::discovery::scope::ForeignHosts;
 use crate::limits::{COUNT_MAX, NETWORKS_MAX};
-use crate::model::{Host, Sighting, Source, Transport};
+use findings::host::{Host, Sighting, Source, Transport};
 
 impl Ingest<'_> {
     /// Stores refusals, also those of a source that is no device.

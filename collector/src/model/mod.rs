@@ -4,36 +4,23 @@
 //! only then are they applied; so a failed write leaves no trace.
 
 mod active_hours;
-mod alert;
 pub(crate) mod answers;
 mod device;
 mod feed;
-mod host;
 mod passwords;
-mod peer;
-mod port;
 mod reporter;
-mod scan;
-mod sighting;
-mod watched;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
 
 pub(crate) use active_hours::ActiveHours;
-pub(crate) use alert::Alert;
 use collector_api::v1::Event;
+use findings::host::Host;
 pub(crate) use device::{Conversation, Device, Traffic};
 pub(crate) use feed::{
     Feed, FeedAddress, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, Validators,
 };
-pub(crate) use host::Host;
-pub(crate) use peer::{Peer, is_network_service, is_private, port_class};
-pub(crate) use port::{Port, Transport};
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
-pub(crate) use scan::{Retests, Scan, ScanOptions};
-pub(crate) use sighting::{Sighting, Source};
-pub(crate) use watched::Watched;
 
 use crate::limits::{HOSTS_MAX, HOUR_MS};
 

@@ -3,7 +3,7 @@
 use collector_api::v1::ObservedPassword;
 use serde::{Deserialize, Serialize};
 
-use crate::limits::{FACT_IN_USE_MS, PASSWORD_UNUSED_MS};
+use findings::limits::{FACT_IN_USE_MS, PASSWORD_UNUSED_MS};
 
 /// The mechanisms in use, by name; bounded by the set of names. Stored as JSON under these names.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -15,16 +15,10 @@ use super::{Collector, locked};
 use crate::cluster::declarations::Declarations;
 use crate::cluster::refusals::{REFUSALS_POLL, Refusals};
 use crate::discovery;
-use crate::discovery::stored::StoredHosts;
-use crate::findings::evaluate::evaluate;
-use crate::findings::identities::Identities;
-use crate::findings::register::Register;
-use crate::findings::rule::Input;
-use crate::findings::{list, refused, totals};
-use crate::limits::{
-    DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN,
-    OCCURRENCES_MAX,
-};
+use crate::discovery::evidence::stored_hosts;
+use findings::evaluation::{Identities, Input, Register, evaluate, list, refused, totals};
+use crate::limits::{DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN};
+use findings::limits::OCCURRENCES_MAX;
 use crate::summary::Summaries;
 
 /// The findings, and what they are evaluated from.
@@ -163,7 +157,7 @@ impl Collector {
             ));
         }
         v1::ListFindingsResponse {
-            findings: list::list(&register, request),
+            findings: list(&register, request),
             totals: Some(register.totals.clone()),
             now_ms,
             evaluated_ms: register.totals.time_ms,
@@ -249,7 +243,7 @@ impl Collector {
             status,
             ..Observed::default()
         };
-        let hosts = StoredHosts::of(&observations, &view, &declarations.declared.devices);
+        let hosts = stored_hosts(&observations, &view, &declarations.declared.devices);
         drop(observations);
         let reported = self.evaluator.refusals.latest();
         let (patches, clock) = (&declarations.patches, self.clock.read());

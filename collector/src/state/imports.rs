@@ -16,7 +16,7 @@ use crate::discovery::formats::{Format, is_kernel_sets};
 use crate::discovery::import::{Entries, Import, Known};
 use crate::discovery::list::identify;
 use crate::discovery::scope::ForeignHosts;
-use crate::findings::{resolution, rules};
+use findings::evaluation::{retests, rules};
 use crate::model::Changes;
 
 impl Collector {
@@ -86,7 +86,7 @@ impl Collector {
             Format::Suricata => rules::OF_SURICATA,
         });
         let rules = rules.copied().collect();
-        let retests = resolution::retests(&self.evaluator.register());
+        let retests = retests(&self.evaluator.register());
         let mut writer = self.writer();
         let observations = self.observations();
         let mut changes = Changes::to(&observations);

@@ -10,7 +10,7 @@ use rusqlite::{OptionalExtension, Row, Transaction, params, params_from_iter};
 
 use super::sql::{int, message, uint};
 use super::{Reader, Store};
-use crate::findings::register::{Register, Update};
+use findings::evaluation::{Register, Update};
 use crate::limits::{CHANGES_PAGE_BYTES_MAX, CHANGES_PAGE_MAX, DAY_MS, EVENTS_PAGE_DEFAULT};
 
 impl Store {

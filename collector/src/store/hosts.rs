@@ -7,7 +7,8 @@ use rusqlite::types::Type;
 use rusqlite::{Error, Transaction, params};
 
 use super::sql::{from_json, json};
-use crate::model::{Changes, Host};
+use crate::model::Changes;
+use findings::host::Host;
 
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<IpAddr, Host>> {
     let mut select = transaction.prepare("SELECT address, host FROM hosts")?;

@@ -1,12 +1,15 @@
-//! What people do with findings.
+//! Findings: what should not be so, and what people do about it.
 //!
-//! The collector detects findings and serves them through [`Findings`]. A person's [`Decision`] and
-//! the state of a [`patch`] are documents in the cluster, which the collector reads and applies.
+//! [`evaluation`] detects findings on the inventory and on each [`host`]; the collector runs it,
+//! stores the result and serves it through [`Findings`]. A person's [`Decision`] and the state of a
+//! [`patch`] are documents in the cluster, which the next evaluation applies.
 
 mod client;
 mod decide;
 mod decision;
 mod documents;
+pub mod evaluation;
+pub mod host;
 mod in_force;
 pub mod limits;
 pub mod patch;

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::sink::{Format, Sink};
 use super::values::{first_line, unicast_mac};
 use crate::discovery::account::Omission;
-use crate::model::{Sighting, Source, Transport};
+use findings::host::{Sighting, Source, Transport};
 
 #[derive(Deserialize)]
 struct Listing {

@@ -10,8 +10,9 @@ use super::nmap_scripts;
 use super::sink::{Format, Row, Sink};
 use super::values::{is_identifier, unicast_mac};
 use crate::discovery::account::Omission;
-use crate::limits::{HOST_ALERTS_MAX, HOST_PORTS_MAX, SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
-use crate::model::{Alert, Port, Scan, ScanOptions, Sighting, Source, Transport};
+use crate::limits::{SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
+use findings::limits::{HOST_ALERTS_MAX, HOST_PORTS_MAX};
+use findings::host::{Alert, Port, Scan, ScanOptions, Sighting, Source, Transport};
 
 /// The `<host>` that is being read.
 #[derive(Default)]

@@ -4,7 +4,7 @@
 use collector_api::alert;
 
 use super::values::{cves, printable};
-use crate::model::Alert;
+use findings::host::Alert;
 
 /// The alert, if the output says that the host is or is likely vulnerable.
 pub(super) fn vulnerability(id: &str, output: &str) -> Option<Alert> {

@@ -8,7 +8,7 @@ use jiff::tz::Offset;
 
 use crate::discovery::account::{Account, Omission};
 use crate::limits::{HOSTS_MAX, IMPORT_AHEAD_MAX_MS};
-use crate::model::{Sighting, Source, Watched};
+use findings::host::{Sighting, Source, Watched};
 
 /// The tool that has written a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use collector_api::alert;
 use super::sink::{Format, Row, Sink};
 use super::values::{Fields, both_ends, cves, optional_address, printable};
 use crate::discovery::account::Omission;
-use crate::model::{Alert, Source};
+use findings::host::{Alert, Source};
 
 pub(super) fn is_event(field: Fields<'_>) -> bool {
     field("event_type").is_some() && (time(field).is_some() || field("alert").is_some())

@@ -4,7 +4,7 @@ use collector_api::v1::ImportSightingsResponse;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::model::{Alert, Sighting};
+use findings::host::{Alert, Sighting};
 
 const NOW_MS: u64 = 2_000_000_000_000;
 

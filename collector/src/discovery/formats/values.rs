@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::discovery::account::Omission;
 use crate::limits::{ALERT_CVES_MAX, ALERT_TEXT_BYTES_MAX};
-use crate::model::{Alert, Sighting, Source};
+use findings::host::{Alert, Sighting, Source};
 
 /// The value of a field of one entry of a log.
 pub(super) type Fields<'a> = &'a dyn Fn(&str) -> Option<String>;

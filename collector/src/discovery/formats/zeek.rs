@@ -6,7 +6,7 @@ use super::sink::{Format, Row, Sink};
 use super::values::{Fields, both_ends, end_of, optional_address, unicast_mac};
 use super::zeek_alerts;
 use crate::discovery::account::Omission;
-use crate::model::{Port, Sighting, Source, Transport};
+use findings::host::{Port, Sighting, Source, Transport};
 
 /// Whether a JSON object is from any log of Zeek.
 pub(super) fn is_entry(field: Fields<'_>) -> bool {

@@ -4,7 +4,7 @@
 use collector_api::alert;
 
 use super::values::{cves, is_identifier};
-use crate::model::Alert;
+use findings::host::Alert;
 
 /// The alert for a type of notice. Zeek rates none, so the name decides.
 pub(super) fn notice(note: &str) -> Option<Alert> {

@@ -1,8 +1,0 @@
-//! Evaluations of small inventories, one after the other.
-
-mod decisions;
-mod feeds;
-mod images;
-mod order;
-mod resolution;
-mod site;

@@ -1,0 +1,361 @@
+//! One evaluation: runs the rules, applies decisions, and compares the result with the register.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use advisories::Verdict;
+use collector_api::finding::{QUESTION, change, state};
+use collector_api::v1::{Finding, FindingAdvisory, Occurrence, PatchStatus};
+use common::confirmed_time::ClockReading;
+use common::status::Status;
+use crate::patch::Patches;
+use crate::in_force::same_version;
+use crate::decision::Outcome;
+use inventory::Row;
+use inventory::phrases::make;
+
+use super::register::{Change, Entry, Register, Update};
+use super::rule::{Detection, Input};
+use super::rules::RULES;
+use super::transition::{Detected, Step, advance, date, resolve};
+use super::{identities, product, rating, refused, resolution};
+use crate::limits::{DAY_MS, OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
+
+/// The detections of one finding, by device id.
+type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;
+
+/// Returns what has changed since `register` was stored.
+pub fn evaluate(
+    register: &Register,
+    input: &Input<'_>,
+    patches: &Patches,
+    clock: &ClockReading,
+) -> Update {
+    let entries = register.entries.values();
+    let stored: usize = entries.clone().map(|it| it.devices.len()).sum();
+    let mut evaluation = Evaluation {
+        input,
+        patches,
+        clock,
+        rows: input
+            .snapshot
+            .rows
+            .iter()
+            .map(|row| (&*row.id, row))
+            .collect(),
+        retention_ms: if stored > OCCURRENCES_MAX / 10 * 9 {
+            DAY_MS
+        } else {
+            RESOLVED_RETENTION_MS
+        },
+        free: OCCURRENCES_MAX.saturating_sub(stored),
+        last_number: register.last_number,
+        update: Update::default(),
+    };
+    let mut detected = detect(input);
+    for entry in entries {
+        let key = (entry.finding.rule.clone(), entry.finding.subject.clone());
+        let detections = detected.remove(&key).unwrap_or_default();
+        evaluation.resolve_others(entry, &detections);
+        evaluation.update(&key.0, entry, detections);
+    }
+    for ((rule, _), detections) in detected {
+        evaluation.update(&rule, &Entry::default(), detections);
+    }
+    evaluation.update
+}
+
+/// The detections by rule and subject.
+fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
+    let mut detected = BTreeMap::<_, Detections<'a>>::new();
+    for rule in RULES {
+        for detection in (rule.detect)(input) {
+            let is_question = detection.advisory.as_ref().is_some_and(|it| it.is_question);
+            let name = if is_question { QUESTION } else { rule.name };
+            let devices = detected
+                .entry((name.to_owned(), detection.subject.clone()))
+                .or_default();
+            let row = detection.row;
+            if devices
+                .get(&*row.id)
+                .is_none_or(|it| it.severity < detection.severity)
+            {
+                devices.insert(&row.id, detection);
+            }
+        }
+    }
+    detected
+}
+
+struct Evaluation<'a> {
+    input: &'a Input<'a>,
+    patches: &'a Patches,
+    clock: &'a ClockReading,
+    rows: HashMap<&'a str, &'a Row>,
+    /// Of resolved occurrences; short if they could displace new ones.
+    retention_ms: u64,
+    /// How many more occurrences fit.
+    free: usize,
+    last_number: u64,
+    update: Update,
+}
+
+impl Evaluation<'_> {
+    /// Updates a finding and its detected devices. A new finding has the number 0.
+    fn update(&mut self, rule: &str, entry: &Entry, mut detections: Detections<'_>) {
+        detections.retain(|id, _| entry.devices.contains_key(*id) || self.reserve());
+        let Some(mut finding) = describe(rule, &detections) else {
+            return;
+        };
+        finding.number = entry.finding.number;
+        if finding.number == 0 {
+            self.last_number += 1;
+            finding.number = self.last_number;
+        }
+        let has_changed = finding != entry.finding;
+        for (id, detection) in detections {
+            let former = entry.devices.get(id);
+            let (device, mut steps) =
+                advance(former, self.decide(&finding, detection), self.input.now_ms);
+            if let Some(former) = former.filter(|it| it.state != state::RESOLVED)
+                && (has_changed || former.vulnerability_ids != device.vulnerability_ids)
+            {
+                let before = rating::worst_on(&entry.finding, former);
+                let after = rating::worst_on(&finding, &device);
+                let text = format!("The rating has changed from {before} to {after}.");
+                steps.extend((before != after).then_some((change::UPDATED, text)));
+            }
+            if former != Some(&device) || !steps.is_empty() {
+                self.push(finding.number, device, steps);
+            }
+        }
+        if has_changed {
+            self.update.findings.push(finding);
+        }
+    }
+
+    fn reserve(&mut self) -> bool {
+        let fits = self.free > 0;
+        if fits {
+            self.free -= 1
+        } else {
+            self.update.dropped += 1
+        }
+        fits
+    }
+
+    /// Adds what people have decided and recorded.
+    fn decide(&self, finding: &Finding, detection: Detection<'_>) -> Detected {
+        let subject = finding.decision_subject();
+        let mut device = Occurrence {
+            since_ms: detection.since_ms,
+            why: detection.why,
+            remedy: Some(detection.remedy)
+                .filter(|it| *it != finding.remedy)
+                .unwrap_or_default(),
+            ..product::occurrence(detection.row)
+        };
+        let mut answer = None;
+        if let Some(matched) = detection.advisory {
+            let ids = matched
+                .advisory
+                .vulnerabilities
+                .iter()
+                .map(|it| it.id.clone());
+            device.vulnerability_ids = ids.collect();
+            device.unfixed_vulnerability_ids = matched.unfixed;
+            let advised = || PatchStatus {
+                state: matched.patch.as_str().to_owned(),
+                ..PatchStatus::default()
+            };
+            let recorded = self.patches.status(subject, &device).cloned();
+            device.patch = (!matched.is_question).then(|| recorded.unwrap_or_else(advised));
+            (device.entry, answer) = (matched.entry, matched.answer);
+        }
+        Detected {
+            decision: self.input.decisions.latest(&finding.rule, subject, &device),
+            device,
+            answer,
+        }
+    }
+
+    /// Resolves the undetected devices on which it has ended, and expires those resolved long ago.
+    fn resolve_others(&mut self, entry: &Entry, detections: &Detections<'_>) {
+        let (number, now_ms) = (entry.finding.number, self.input.now_ms);
+        for (id, former) in &entry.devices {
+            if detections.contains_key(&**id) {
+                continue;
+            }
+            if former.state != state::RESOLVED {
+                match self.has_ended(&entry.finding, former) {
+                    Status::Good(evidence) => {
+                        let step = (change::RESOLVED, evidence.seen().to_owned());
+                        self.push(number, resolve(former, now_ms), vec![step]);
+                    }
+                    Status::Unknown { missing } | Status::Bad { cause: missing, .. } => {
+                        self.leave_unresolved(&entry.finding, former, missing);
+                    }
+                }
+            } else if self.clock.has_passed(former.changed_ms, self.retention_ms) {
+                self.update.expired.push((number, id.clone()));
+            }
+        }
+    }
+
+    /// Decisions apply to it, and end, as if it were detected.
+    fn leave_unresolved(&mut self, finding: &Finding, former: &Occurrence, missing: String) {
+        let row = self.rows.get(&*former.device_id);
+        let mut device = Occurrence {
+            entry: former.entry.clone(),
+            vulnerability_ids: former.vulnerability_ids.clone(),
+            unfixed_vulnerability_ids: former.unfixed_vulnerability_ids.clone(),
+            why: former.why.clone(),
+            remedy: former.remedy.clone(),
+            missing_evidence: missing,
+            ..row.map_or_else(|| former.clone(), |row| product::occurrence(row))
+        };
+        let subject = finding.decision_subject();
+        let recorded = self.patches.status(subject, &device);
+        device.patch = former
+            .patch
+            .as_ref()
+            .map(|patch| recorded.unwrap_or(patch).clone());
+        let decision = self.input.decisions.latest(&finding.rule, subject, &device);
+        let detected = Detected {
+            device,
+            decision,
+            answer: None,
+        };
+        let (device, steps) = advance(Some(former), detected, self.input.now_ms);
+        if device != *former || !steps.is_empty() {
+            self.push(finding.number, device, steps);
+        }
+    }
+
+    /// Good with the sentence for the history, if something shows that it has ended.
+    fn has_ended(&self, finding: &Finding, former: &Occurrence) -> Status {
+        if finding.rule == refused::RULE_NAME {
+            if !self.input.is_refused_current {
+                return Status::unknown("the nodes do not answer");
+            }
+            return Status::observed_now("No node has reported a call for a week.");
+        }
+        let case = resolution::Case {
+            input: self.input,
+            rows: &self.rows,
+            subject: &finding.subject,
+            former,
+        };
+        if former.device_id.starts_with('?') {
+            return resolution::of_unknown_host(&case);
+        }
+        let row = self.rows.get(&*former.device_id);
+        let Some(row) = row.filter(|row| row.is_in_service()) else {
+            return Status::observed_now("It is no longer in service.");
+        };
+        match &finding.advisory {
+            Some(advisory) if self.is_unread(finding, advisory, former, row) => {
+                Status::unknown("its advisory was not read whole; see `ward advisory feeds`")
+            }
+            Some(advisory) => {
+                Status::observed_now(self.why_resolved(finding, advisory, former, row))
+            }
+            None if row.enrolled_ms != former.enrolled_ms => {
+                Status::observed_now("Its id is now that of another device.")
+            }
+            None => resolution::of_device(&finding.rule, &case, row),
+        }
+    }
+
+    /// Whether it is no longer detected only because its advisory was not read whole.
+    fn is_unread(
+        &self,
+        finding: &Finding,
+        stored: &FindingAdvisory,
+        former: &Occurrence,
+        row: &Row,
+    ) -> bool {
+        let (catalog, device) = (self.input.catalog, product::occurrence(row));
+        if (&former.vendor, &former.model) != (&device.vendor, &device.model) {
+            return false;
+        }
+        let Some(advisory) = identities::find(catalog, stored) else {
+            return self.input.identities.is_unreadable(stored);
+        };
+        let products = product::products(row).into_iter();
+        let mut assessments = products.flat_map(|product| catalog.assess(&product));
+        advisory.is_partial
+            && !advisory.withdrawn
+            && !assessments.any(|found| {
+                found.advisory.is_same(advisory)
+                    && (finding.rule == QUESTION || found.verdict != Verdict::Ask)
+            })
+    }
+
+    fn why_resolved(
+        &self,
+        finding: &Finding,
+        advisory: &FindingAdvisory,
+        former: &Occurrence,
+        row: &Row,
+    ) -> String {
+        let device = product::occurrence(row);
+        let answer = self
+            .input
+            .decisions
+            .latest(&finding.rule, advisory.subject(), &device);
+        match (identities::find(self.input.catalog, advisory), answer) {
+            (None, _) => "The advisory was removed from the collector.".to_owned(),
+            (Some(it), _) if it.withdrawn => "The advisory was withdrawn.".to_owned(),
+            _ if !same_version(&former.version, &device.version) => {
+                let (before, after) = (&former.version, &device.version);
+                format!("The version has changed to \"{after}\" from \"{before}\".")
+            }
+            _ if (&former.vendor, &former.model) != (&device.vendor, &device.model) => {
+                let [before, after] = [former, &device].map(|it| make(&it.vendor, &it.model));
+                format!("The model has changed to \"{after}\" from \"{before}\".")
+            }
+            (_, Some(it)) if it.outcome == Outcome::Affected.as_str() => {
+                format!("Affected, says {}: {}", it.author, it.reason)
+            }
+            (Some(it), _) => format!(
+                "The advisory or an answer has changed; {} is now that of {}.",
+                it.id,
+                date(it.updated_ms)
+            ),
+        }
+    }
+
+    fn push(&mut self, number: u64, device: Occurrence, steps: Vec<Step>) {
+        let changes = steps.into_iter().map(|(kind, message)| Change {
+            number,
+            kind,
+            message,
+            occurrence: device.clone(),
+        });
+        self.update.changes.extend(changes);
+        self.update.devices.push((number, device));
+    }
+}
+
+/// The finding as its worst detection describes it, with the vulnerabilities of all.
+fn describe(rule: &str, detections: &Detections<'_>) -> Option<Finding> {
+    let worst = detections.values().rev().max_by_key(|it| it.severity)?;
+    let mut advisory = worst.advisory.as_ref().map(|it| (*it.advisory).clone());
+    if let Some(advisory) = &mut advisory {
+        let all = detections.values().filter_map(|it| it.advisory.as_ref());
+        let all = all.flat_map(|it| &it.advisory.vulnerabilities);
+        let mut seen = HashSet::new();
+        advisory.vulnerabilities = all.filter(|it| seen.insert(&it.id)).cloned().collect();
+    }
+    let mut finding = Finding {
+        rule: rule.to_owned(),
+        subject: worst.subject.clone(),
+        title: worst.title.clone(),
+        severity: worst.severity.as_str().to_owned(),
+        remedy: worst.remedy.clone(),
+        advisory,
+        ..Finding::default()
+    };
+    rating::rate(&mut finding);
+    Some(finding)
+}

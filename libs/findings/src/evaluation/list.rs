@@ -1,0 +1,62 @@
+//! Answers ListFindings from the register.
+
+use collector_api::finding::state;
+use collector_api::v1::{Finding, ListFindingsRequest, Occurrence};
+use inventory::MOST_CRITICAL;
+
+use super::order::{self, Ranked};
+use super::rating;
+use super::register::{Entry, Register};
+
+/// The findings that a request selects, the worst first.
+pub fn list(register: &Register, request: &ListFindingsRequest) -> Vec<Finding> {
+    let entries = register.entries.values().filter(|entry| {
+        [0, entry.finding.number].contains(&request.number)
+            && (request.rules.is_empty() || request.rules.contains(&entry.finding.rule))
+    });
+    order::worst_first(
+        entries
+            .filter_map(|entry| summarise(entry, request))
+            .collect(),
+    )
+}
+
+/// The finding as it is on the selected devices; `None` without any.
+fn summarise(entry: &Entry, request: &ListFindingsRequest) -> Option<Ranked> {
+    let mut devices: Vec<_> = match &*request.device_id {
+        "" => entry.devices.values().collect(),
+        id => entry.devices.get(id).into_iter().collect(),
+    };
+    devices.retain(|it| request.states.is_empty() || request.states.contains(&it.state));
+    devices.sort_by_key(|it| order::device_key(it));
+    let first: &Occurrence = devices.first()?;
+    let in_state = |state| devices.iter().copied().filter(move |it| it.state == state);
+    let ends = in_state(state::ACCEPTED).filter_map(|it| Some(it.decision.as_ref()?.until_ms));
+    let most_critical = in_state(state::OPEN).filter(|it| it.criticality == MOST_CRITICAL);
+    let mut finding = Finding {
+        state: first.state.clone(),
+        why: first.why.clone(),
+        open_devices: in_state(state::OPEN).count() as u64,
+        accepted_devices: in_state(state::ACCEPTED).count() as u64,
+        open_life_support_devices: most_critical.count() as u64,
+        since_ms: in_state(&first.state)
+            .map(|it| it.since_ms)
+            .min()
+            .unwrap_or(0),
+        accepted_until_ms: ends.min().unwrap_or(0),
+        ..entry.finding.clone()
+    };
+    if in_state(&first.state).all(|device| !device.missing_evidence.is_empty()) {
+        finding.why += " (no recent evidence)";
+    }
+    if request.with_occurrences {
+        finding.occurrences = devices.iter().copied().cloned().collect();
+    }
+    // Whoever reads the devices needs the vulnerabilities of all of them.
+    if first.state != state::RESOLVED {
+        let rated = devices.iter().copied();
+        let is_rated = |it: &&Occurrence| request.with_occurrences || it.state == first.state;
+        rating::rate_for(&mut finding, rated.filter(is_rated));
+    }
+    Some((finding, order::device_key(first).1))
+}

@@ -1,0 +1,31 @@
+//! Detects findings, and decides when they open and end. No I/O.
+//!
+//! `rules` detect on the rows of the inventory; `evaluate` compares their detections and people's
+//! decisions with the `register`, and makes the update that is stored; `list` answers queries.
+//! What is no longer detected is resolved only with the evidence that `resolution` finds.
+
+mod evaluate;
+mod identities;
+mod list;
+mod order;
+mod product;
+mod rating;
+pub mod refused;
+mod register;
+mod resolution;
+mod rule;
+pub mod rules;
+mod sources;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+#[cfg(test)]
+mod tests;
+pub mod totals;
+mod transition;
+
+pub use evaluate::evaluate;
+pub use identities::Identities;
+pub use list::list;
+pub use register::{Change, Entry, Register, Update};
+pub use resolution::retests;
+pub use rule::Input;

@@ -1,0 +1,214 @@
+//! What ends the findings that come from the reports of gateways.
+
+use collector_api::fact;
+use collector_api::v1::Conversation;
+use common::status::Status;
+use inventory::{Peer, Row, State};
+
+use super::case::{Case, ended};
+use crate::evaluation::refused::day_in;
+use crate::evaluation::rules::evidence::{date, direction, is_recent};
+use crate::limits::{DAY_MS, FACT_IN_USE_MS, PASSWORD_UNUSED_MS, UNUSED_MS};
+
+pub(super) fn plaintext(case: &Case<'_>, row: &Row) -> Status {
+    by_conversation(case, row, "used the tunnel", |_, latest| {
+        !latest.plaintext_fallback
+    })
+}
+
+pub(super) fn rejected(case: &Case<'_>, row: &Row) -> Status {
+    by_conversation(case, row, "was answered positively", |_, latest| {
+        let answers = latest.answers.as_ref();
+        answers
+            .is_some_and(|answers| !answers.rejecting && answers.accepted_ms > answers.rejected_ms)
+    })
+}
+
+pub(super) fn weak_tls(case: &Case<'_>, row: &Row) -> Status {
+    by_conversation(case, row, "used TLS 1.2 or 1.3", |_, latest| {
+        let sides = [&*latest.device_tls, &*latest.server_tls];
+        sides.iter().any(|tls| ["TLS 1.2", "TLS 1.3"].contains(tls))
+    })
+}
+
+pub(super) fn clear_password(case: &Case<'_>, row: &Row) -> Status {
+    let encrypted = by_conversation(case, row, "had TLS on both sides", |peer, latest| {
+        let is_end_to_end = peer.protocol == "tls";
+        latest.device_tls.starts_with("TLS")
+            && (is_end_to_end || latest.server_tls.starts_with("TLS"))
+    });
+    if encrypted.is_good() {
+        return encrypted;
+    }
+    let mechanism = case.subject.rsplit('/').next().unwrap_or_default();
+    by_conversation(
+        case,
+        row,
+        "ended three days of traffic without it",
+        |peer, latest| {
+            // On a route of another protocol, the gateway would not notice it.
+            let protocol = if mechanism == "ftp" { "tcp" } else { mechanism };
+            let watched_ms = peer.last_seen_ms.saturating_sub(peer.first_seen_ms);
+            protocol.starts_with(&peer.protocol)
+                && watched_ms >= FACT_IN_USE_MS + PASSWORD_UNUSED_MS
+                && latest
+                    .passwords
+                    .iter()
+                    .all(|used| used.mechanism != mechanism)
+        },
+    )
+}
+
+/// Good if the latest conversation with the service is in order, or the device works without it.
+fn by_conversation(
+    case: &Case<'_>,
+    row: &Row,
+    predicate: &str,
+    is_in_order: impl Fn(&Peer, &Conversation) -> bool,
+) -> Status {
+    let service = case.subject.split('/').next().unwrap_or_default();
+    let peers = row
+        .peers
+        .iter()
+        .filter(|peer| peer.name == service && case.former.why.contains(&direction(peer)));
+    let reason = peers.max_by_key(|peer| peer.last_seen_ms).and_then(|peer| {
+        if !is_recent(case.input, peer.last_seen_ms) {
+            return works_without(row, peer);
+        }
+        is_in_order(peer, peer.conversation.as_ref()?).then(|| {
+            format!(
+                "Its connection {} on {} {predicate}.",
+                direction(peer),
+                date(peer.last_seen_ms)
+            )
+        })
+    });
+    ended(
+        reason,
+        format!("no later connection with {service} shows a change"),
+    )
+}
+
+fn works_without(row: &Row, peer: &Peer) -> Option<String> {
+    let service = &peer.name;
+    let has_route = row.routes.iter().any(|route| route.service == *service);
+    (!has_route && last_sent_ms(row).saturating_sub(peer.last_seen_ms) >= UNUSED_MS).then(|| {
+        format!("The cluster has no route for it to {service}, and it has worked without that for 30 days.")
+    })
+}
+
+pub(super) fn certificate(case: &Case<'_>, row: &Row) -> Status {
+    let (usage, name) = case.subject.split_once('/').unwrap_or((case.subject, ""));
+    let mut current = row.observed.iter().flat_map(|seen| &seen.certificates);
+    let successor =
+        current.find(|new| new.usage == usage && (usage != "server" || new.subject == name));
+    let renewed = successor.map(|new| {
+        format!(
+            "The {usage} now uses a certificate that ends on {}.",
+            date(new.not_after_ms)
+        )
+    });
+    let outlived = day_in(&case.former.why)
+        .filter(|day| last_sent_ms(row).saturating_sub(day * DAY_MS) >= UNUSED_MS)
+        .map(|_| "The device works without that certificate, 30 days after its end.".to_owned());
+    ended(
+        renewed.or(outlived),
+        "no connection has used a new certificate",
+    )
+}
+
+pub(super) fn archive_gap(case: &Case<'_>, row: &Row) -> Status {
+    let next_day_ms = day_in(&case.former.why).map_or(u64::MAX, |day| (day + 1) * DAY_MS);
+    let is_reporting = |id: &str| {
+        let mut gateways = case.input.snapshot.gateways.iter();
+        gateways.any(|core| core.gateway.id == id && core.is_reporting())
+    };
+    let mut conversations = row
+        .peers
+        .iter()
+        .filter_map(|peer| peer.conversation.as_ref());
+    let later =
+        conversations.find(|later| later.last_seen_ms >= next_day_ms && is_reporting(&later.core));
+    let reason = later.map(|later| {
+        let (day, core) = (date(later.last_seen_ms), &later.core);
+        format!("It sent on {day}, and {core} has reported no further gap for 7 days.")
+    });
+    ended(
+        reason,
+        "no core gateway that reports has carried its traffic on a later day",
+    )
+}
+
+pub(super) fn silent(case: &Case<'_>, row: &Row) -> Status {
+    let sent_ms = last_sent_ms(row);
+    let sent =
+        (sent_ms > case.former.since_ms).then(|| format!("It sent again on {}.", date(sent_ms)));
+    ended(sent.or_else(|| not_expected(row)), "it has not sent since")
+}
+
+pub(super) fn unused_route(case: &Case<'_>, row: &Row) -> Status {
+    let service = case.subject;
+    let routes = row.routes.iter().filter(|route| route.service == service);
+    let Some(changed_ms) = routes.map(|route| route.changed_ms).max() else {
+        return Status::observed_now(format!("Its route to {service} was removed."));
+    };
+    let peers = row.peers.iter().filter(|peer| peer.name == service);
+    let used_ms = peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0);
+    let mut events = [("used", used_ms), ("changed", changed_ms)].into_iter();
+    let event = events.find(|(_, time_ms)| is_recent(case.input, *time_ms));
+    let reason = event.map(|(verb, time_ms)| format!("The route was {verb} on {}.", date(time_ms)));
+    ended(
+        reason.or_else(|| not_expected(row)),
+        "its edge gateway has reported no use of the route",
+    )
+}
+
+pub(super) fn default_name(case: &Case<'_>, row: &Row) -> Status {
+    let name = row.observed.as_ref().map(|seen| match case.subject {
+        "ae-title" => &*seen.ae_title,
+        "called-ae-title" => &*seen.called_ae_title,
+        _ => row.fact(fact::HL7_APPLICATION),
+    });
+    let reason = name
+        .filter(|name| !name.is_empty())
+        .map(|name| format!("It now states {name}."));
+    ended(reason, "it has stated no other name")
+}
+
+pub(super) fn duplicate_name(case: &Case<'_>, row: &Row) -> Status {
+    let other_id = case.former.why.split(' ').next().unwrap_or_default();
+    let Some(other) = case
+        .rows
+        .get(other_id)
+        .filter(|other| other.is_in_service())
+    else {
+        return Status::observed_now(format!("{other_id} is no longer in service."));
+    };
+    let both = row.observed.as_ref().zip(other.observed.as_ref());
+    let differ = both.is_some_and(|(one, other)| match case.subject {
+        "ae-title" => {
+            one.ae_title != other.ae_title && ![&*one.ae_title, &*other.ae_title].contains(&"")
+        }
+        // Hardware numbers are compared whatever their age.
+        _ => true,
+    });
+    let reason = differ.then(|| format!("It and {other_id} now state different names."));
+    ended(
+        reason,
+        format!("neither it nor {other_id} has stated another name"),
+    )
+}
+
+fn not_expected(row: &Row) -> Option<String> {
+    let is_excused = [State::Absent, State::Contained].contains(&row.state);
+    is_excused.then(|| {
+        format!(
+            "It is {}, so it is not expected to send.",
+            row.state.label()
+        )
+    })
+}
+
+fn last_sent_ms(row: &Row) -> u64 {
+    row.observed.as_ref().map_or(0, |seen| seen.last_seen_ms)
+}

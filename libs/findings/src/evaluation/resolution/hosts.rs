@@ -1,0 +1,298 @@
+//! What ends the findings that come from scans, logs and kernel sets: a later scan of the same
+//! thing, or 30 days in which the same tool has seen the host without it.
+
+use collector_api::alert;
+use common::status::Status;
+use inventory::Row;
+
+use super::case::{Case, ended, port_of};
+use crate::host::StoredHost;
+use crate::evaluation::register::Register;
+use crate::evaluation::rules::evidence::{date, is_recent};
+use crate::limits::UNUSED_MS;
+use crate::host::{Host, Peer, Port, Retests, Source};
+
+/// The ports and scripts of the findings that lack evidence.
+pub fn retests(register: &Register) -> Retests {
+    let mut retests = Retests::default();
+    for entry in register.entries.values() {
+        for device in entry
+            .devices
+            .values()
+            .filter(|device| !device.missing_evidence.is_empty())
+        {
+            retests.ports.extend(port_of(device));
+            if entry.finding.rule == "scan-vulnerability" {
+                retests
+                    .scripts
+                    .insert((entry.finding.subject.clone(), port_of(device)));
+            }
+        }
+    }
+    retests
+}
+
+pub(super) fn risky_port(case: &Case<'_>) -> Status {
+    // What the rule was given, and has not objected to.
+    let listed = case
+        .rows
+        .get(&*case.former.device_id)
+        .into_iter()
+        .flat_map(|row| &row.hosts);
+    let other = listed.flat_map(|host| &host.scanned_ports).find(|port| {
+        case.former
+            .why
+            .contains(&format!(" {}/{} ", port.transport, port.number))
+            && !["", "tcpwrapped", "unknown"].contains(&&*port.service)
+    });
+    let other = other.map(|port| format!("A later scan found {} on that port.", port.service));
+    ended(closed_port(case).or(other), NO_SCAN)
+}
+
+pub(super) fn unused_port(case: &Case<'_>) -> Status {
+    let used = ports(case).find(|(host, port)| {
+        let (_, until_ms) = host.logged_ms.unwrap_or_default();
+        port.used_ms != 0 && until_ms.saturating_sub(port.used_ms) < UNUSED_MS
+    });
+    let used = used.map(|(_, port)| format!("The port carried data on {}.", date(port.used_ms)));
+    ended(
+        closed_port(case).or(used),
+        "no later scan or log shows the port closed or used",
+    )
+}
+
+pub(super) fn scan_vulnerability(case: &Case<'_>) -> Status {
+    let script = case.subject;
+    let mut results = case
+        .hosts()
+        .into_iter()
+        .flat_map(|stored| &stored.host.alerts);
+    let repeated = results.find(|result| {
+        (&*result.id, result.port) == (script, port_of(case.former))
+            && is_closed(case, result.last_seen_ms, result.closed_ms)
+    });
+    let repeated = repeated.map(|result| {
+        format!(
+            "The scan of {} ran {script} without that result.",
+            date(result.closed_ms)
+        )
+    });
+    ended(
+        closed_port(case).or(repeated),
+        format!("no later scan of it has run `--script {script}`"),
+    )
+}
+
+pub(super) fn clear_text_service(case: &Case<'_>) -> Status {
+    let since_ms = last_alert_ms(case, alert::CLEAR_TEXT);
+    let periods = case
+        .hosts()
+        .into_iter()
+        .map(|stored| connection_period(stored, Source::Zeek));
+    ended(
+        watched_without(periods, Source::Zeek, since_ms),
+        NOT_WATCHED,
+    )
+}
+
+pub(super) fn logged_alert(case: &Case<'_>, kind: &str, source: Source) -> Status {
+    let periods = case
+        .hosts()
+        .into_iter()
+        .map(|stored| stored.host.watched.0.get(&source).copied());
+    ended(
+        watched_without(periods, source, last_alert_ms(case, kind)),
+        NOT_WATCHED,
+    )
+}
+
+pub(super) fn past_ward(case: &Case<'_>, row: &Row) -> Status {
+    let name = case
+        .destination()
+        .map(|address| address.to_string())
+        .unwrap_or_default();
+    if is_forwarded(case) || row.routes.iter().any(|route| route.listen == name) {
+        return Status::observed_now(format!(
+            "Ward now has a route for its connections to {name}."
+        ));
+    }
+    if is_listed(case, row) {
+        return Status::observed_now(format!(
+            "The services have changed: its connections to {name} go on, under another finding."
+        ));
+    }
+    ended(no_connection(case, &case.hosts()), NOT_WATCHED)
+}
+
+/// Whether the finding of a host that was not enrolled has ended.
+pub(in crate::evaluation) fn of_unknown_host(case: &Case<'_>) -> Status {
+    let id = &*case.former.device_id;
+    let Some(stored) = case.hosts().pop() else {
+        return Status::unknown(
+            "the host is no longer stored, since it is old or there are too many",
+        );
+    };
+    if let Some(device_id) = &stored.device_id {
+        return Status::observed_now(format!("It is the enrolled device {device_id}."));
+    }
+    if is_forwarded(case) {
+        return Status::observed_now("A gateway now forwards its connections.");
+    }
+    if stored.is_infrastructure {
+        return Status::observed_now("It is a gateway, or the server of a service.");
+    }
+    if case.destination().is_none() {
+        return ended(closed_port(case), NO_SCAN);
+    }
+    if case.rows.get(id).is_some_and(|row| is_listed(case, row)) {
+        return Status::observed_now("What it connects to is no longer the server of a service.");
+    }
+    if let Some(peer) = latest_peer(case).filter(|peer| peer.refused) {
+        return no_refusal(case, peer);
+    }
+    // A host that was removed is in no log, but its network still is.
+    ended(
+        no_connection(case, &case.input.hosts.neighbours(id)),
+        NOT_WATCHED,
+    )
+}
+
+fn no_refusal(case: &Case<'_>, peer: &Peer) -> Status {
+    let gateways = case.input.snapshot.gateways.iter();
+    let edges = gateways.filter(|row| row.gateway.role == "edge");
+    let reported_ms = edges
+        .filter_map(|edge| Some(edge.reporter.as_ref()?.last_report_ms))
+        .min();
+    let is_over = reported_ms.unwrap_or(0).saturating_sub(peer.last_seen_ms) >= UNUSED_MS;
+    let reason = "The edge gateways report, and none has refused it for 30 days.";
+    ended(
+        is_over.then(|| reason.to_owned()),
+        "an edge gateway has not reported for the last 30 days in full",
+    )
+}
+
+/// The stored records of the port that the evidence names.
+fn ports<'a>(case: &'a Case<'_>) -> impl Iterator<Item = (&'a Host, &'a Port)> {
+    let key = port_of(case.former);
+    case.hosts().into_iter().filter_map(move |stored| {
+        let port = stored
+            .host
+            .open_ports
+            .iter()
+            .find(|port| Some(port.key()) == key)?;
+        Some((&stored.host, port))
+    })
+}
+
+fn closed_port(case: &Case<'_>) -> Option<String> {
+    let (_, port) = ports(case).max_by_key(|(_, port)| port.open_ms.max(port.closed_ms))?;
+    is_closed(case, port.open_ms, port.closed_ms).then(|| {
+        let (day, transport) = (date(port.closed_ms), port.transport.as_str());
+        format!(
+            "The scan of {day} found {transport}/{} closed or blocked.",
+            port.number
+        )
+    })
+}
+
+/// Where the first result is no longer stored, the scan must be later than the finding.
+fn is_closed(case: &Case<'_>, found_ms: u64, closed_ms: u64) -> bool {
+    closed_ms
+        > if found_ms == 0 {
+            case.former.since_ms
+        } else {
+            found_ms
+        }
+}
+
+fn is_forwarded(case: &Case<'_>) -> bool {
+    let mut forwarded = case
+        .hosts()
+        .into_iter()
+        .flat_map(|stored| &stored.forwarded);
+    forwarded.any(|address| Some(*address) == case.destination())
+}
+
+/// Whether the rule still sees the connection.
+fn is_listed(case: &Case<'_>, row: &Row) -> bool {
+    let transport = if case.former.why.starts_with("UDP") {
+        "udp"
+    } else {
+        "tcp"
+    };
+    let mut direct = row
+        .peers
+        .iter()
+        .filter(|peer| peer.conversation.is_none() && peer.protocol == transport);
+    direct.any(|peer| {
+        peer.name.parse().ok() == case.destination() && is_recent(case.input, peer.last_seen_ms)
+    })
+}
+
+fn latest_peer<'a>(case: &'a Case<'_>) -> Option<&'a Peer> {
+    let peers = case
+        .hosts()
+        .into_iter()
+        .flat_map(|stored| &stored.host.peers);
+    let named = peers.filter(|peer| Some(peer.address) == case.destination());
+    named.max_by_key(|peer| peer.last_seen_ms)
+}
+
+/// The reason, if the tool that saw the connection has since watched one of these hosts.
+fn no_connection(case: &Case<'_>, watched: &[&StoredHost]) -> Option<String> {
+    let peer = latest_peer(case);
+    let seen_ms = peer.map_or(case.former.since_ms, |peer| peer.last_seen_ms);
+    let displaced = case
+        .hosts()
+        .into_iter()
+        .map(|stored| stored.host.displaced_peer_ms);
+    let since_ms = displaced.fold(seen_ms, u64::max);
+    let seen_by = peer.and_then(|peer| peer.source);
+    let sources = Source::OF_CONNECTIONS.into_iter();
+    sources
+        .filter(|source| seen_by.is_none_or(|own| own == *source))
+        .find_map(|source| {
+            let periods = watched
+                .iter()
+                .map(|stored| connection_period(stored, source));
+            watched_without(periods, source, since_ms)
+        })
+}
+
+/// When a tool has seen all connections of a host. Zeek's notices do not show those.
+fn connection_period(stored: &StoredHost, source: Source) -> Option<(u64, u64)> {
+    if source == Source::Zeek {
+        return stored.host.logged_ms;
+    }
+    stored.host.watched.0.get(&source).copied()
+}
+
+/// The latest time at which the alert may have occurred.
+fn last_alert_ms(case: &Case<'_>, kind: &str) -> u64 {
+    let times = case.hosts().into_iter().map(|stored| {
+        let mut alerts = stored.host.alerts.iter();
+        let same = alerts.find(|alert| alert.kind == kind && alert.id == case.subject);
+        same.map_or(stored.host.displaced_alert_ms, |alert| alert.last_seen_ms)
+    });
+    times.fold(case.former.since_ms, u64::max)
+}
+
+/// The reason, if 30 days of one of the periods are after `since_ms`.
+fn watched_without(
+    periods: impl Iterator<Item = Option<(u64, u64)>>,
+    source: Source,
+    since_ms: u64,
+) -> Option<String> {
+    let mut later = periods
+        .flatten()
+        .map(|(start_ms, end_ms)| (start_ms.max(since_ms), end_ms));
+    let (start_ms, end_ms) =
+        later.find(|(start_ms, end_ms)| end_ms.saturating_sub(*start_ms) >= UNUSED_MS)?;
+    let (name, start, end) = (source.as_str(), date(start_ms), date(end_ms));
+    Some(format!(
+        "The imports of `{name}` cover it from {start} to {end}, and none has this."
+    ))
+}
+
+const NO_SCAN: &str = "no later scan of it has found the port closed";
+const NOT_WATCHED: &str = "the stored imports do not cover 30 days of it without this";

@@ -1,0 +1,180 @@
+//! Devices that an advisory affects, and those about which a person is asked.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use advisories::{Assessment, Product, Remedy, Verdict};
+use collector_api::finding::{ADVISORY, QUESTION};
+use collector_api::v1::{FindingAdvisory, FindingVulnerability};
+use crate::decision::Outcome;
+use crate::patch::PatchState;
+use inventory::Row;
+
+use crate::evaluation::product;
+use crate::evaluation::rating::Scores;
+use crate::evaluation::rule::{AdvisoryDetection, Detection, Input, Rule};
+
+pub(super) const RULE: Rule = Rule {
+    name: ADVISORY,
+    detect,
+};
+
+/// An assessment other than "not affected", with the scores of its vulnerabilities and the
+/// product that it is about.
+type Match = (Assessment, Arc<FindingAdvisory>, Remedy, Product);
+
+/// What a device may be.
+#[derive(PartialEq, Eq, Hash)]
+struct Products {
+    own: Vec<Product>,
+    /// A class settles the questions about these, but hides no finding.
+    stated: Vec<Product>,
+    /// This raises a question at most.
+    of_images: Option<Product>,
+}
+
+fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+    let mut known = HashMap::new();
+    let mut detections = Vec::new();
+    for row in input.devices() {
+        let products = Products {
+            own: product::products(row),
+            stated: product::without_class(row),
+            of_images: product::of_images(row),
+        };
+        let matches = known.entry(products);
+        let matches = matches.or_insert_with_key(|products| assess(input, products));
+        detections.extend(matches.iter().map(|it| detection(input, row, it)));
+    }
+    detections
+}
+
+/// For each advisory, the worst verdict on any of the products.
+fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
+    let Products {
+        own,
+        stated,
+        of_images,
+    } = products;
+    let mut all = Vec::new();
+    for product in own.iter().chain(of_images) {
+        let mut assessments = input.catalog.assess(product);
+        assessments.retain(|found| found.verdict != Verdict::NotAffected);
+        for mut found in assessments {
+            if !own.contains(product) {
+                found.verdict = Verdict::Ask;
+                found.reason +=
+                    "; only an image names this model, which another device may have made";
+            }
+            all.push((found, product));
+        }
+    }
+    for product in stated {
+        let assessments = input.catalog.assess(product).into_iter();
+        let affected = assessments.filter(|found| found.verdict == Verdict::Affected);
+        all.extend(affected.map(|found| (found, product)));
+    }
+    all.sort_by_key(|(it, _)| (it.advisory.qualified_id(), it.verdict == Verdict::Ask));
+    all.dedup_by(|(later, _), (first, _)| {
+        let is_same = later.advisory.is_same(&first.advisory);
+        if is_same && later.verdict == first.verdict {
+            first.vulnerabilities.append(&mut later.vulnerabilities);
+        }
+        is_same
+    });
+    let scored = all.into_iter().map(|(it, product)| {
+        let advisory = Arc::new(score(input, &it));
+        let remedy = it.remedy();
+        (it, advisory, remedy, product.clone())
+    });
+    scored.collect()
+}
+
+fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
+    let (catalog, advisory) = (input.catalog, &assessment.advisory);
+    let positions = assessment.vulnerabilities.iter();
+    let vulnerabilities = positions.filter_map(|at| advisory.vulnerabilities.get(*at));
+    let vulnerabilities = vulnerabilities.map(|it| FindingVulnerability {
+        id: it.id.clone(),
+        title: it.title.clone(),
+        cwe: it.cwe.clone(),
+        cvss: it.cvss,
+        cvss_vector: it.cvss_vector.clone(),
+        epss: catalog.epss(&it.id),
+        known_exploited: catalog.is_known_exploited(&it.id),
+    });
+    let mut vulnerabilities: Vec<_> = vulnerabilities.collect();
+    // An advisory may list one CVE twice; the higher score counts.
+    vulnerabilities.sort_by(|one, other| {
+        let by_scores = other
+            .cvss
+            .unwrap_or(-1.0)
+            .total_cmp(&one.cvss.unwrap_or(-1.0));
+        one.id.cmp(&other.id).then(by_scores)
+    });
+    vulnerabilities.dedup_by(|later, first| later.id == first.id);
+    FindingAdvisory {
+        id: advisory.id.clone(),
+        title: advisory.title.clone(),
+        publisher: advisory.publisher.clone(),
+        namespace: advisory.namespace.clone(),
+        qualified_id: input.identities.qualified_id(advisory),
+        url: advisory.url.clone(),
+        vulnerabilities,
+    }
+}
+
+fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a> {
+    let (assessment, advisory, Remedy { advice, fixable }, product) = found;
+    let has_fix = !fixable.is_empty();
+    let ids = advisory.vulnerabilities.iter().map(|listed| &listed.id);
+    let unfixed = ids.filter(|id| has_fix && !fixable.contains(*id));
+    let mut matched = AdvisoryDetection {
+        advisory: Arc::clone(advisory),
+        entry: assessment.entry.clone(),
+        patch: if has_fix {
+            PatchState::Available
+        } else {
+            PatchState::None
+        },
+        unfixed: unfixed.cloned().collect(),
+        is_question: false,
+        answer: None,
+    };
+    let (mut subject, mut title) = (advisory.subject().to_owned(), String::new());
+    let mut why = assessment.reason.clone();
+    let mut remedy = if advice.is_empty() { NO_REMEDY } else { advice }.to_owned();
+    if assessment.verdict == Verdict::Ask {
+        let device = product::occurrence(row);
+        let answer = input
+            .decisions
+            .latest(QUESTION, advisory.subject(), &device);
+        matched.answer = answer.filter(|it| it.outcome == Outcome::Affected.as_str());
+        matched.is_question = matched.answer.is_none();
+        if let Some(answer) = &matched.answer {
+            why = format!("affected, says {}", answer.author);
+        } else {
+            let (vendor, model, version) = (&product.vendor, &product.model, &device.version);
+            subject += &format!(" {vendor} {model} {version}").to_lowercase();
+            title = match &**version {
+                "" => format!("{model} without a version? ({})", advisory.id),
+                _ => format!("{model} \"{version}\"? ({})", advisory.id),
+            };
+            remedy = ANSWER.to_owned();
+        }
+    }
+    Detection {
+        row,
+        subject,
+        title,
+        severity: Scores::of(&advisory.vulnerabilities).severity(),
+        why,
+        remedy,
+        since_ms: 0,
+        advisory: Some(matched),
+    }
+}
+
+const NO_REMEDY: &str = "The advisory names no remedy. Ask the vendor for one.";
+const ANSWER: &str = "Compare the devices with the advisory's entry, or ask the vendor. Then \
+                      answer whether they are affected, or correct their model and version.";

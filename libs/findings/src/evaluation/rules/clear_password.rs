@@ -1,0 +1,76 @@
+//! A password that crosses a connection without TLS (ADR 0060).
+
+use collector_api::password;
+
+use super::evidence::{conversations, detection, direction};
+use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+
+pub(super) const RULE: Rule = Rule {
+    name: "clear-password",
+    detect,
+};
+
+fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+    let mut detections = Vec::new();
+    for (row, peer, conversation) in conversations(input) {
+        // A side that is not reported yet is not taken to be in clear.
+        let sides = [&conversation.device_tls, &conversation.server_tls];
+        if !conversation.plaintext_fallback && sides.iter().all(|tls| *tls != "none") {
+            continue;
+        }
+        detections.extend(conversation.passwords.iter().filter_map(|used| {
+            let why = format!("{} {}", password::label(&used.mechanism)?, direction(peer));
+            Some(Detection {
+                subject: format!("{}/{}", peer.name, used.mechanism),
+                since_ms: used.first_seen_ms,
+                ..detection(row, Severity::High, (TITLE, REMEDY), why)
+            })
+        }));
+    }
+    detections
+}
+
+const TITLE: &str = "a password crosses the wire";
+const REMEDY: &str = "Switch on TLS between the device and its edge gateway, and between the core \
+    gateway and the server; then change the password. If either cannot use TLS, connect it \
+    directly to its gateway, and give the device a password that opens nothing else.";
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::*;
+    use super::*;
+
+    fn with(device_tls: &str, server_tls: &str, change: fn(&mut v1::Conversation)) -> [Row; 1] {
+        [talking(|it| {
+            (it.device_tls, it.server_tls) = (device_tls.to_owned(), server_tls.to_owned());
+            it.passwords.push(v1::ObservedPassword {
+                mechanism: password::HTTP_BASIC.to_owned(),
+                ..v1::ObservedPassword::default()
+            });
+            change(it);
+        })]
+    }
+
+    #[test]
+    fn a_password_is_in_clear_where_either_side_has_no_tls_or_the_tunnel_is_bypassed() {
+        let found = "ct-1 pacs/http-basic high: a password crosses the wire: HTTP Basic to pacs";
+        let tls = "TLS 1.2";
+        check(&RULE, with("none", tls, |_| {}), &[found]);
+        check(&RULE, with(tls, "none", |_| {}), &[found]);
+        check(
+            &RULE,
+            with(tls, tls, |it| it.plaintext_fallback = true),
+            &[found],
+        );
+        let reverse = with("none", "", |it| it.id.as_mut().unwrap().reverse = true);
+        check(&RULE, reverse, &[&found.replace("to pacs", "from pacs")]);
+        check(&RULE, with(tls, tls, |_| {}), &[]);
+        check(&RULE, with(tls, "", |_| {}), &[]);
+        check(&RULE, with("none", "none", |it| it.passwords.clear()), &[]);
+        check(
+            &RULE,
+            with("none", "none", |it| it.last_seen_ms = day(70)),
+            &[],
+        );
+    }
+}

@@ -1,0 +1,36 @@
+//! Zeek has logged a connection of a device without encryption, past Ward.
+
+use collector_api::alert;
+
+use super::evidence::{of_alerts, traffic};
+use crate::evaluation::rule::{Detection, Input, Rule};
+
+pub(super) const RULE: Rule = Rule {
+    name: "clear-text-service",
+    detect,
+};
+
+fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+    of_alerts(input, (alert::CLEAR_TEXT, REMEDY), |alert| {
+        let title = format!("{} without encryption", alert.id.to_uppercase());
+        (title, traffic("Zeek", alert))
+    })
+}
+
+const REMEDY: &str = "Switch the device to the encrypted form of the protocol, or pass the \
+    connection through Ward with `ward route add`. Change the passwords that it has carried.";
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::*;
+    use super::*;
+
+    #[test]
+    fn a_service_is_named_with_its_first_peer() {
+        let ftp = alerted(alert::CLEAR_TEXT, "ftp", |it| {
+            (it.peer, it.is_source) = ("10.8.0.1".into(), true);
+        });
+        let found = "ct-1 ftp high: FTP without encryption: Zeek saw it in traffic to 10.8.0.1";
+        check(&RULE, [ftp], &[found]);
+    }
+}

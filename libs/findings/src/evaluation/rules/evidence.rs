@@ -1,0 +1,127 @@
+//! What several rules read of a row, and how they word it.
+
+use collector_api::v1;
+use inventory::{Peer, Row};
+
+use crate::evaluation::rule::{Detection, Input, Severity};
+use crate::limits::UNUSED_MS;
+
+/// What a rule says of one row, before it has a subject of its own and a time.
+pub(super) fn detection<'a>(
+    row: &'a Row,
+    severity: Severity,
+    (title, remedy): (&str, &str),
+    why: String,
+) -> Detection<'a> {
+    Detection {
+        row,
+        subject: String::new(),
+        title: title.to_owned(),
+        severity,
+        why,
+        remedy: remedy.to_owned(),
+        since_ms: 0,
+        advisory: None,
+    }
+}
+
+/// Whether something that last happened at this time is still in use.
+pub(in crate::evaluation) fn is_recent(input: &Input<'_>, time_ms: u64) -> bool {
+    time_ms != 0 && input.now_ms.saturating_sub(time_ms) < UNUSED_MS
+}
+
+/// A row's recent peers. Their order does not change with traffic, so neither does the evidence.
+pub(super) fn recent_peers<'a>(input: &Input<'_>, row: &'a Row) -> Vec<&'a Peer> {
+    let peers = row.peers.iter();
+    let mut peers: Vec<_> = peers
+        .filter(|it| is_recent(input, it.last_seen_ms))
+        .collect();
+    peers.sort_by_key(|it| (it.first_seen_ms, &it.name, &it.protocol));
+    peers
+}
+
+/// The recent conversations of all devices in service.
+pub(super) fn conversations<'a>(
+    input: &Input<'a>,
+) -> Vec<(&'a Row, &'a Peer, &'a v1::Conversation)> {
+    let all = input.devices().flat_map(|row| {
+        let peers = recent_peers(input, row).into_iter();
+        peers.filter_map(move |peer| Some((row, peer, peer.conversation.as_ref()?)))
+    });
+    all.collect()
+}
+
+/// The devices in service that gateways have reported.
+pub(super) fn observed<'a>(
+    input: &Input<'a>,
+) -> impl Iterator<Item = (&'a Row, &'a v1::ObservedDevice)> + use<'a> {
+    input
+        .devices()
+        .filter_map(|row| Some((row, row.observed.as_ref()?)))
+}
+
+/// The hosts that are certainly a device in service.
+pub(super) fn hosts<'a>(
+    input: &Input<'a>,
+) -> impl Iterator<Item = (&'a Row, &'a v1::Host)> + use<'a> {
+    input
+        .devices()
+        .flat_map(|row| row.hosts.iter().map(move |host| (row, host)))
+}
+
+/// The alerts of one kind on devices in service, each with its id as the subject.
+pub(super) fn of_alerts<'a>(
+    input: &Input<'a>,
+    (kind, remedy): (&str, &str),
+    title_and_why: impl Fn(&v1::HostAlert) -> (String, String),
+) -> Vec<Detection<'a>> {
+    let alerts = hosts(input).flat_map(|(row, host)| host.alerts.iter().map(move |it| (row, it)));
+    let detections = alerts
+        .filter(|(_, it)| it.kind == kind)
+        .map(|(row, alert)| {
+            let (title, why) = title_and_why(alert);
+            Detection {
+                subject: alert.id.clone(),
+                since_ms: alert.first_seen_ms,
+                ..detection(row, Severity::named(&alert.severity), (&title, remedy), why)
+            }
+        });
+    detections.collect()
+}
+
+/// The first traffic of an alert, such as `Zeek saw it in traffic from 10.7.0.9 (CVE-2019-0708)`.
+pub(super) fn traffic(tool: &str, alert: &v1::HostAlert) -> String {
+    let peer = match (&*alert.peer, alert.is_source) {
+        ("", _) => String::new(),
+        (peer, true) => format!(" in traffic to {peer}"),
+        (peer, false) => format!(" in traffic from {peer}"),
+    };
+    let cves = if alert.cves.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", alert.cves.join(", "))
+    };
+    format!("{tool} saw it{peer}{cves}")
+}
+
+/// Such as `to pacs`, or `from pacs` if the server connects.
+pub(in crate::evaluation) fn direction(peer: &Peer) -> String {
+    let id = peer.conversation.as_ref().and_then(|it| it.id.as_ref());
+    let preposition = if id.is_some_and(|it| it.reverse) {
+        "from"
+    } else {
+        "to"
+    };
+    format!("{preposition} {}", peer.name)
+}
+
+/// The port of a peer past Ward.
+pub(super) fn port(address: &str) -> Option<u16> {
+    address.rsplit_once(':')?.1.parse().ok()
+}
+
+/// The day of a time, in UTC.
+pub(in crate::evaluation) fn date(time_ms: u64) -> String {
+    let time = jiff::Timestamp::from_millisecond(time_ms.try_into().unwrap_or(0));
+    time.unwrap_or_default().strftime("%Y-%m-%d").to_string()
+}

@@ -1,0 +1,25 @@
+//! Somebody calls with a key that was revoked or replaced.
+
+use super::evidence::detection;
+use crate::evaluation::refused::RULE_NAME;
+use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+
+pub(super) const RULE: Rule = Rule {
+    name: RULE_NAME,
+    detect,
+};
+
+fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+    let detections = input.refused.iter().map(|it| {
+        let title = format!("{}: a revoked or replaced key is in use", it.row.id);
+        Detection {
+            subject: it.row.id.clone(),
+            ..detection(&it.row, Severity::High, (&title, REMEDY), it.why.clone())
+        }
+    });
+    detections.collect()
+}
+
+const REMEDY: &str = "The calls were refused; `ward audit tail` has their verbs and addresses. Stop \
+    the program that still has the key. If it is not yours, the key was stolen: review what the \
+    identity did before.";

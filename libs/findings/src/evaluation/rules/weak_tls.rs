@@ -1,0 +1,66 @@
+//! A device and its server that agree on TLS before 1.2 (RFC 8996), or on none on a `tls` route.
+
+use super::evidence::{conversations, detection, direction};
+use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+
+pub(super) const RULE: Rule = Rule {
+    name: "weak-tls",
+    detect,
+};
+
+fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+    let all = conversations(input).into_iter();
+    let weak = all.filter_map(|(row, peer, conversation)| {
+        let sides = [&conversation.device_tls, &conversation.server_tls];
+        let (severity, version) = sides.into_iter().find_map(|tls| match tls.as_str() {
+            "none" if peer.protocol == "tls" => Some((Severity::High, "no TLS")),
+            "SSL 3" => Some((Severity::High, "SSL 3")),
+            version @ ("TLS 1.0" | "TLS 1.1") => Some((Severity::Medium, version)),
+            _ => None,
+        })?;
+        let why = format!("{version} {}", direction(peer));
+        Some(Detection {
+            subject: peer.name.clone(),
+            ..detection(row, severity, (TITLE, REMEDY), why)
+        })
+    });
+    weak.collect()
+}
+
+const TITLE: &str = "TLS is weak";
+const REMEDY: &str = "Enable TLS 1.2 or 1.3 on the device and on its server, and disable older \
+    versions. If the device has neither, ask its vendor for an update, and connect it directly to \
+    its gateway.";
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::*;
+    use super::*;
+
+    #[test]
+    fn versions_before_1_2_are_weak_and_none_is_only_on_a_tls_route() {
+        let with = |protocol: &str, tls: &str| {
+            [talking(|it| {
+                protocol.clone_into(&mut it.id.as_mut().unwrap().protocol);
+                (it.device_tls, it.server_tls) = (tls.to_owned(), String::new());
+            })]
+        };
+        check(
+            &RULE,
+            with("tls", "TLS 1.1"),
+            &["ct-1 pacs medium: TLS is weak: TLS 1.1 to pacs"],
+        );
+        check(
+            &RULE,
+            with("tls", "SSL 3"),
+            &["ct-1 pacs high: TLS is weak: SSL 3 to pacs"],
+        );
+        check(
+            &RULE,
+            with("tls", "none"),
+            &["ct-1 pacs high: TLS is weak: no TLS to pacs"],
+        );
+        check(&RULE, with("tls", "TLS 1.2"), &[]);
+        check(&RULE, with("dicom", "none"), &[]);
+    }
+}

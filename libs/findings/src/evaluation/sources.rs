@@ -1,0 +1,106 @@
+//! What the rules cannot see, so that a short list of findings is not taken for good news.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use inventory::phrases::{counted, first_of};
+
+use super::rule::Input;
+use super::rules::evidence::{date, is_recent};
+use crate::limits::{DAY_MS, LOG_PAUSE_MAX_MS, UNUSED_MS};
+use crate::host::Source;
+
+/// Sentences about what no source covers.
+pub(super) fn missing(input: &Input<'_>) -> Vec<String> {
+    let latest = latest_ms(input);
+    let topics: [(&[Source], _); 3] = [
+        (&Source::OF_CONNECTIONS, "traffic past Ward"),
+        (&[Source::Nmap], "open ports"),
+        (&[Source::Zeek, Source::Suricata], "intrusion alerts"),
+    ];
+    let is_missing = |sources: &[Source]| !sources.iter().any(|source| latest.contains_key(source));
+    let topics = topics
+        .into_iter()
+        .filter(|(sources, _)| is_missing(sources));
+    let topics: Vec<_> = topics.map(|(_, topic)| topic).collect();
+    let mut sentences = Vec::new();
+    if !topics.is_empty() {
+        let topics = topics.join(", ");
+        sentences.push(format!(
+            "Not known without `ward discovery import`: {topics}."
+        ));
+    }
+    let unseen = input.devices().filter(|row| {
+        !row.observed
+            .as_ref()
+            .is_some_and(|seen| is_recent(input, seen.last_seen_ms))
+    });
+    if let count @ 1.. = unseen.count() {
+        let devices = counted(count, "device");
+        sentences.push(format!(
+            "Not known: the traffic of {devices} that no gateway has seen in 30 days."
+        ));
+    }
+    sentences
+}
+
+/// Sentences about the sources that have stopped.
+pub(super) fn stale(input: &Input<'_>) -> Vec<String> {
+    let gateways = input
+        .snapshot
+        .gateways
+        .iter()
+        .filter(|row| !row.is_reporting());
+    let edges = input
+        .devices()
+        .flat_map(|row| &row.routes)
+        .map(|route| &*route.edge);
+    let mut ids: BTreeSet<_> = edges.collect();
+    // The snapshot has only the gateways that have ever reported.
+    ids.retain(|id| input.snapshot.gateway(id).is_none());
+    ids.extend(gateways.map(|row| &*row.gateway.id));
+    let gateways = Vec::from_iter(ids);
+    let mut sentences = Vec::new();
+    if !gateways.is_empty() {
+        let gateways = first_of(&gateways, GATEWAYS_SHOWN);
+        sentences.push(format!(
+            "Findings may be missing: no reports arrive from {gateways}."
+        ));
+    }
+    for (source, time_ms) in latest_ms(input) {
+        let age_max_ms = match source {
+            Source::Route => continue,
+            Source::Routed | Source::Mirror => DAY_MS,
+            Source::Zeek | Source::Suricata => LOG_PAUSE_MAX_MS,
+            Source::Nmap => UNUSED_MS,
+        };
+        if input.now_ms.saturating_sub(time_ms) > age_max_ms {
+            let (name, day) = (source.as_str(), date(time_ms));
+            sentences.push(format!(
+                "Findings may be missing: the latest data of `{name}` is of {day}."
+            ));
+        }
+    }
+    sentences
+}
+
+/// When each source last saw a host.
+fn latest_ms(input: &Input<'_>) -> BTreeMap<Source, u64> {
+    let mut latest = BTreeMap::new();
+    for host in input.hosts.by_address.values().map(|stored| &stored.host) {
+        let periods = &host.watched.0;
+        for source in host.sources.iter().chain(periods.keys()) {
+            // Earlier versions stored one time for all sources.
+            let shared_ms = if periods.is_empty() {
+                host.last_seen_ms
+            } else {
+                host.first_seen_ms
+            };
+            let time_ms = periods.get(source).map_or(shared_ms, |(_, end_ms)| *end_ms);
+            let known_ms = latest.entry(*source).or_insert(time_ms);
+            *known_ms = time_ms.max(*known_ms);
+        }
+    }
+    latest
+}
+
+const GATEWAYS_SHOWN: usize = 5;

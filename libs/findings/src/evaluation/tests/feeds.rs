@@ -1,0 +1,75 @@
+//! Advisories that share an id, lack a score, or are not read whole.
+
+use std::sync::Arc;
+
+use advisories::{Advisory, Document};
+use crate::decision::Outcome;
+use serde_json::json;
+
+use crate::evaluation::testing::{Site, devices};
+use crate::limits::DAY_MS;
+
+/// F-1 is accepted on a pump.
+fn site() -> Site {
+    let mut site = Site::default();
+    site.enroll("pump", "Dosimax", "2.1");
+    site.advise("SA-1", "Dosimax", &[("CVE-2024-0001", 9.8)]);
+    site.evaluate();
+    site.decide(1, Outcome::Accepted, devices(&["pump"]), "2.1");
+    assert_eq!(site.evaluate(), ["F-1 pump accepted"]);
+    site
+}
+
+fn latest(site: &mut Site) -> &mut Advisory {
+    let Some(Document::Advisory(advisory)) = site.documents.last_mut() else {
+        panic!("no advisory");
+    };
+    Arc::make_mut(advisory)
+}
+
+#[test]
+fn another_publisher_takes_over_no_finding_and_no_decision() {
+    let mut site = site();
+    // As a former release has stored it.
+    let stored = &mut site.register.entries.get_mut(&1).unwrap().finding;
+    stored.advisory.as_mut().unwrap().namespace.clear();
+    site.advise("SA-1", "Dosimax", &[("CVE-2024-0001", 9.8)]);
+    latest(&mut site).namespace = "cert.example".to_owned();
+    latest(&mut site).publisher = "CERT".to_owned();
+    assert_eq!(site.evaluate(), ["F-2 pump opened"]);
+    site.documents.remove(0);
+    assert_eq!(site.evaluate(), ["F-1 pump resolved"]);
+    assert_eq!(site.list()[0].decision_subject(), "SA-1@cert.example");
+}
+
+#[test]
+fn a_file_that_is_not_read_whole_resolves_nothing() {
+    let mut site = site();
+    let tracking = json!({"id": "SA-1", "current_release_date": "2024-06-01"});
+    let document =
+        json!({"csaf_version": "2.1", "publisher": {"name": "Norvane"}, "tracking": tracking});
+    site.add(&json!({"document": document}).to_string());
+    site.evaluate();
+    assert_eq!(site.list()[0].state, "accepted");
+    site.documents.clear();
+    site.unreadable.insert("sa-1".to_owned());
+    site.elapsed_ms += 31 * DAY_MS;
+    assert_eq!(site.evaluate(), ["F-1 pump expired"]);
+    site.unreadable.clear();
+    assert_eq!(site.evaluate(), ["F-1 pump resolved"]);
+}
+
+#[test]
+fn an_unread_score_is_unrated_unless_another_is_serious() {
+    for (other, worst, unrated_devices) in [(5.0, "unrated", 1), (7.5, "high", 0)] {
+        let mut site = site();
+        site.advise(
+            "SA-2",
+            "Dosimax",
+            &[("CVE-2024-0002", 99.0), ("CVE-2024-0003", other)],
+        );
+        site.evaluate();
+        assert_eq!(site.list()[0].worst, worst);
+        assert_eq!(site.register.totals.unrated_devices, unrated_devices);
+    }
+}

@@ -1,0 +1,7 @@
+//! Evaluations of small inventories, one after the other.
+
+mod decisions;
+mod feeds;
+mod images;
+mod order;
+mod resolution;

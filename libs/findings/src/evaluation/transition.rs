@@ -1,0 +1,197 @@
+//! The state of a finding on one device, and what the history says when it changes.
+
+use collector_api::finding::{change, state};
+use collector_api::v1::{DecisionInForce, Occurrence};
+use crate::limits::REMINDER_DAYS;
+use crate::in_force::same_version;
+use crate::decision::Outcome;
+
+use crate::limits::DAY_MS;
+
+/// The kind of a change, and its sentence.
+pub(super) type Step = (&'static str, String);
+
+/// A detection on a device, with the latest decisions about it.
+pub(super) struct Detected {
+    /// Without state and decision; `since_ms` is the rule's, or 0.
+    pub(super) device: Occurrence,
+    pub(super) decision: Option<DecisionInForce>,
+    /// Shown when no other decision is in force.
+    pub(super) answer: Option<DecisionInForce>,
+}
+
+/// The occurrence after this detection, and the steps from the former one.
+pub(super) fn advance(
+    former: Option<&Occurrence>,
+    detected: Detected,
+    now_ms: u64,
+) -> (Occurrence, Vec<Step>) {
+    let has_ended = |it: &DecisionInForce| is(it, Outcome::Accepted) && it.until_ms <= now_ms;
+    let ended = detected.decision.clone().filter(has_ended);
+    let mut device = detected.device;
+    device.decision = detected
+        .decision
+        .filter(|it| !has_ended(it))
+        .or(detected.answer);
+    device.state = state_of(device.decision.as_ref()).to_owned();
+    device.reminded_days = reminder_days(&device, now_ms);
+    let continued = former.filter(|it| it.state != state::RESOLVED);
+    let Some(continued) = continued.filter(|it| it.enrolled_ms == device.enrolled_ms) else {
+        let resolved_ms = former.map_or(1, |it| it.changed_ms);
+        if !(resolved_ms..now_ms).contains(&device.since_ms) {
+            device.since_ms = now_ms;
+        }
+        device.changed_ms = now_ms;
+        let first = match former {
+            None => (change::OPENED, format!("Found: {}.", device.why)),
+            Some(_) => (change::REOPENED, format!("Found again: {}.", device.why)),
+        };
+        let steps = [first].into_iter().chain(decided(&device)).collect();
+        return (device, steps);
+    };
+    device.since_ms = continued.since_ms;
+    device.changed_ms = if continued.state == device.state {
+        continued.changed_ms
+    } else {
+        now_ms
+    };
+    let step = if device.state == state::OPEN {
+        (continued.state != state::OPEN).then(|| reopened(continued, &device, ended))
+    } else if continued.decision != device.decision {
+        decided(&device)
+    } else {
+        reminder(continued, &device)
+    };
+    let steps = step
+        .into_iter()
+        .chain(patch_changed(continued, &device))
+        .chain(evidence_changed(continued, &device))
+        .collect();
+    (device, steps)
+}
+
+/// The occurrence after evidence has shown that it has ended.
+pub(super) fn resolve(former: &Occurrence, now_ms: u64) -> Occurrence {
+    Occurrence {
+        state: state::RESOLVED.to_owned(),
+        changed_ms: now_ms,
+        decision: None,
+        reminded_days: 0,
+        missing_evidence: String::new(),
+        ..former.clone()
+    }
+}
+
+fn is(decision: &DecisionInForce, outcome: Outcome) -> bool {
+    decision.outcome == outcome.as_str()
+}
+
+fn state_of(decision: Option<&DecisionInForce>) -> &'static str {
+    match decision {
+        Some(it) if is(it, Outcome::Accepted) => state::ACCEPTED,
+        Some(it) if is(it, Outcome::NotAffected) => state::NOT_AFFECTED,
+        Some(_) | None => state::OPEN,
+    }
+}
+
+/// The last reminder that is due, or 0.
+fn reminder_days(device: &Occurrence, now_ms: u64) -> u32 {
+    let accepted = device
+        .decision
+        .as_ref()
+        .filter(|it| is(it, Outcome::Accepted));
+    let left_ms = accepted.map_or(u64::MAX, |it| it.until_ms.saturating_sub(now_ms));
+    let due = REMINDER_DAYS
+        .into_iter()
+        .filter(|days| left_ms <= u64::from(*days) * DAY_MS);
+    due.min().unwrap_or(0)
+}
+
+fn decided(device: &Occurrence) -> Option<Step> {
+    let decision = device.decision.as_ref()?;
+    let DecisionInForce {
+        author,
+        owner,
+        reason,
+        ..
+    } = decision;
+    let until = date(decision.until_ms);
+    match &*device.state {
+        state::ACCEPTED => {
+            let text = format!("Accepted until {until} by {author}, owner {owner}: {reason}");
+            Some((change::ACCEPTED, text))
+        }
+        state::NOT_AFFECTED => Some((
+            change::NOT_AFFECTED,
+            format!("Not affected, says {author}: {reason}"),
+        )),
+        _ => None,
+    }
+}
+
+fn reopened(former: &Occurrence, device: &Occurrence, ended: Option<DecisionInForce>) -> Step {
+    let mut ids = device.vulnerability_ids.iter();
+    let text = if !same_version(&former.version, &device.version) {
+        let (before, after) = (&former.version, &device.version);
+        format!("The version has changed from \"{before}\" to \"{after}\" since the decision.")
+    } else if let Some(id) = ids.find(|id| !former.vulnerability_ids.contains(id)) {
+        format!("The advisory has added {id} since the decision.")
+    } else if let Some(ended) = ended {
+        let text = format!(
+            "The acceptance of {} has ended on {}.",
+            ended.owner,
+            date(ended.until_ms)
+        );
+        return (change::EXPIRED, text);
+    } else {
+        "The decision was withdrawn, or no longer names this device.".to_owned()
+    };
+    (change::REOPENED, text)
+}
+
+fn reminder(former: &Occurrence, device: &Occurrence) -> Option<Step> {
+    let decision = device.decision.as_ref()?;
+    let (owner, until) = (&decision.owner, date(decision.until_ms));
+    let is_due = device.reminded_days != 0 && device.reminded_days != former.reminded_days;
+    is_due.then(|| {
+        (
+            change::ENDING,
+            format!("The acceptance of {owner} ends on {until}."),
+        )
+    })
+}
+
+fn evidence_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {
+    if former.missing_evidence == device.missing_evidence {
+        return None;
+    }
+    let text = match &*device.missing_evidence {
+        "" => format!("Detected again: {}.", device.why),
+        missing => format!("No recent evidence, and not known to have ended: {missing}."),
+    };
+    Some((change::UPDATED, text))
+}
+
+fn patch_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {
+    let patch = device
+        .patch
+        .as_ref()
+        .filter(|_| device.patch != former.patch)?;
+    let mut text = format!("Patch: {}", patch.state);
+    for (before, part) in [
+        (" for ", &patch.due),
+        (", says ", &patch.author),
+        (": ", &patch.note),
+    ] {
+        if !part.is_empty() {
+            text.extend([before, part]);
+        }
+    }
+    Some((change::UPDATED, text))
+}
+
+/// A time for the history.
+pub(super) fn date(ms: u64) -> String {
+    let time = jiff::Timestamp::from_millisecond(ms.try_into().unwrap_or(0)).unwrap_or_default();
+    time.strftime("%Y-%m-%d %H:%M UTC").to_string()
+}

@@ -1,0 +1,207 @@
+//! All that was seen of one IP address outside of Ward's routes.
+
+use std::collections::BTreeSet;
+
+use collector_api::alert::VULNERABILITY;
+use serde::{Deserialize, Serialize};
+
+use super::alert::Alert;
+use super::peer::{self, Peer, is_network_service};
+use super::port::Port;
+use super::scan::{Retests, Scan};
+use super::sighting::{Sighting, Source};
+use super::watched::{Watched, joined};
+use crate::limits::{HOST_ALERTS_MAX, HOST_PEERS_MAX, HOST_PORTS_MAX};
+
+/// A host. It is stored as JSON under these names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Host {
+    pub first_seen_ms: u64,
+    pub last_seen_ms: u64,
+    /// When the collector last got a sighting; the file may have been much older.
+    pub stored_ms: u64,
+    pub sources: BTreeSet<Source>,
+    pub mac: Option<String>,
+    pub hostname: Option<String>,
+    pub peers: Vec<Peer>,
+    /// By transport and number; also those that a later scan found closed.
+    pub open_ports: Vec<Port>,
+    #[serde(default)]
+    pub alerts: Vec<Alert>,
+    /// The latest period in which a log has had all its connections.
+    #[serde(default)]
+    pub logged_ms: Option<(u64, u64)>,
+    #[serde(default)]
+    pub watched: Watched,
+    /// The latest time of a destination that did not fit, other than a service of the network.
+    #[serde(default)]
+    pub displaced_peer_ms: u64,
+    /// The latest time of an alert that did not fit.
+    #[serde(default)]
+    pub displaced_alert_ms: u64,
+}
+
+impl Host {
+    /// The host as one sighting shows it; a time in the future counts as now.
+    pub fn sighted(sighting: Sighting, now_ms: u64) -> Self {
+        let time_ms = sighting.time_ms.min(now_ms).max(1);
+        let peer = sighting.peer.map(|(transport, address)| Peer {
+            transport,
+            address,
+            first_seen_ms: time_ms,
+            last_seen_ms: time_ms,
+            refused: sighting.source == Source::Route,
+            source: Some(sighting.source),
+        });
+        let ports = sighting.open_ports.into_iter().map(|port| Port {
+            open_ms: time_ms,
+            used_ms: if sighting.has_data { time_ms } else { 0 },
+            ..port
+        });
+        let alerts = sighting.alerts.into_iter().map(|alert| Alert {
+            first_seen_ms: time_ms,
+            last_seen_ms: time_ms,
+            stored_ms: now_ms,
+            ..alert
+        });
+        Self {
+            first_seen_ms: time_ms,
+            last_seen_ms: time_ms,
+            stored_ms: now_ms,
+            sources: [sighting.source].into(),
+            mac: sighting.mac,
+            hostname: sighting.hostname,
+            peers: Vec::from_iter(peer),
+            open_ports: ports.collect(),
+            alerts: alerts.collect(),
+            logged_ms: sighting.is_logged.then_some((time_ms, time_ms)),
+            watched: Watched([(sighting.source, (time_ms, time_ms))].into()),
+            displaced_peer_ms: 0,
+            displaced_alert_ms: 0,
+        }
+    }
+
+    /// Adds all that another record of the same address has. Adding it again changes nothing, and
+    /// an older one replaces nothing.
+    pub fn merge(&mut self, other: Self) {
+        let is_latest = other.last_seen_ms >= self.last_seen_ms;
+        if self.sources.is_empty() || other.first_seen_ms < self.first_seen_ms {
+            self.first_seen_ms = other.first_seen_ms;
+        }
+        self.last_seen_ms = self.last_seen_ms.max(other.last_seen_ms);
+        self.stored_ms = self.stored_ms.max(other.stored_ms);
+        self.sources.extend(other.sources);
+        self.watched.merge(other.watched);
+        self.displaced_peer_ms = self.displaced_peer_ms.max(other.displaced_peer_ms);
+        self.displaced_alert_ms = self.displaced_alert_ms.max(other.displaced_alert_ms);
+        for (known, seen) in [
+            (&mut self.mac, other.mac),
+            (&mut self.hostname, other.hostname),
+        ] {
+            if seen.is_some() && (is_latest || known.is_none()) {
+                *known = seen;
+            }
+        }
+        for port in other.open_ports {
+            self.add_port(port);
+        }
+        for alert in other.alerts {
+            self.add_alert(alert);
+        }
+        if let Some(period) = other.logged_ms {
+            self.logged_ms = Some(self.logged_ms.map_or(period, |it| joined(it, period)));
+        }
+        for peer in other.peers {
+            self.add_peer(peer);
+        }
+    }
+
+    /// Closes what a scan has looked for and not found. What it has found is merged before.
+    pub fn close_missing(&mut self, scan: &Scan, time_ms: u64) {
+        let mut closed = Vec::new();
+        for port in &mut self.open_ports {
+            if port.open_ms < time_ms && scan.can_close(port.key()) {
+                port.closed_ms = port.closed_ms.max(time_ms);
+                closed.push(port.key());
+            }
+        }
+        for alert in self.alerts.iter_mut().filter(|it| it.is_of_scan()) {
+            let is_closed = alert.port.is_some_and(|port| closed.contains(&port));
+            if alert.last_seen_ms < time_ms && (is_closed || scan.has_repeated(alert)) {
+                alert.closed_ms = alert.closed_ms.max(time_ms);
+            }
+        }
+    }
+
+    /// Notes what a scan has not found of that which findings wait for.
+    pub fn add_retests(&mut self, retests: &Retests, scan: &Scan, closed_ms: u64) {
+        for &(transport, number) in retests.ports.iter().filter(|port| scan.can_close(**port)) {
+            self.add_port(Port {
+                closed_ms,
+                ..Port::new(transport, number)
+            });
+        }
+        for (id, port) in &retests.scripts {
+            let alert = Alert {
+                port: *port,
+                closed_ms,
+                ..Alert::new(VULNERABILITY, id, "")
+            };
+            let is_known = self.alerts.iter().any(|known| known.is_same(&alert));
+            if !is_known && scan.has_repeated(&alert) {
+                self.add_alert(Alert {
+                    first_seen_ms: closed_ms,
+                    ..alert
+                });
+            }
+        }
+    }
+
+    fn add_port(&mut self, port: Port) {
+        let ports = &mut self.open_ports;
+        match ports.binary_search_by_key(&port.key(), Port::key) {
+            Ok(at) => ports[at].merge(port),
+            Err(at) => ports.insert(at, port),
+        }
+        limit(ports, HOST_PORTS_MAX, Port::rank);
+    }
+
+    fn add_alert(&mut self, alert: Alert) {
+        match self.alerts.iter_mut().find(|it| it.is_same(&alert)) {
+            Some(known) => known.merge(alert),
+            None => self.alerts.push(alert),
+        }
+        let now_ms = self.stored_ms;
+        if let Some(alert) = limit(&mut self.alerts, HOST_ALERTS_MAX, |alert| {
+            alert.rank(now_ms)
+        }) {
+            self.displaced_alert_ms = self.displaced_alert_ms.max(alert.last_seen_ms);
+        }
+    }
+
+    fn add_peer(&mut self, peer: Peer) {
+        let key = |peer: &Peer| (peer.transport, peer.address);
+        match self.peers.iter_mut().find(|known| key(known) == key(&peer)) {
+            Some(known) => known.merge(&peer),
+            None => self.peers.push(peer),
+        }
+        if self.peers.len() <= HOST_PEERS_MAX {
+            return;
+        }
+        let rank = peer::ranking(&self.peers, self.last_seen_ms);
+        if let Some(peer) = limit(&mut self.peers, HOST_PEERS_MAX, rank)
+            && !is_network_service(peer.address)
+        {
+            self.displaced_peer_ms = self.displaced_peer_ms.max(peer.last_seen_ms);
+        }
+    }
+}
+
+/// Removes the item of the lowest rank if there is one too many; of equal ones, the last.
+fn limit<T, R: Ord>(items: &mut Vec<T>, max: usize, rank: impl Fn(&T) -> R) -> Option<T> {
+    if items.len() <= max {
+        return None;
+    }
+    let lowest = (0..items.len()).rev().min_by_key(|at| rank(&items[*at]))?;
+    Some(items.remove(lowest))
+}

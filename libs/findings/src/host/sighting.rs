@@ -1,0 +1,78 @@
+//! What another tool has seen of a host, whatever the format of its file.
+
+use std::net::{IpAddr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use super::alert::Alert;
+use super::port::{Port, Transport};
+use super::scan::Scan;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Source {
+    /// A gateway's listener, which has no route for the host's address.
+    Route,
+    /// The kernel of a host that forwards its packets.
+    Routed,
+    /// The kernel of a host at a mirror port.
+    Mirror,
+    Nmap,
+    Zeek,
+    Suricata,
+}
+
+impl Source {
+    /// Those that see all connections of a host.
+    pub const OF_CONNECTIONS: [Self; 3] = [Self::Routed, Self::Mirror, Self::Zeek];
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Route => "route",
+            Self::Routed => "routed",
+            Self::Mirror => "mirror",
+            Self::Nmap => "nmap",
+            Self::Zeek => "zeek",
+            Self::Suricata => "suricata",
+        }
+    }
+}
+
+/// One host at one time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sighting {
+    pub source: Source,
+    pub address: IpAddr,
+    pub time_ms: u64,
+    /// In lower case, with colons.
+    pub mac: Option<String>,
+    pub hostname: Option<String>,
+    pub peer: Option<(Transport, SocketAddr)>,
+    /// Without their times, like the alerts.
+    pub open_ports: Vec<Port>,
+    pub alerts: Vec<Alert>,
+    /// Whether its connection to the open port has carried data.
+    pub has_data: bool,
+    /// Whether it is from a log of all its connections.
+    pub is_logged: bool,
+    /// What a scan has tested.
+    pub scan: Option<Scan>,
+}
+
+impl Sighting {
+    pub fn new(source: Source, address: IpAddr, time_ms: u64) -> Self {
+        Self {
+            source,
+            address: address.to_canonical(),
+            time_ms,
+            mac: None,
+            hostname: None,
+            peer: None,
+            open_ports: Vec::new(),
+            alerts: Vec::new(),
+            has_data: false,
+            is_logged: false,
+            scan: None,
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! All that is stored of hosts, also what has ended and what lists leave out. It is the evidence by
+//! which findings are resolved.
+
+use std::collections::{BTreeMap, HashMap};
+use std::net::{IpAddr, SocketAddr};
+
+use super::record::Host;
+
+/// A copy, so that no report waits for an evaluation.
+#[derive(Default)]
+pub struct StoredHosts {
+    pub by_address: BTreeMap<IpAddr, StoredHost>,
+    by_device: HashMap<String, Vec<IpAddr>>,
+}
+
+pub struct StoredHost {
+    pub host: Host,
+    /// The device that it certainly is.
+    pub device_id: Option<String>,
+    /// Its destinations that a gateway forwards.
+    pub forwarded: Vec<SocketAddr>,
+    /// Whether it is a gateway, or the server of a service.
+    pub is_infrastructure: bool,
+}
+
+impl StoredHosts {
+    pub fn insert(&mut self, address: IpAddr, host: StoredHost) {
+        if let Some(id) = &host.device_id {
+            self.by_device.entry(id.clone()).or_default().push(address);
+        }
+        self.by_address.insert(address, host);
+    }
+
+    /// The hosts of a device, or the one with an id such as `?10.7.0.9`.
+    pub fn of_row(&self, id: &str) -> Vec<&StoredHost> {
+        let own = self.by_device.get(id).into_iter().flatten().copied();
+        let addresses = own.chain(unknown_address(id));
+        addresses
+            .filter_map(|address| self.by_address.get(&address))
+            .collect()
+    }
+
+    /// The hosts in the /24 or /64 of an unknown host, with itself.
+    pub fn neighbours(&self, id: &str) -> Vec<&StoredHost> {
+        let network = unknown_address(id).and_then(|address| {
+            ipnet::IpNet::new(address, if address.is_ipv4() { 24 } else { 64 }).ok()
+        });
+        let hosts = network
+            .iter()
+            .flat_map(|net| self.by_address.range(net.network()..=net.broadcast()));
+        hosts.take(NEIGHBOURS_MAX).map(|(_, host)| host).collect()
+    }
+}
+
+fn unknown_address(id: &str) -> Option<IpAddr> {
+    id.strip_prefix('?')?.parse().ok()
+}
+
+const NEIGHBOURS_MAX: usize = 256;
