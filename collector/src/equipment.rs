@@ -5,9 +5,9 @@
 
 use collector_api::fact;
 use collector_api::v1::{Equipment, ObservedFact};
+use findings::limits::UNUSED_MS;
 
 use crate::limits::FACT_VALUES_MAX;
-use findings::limits::UNUSED_MS;
 use crate::model::Device;
 
 /// Puts a value back at its `position` among the others of its attribute, or a new one last.

@@ -8,18 +8,18 @@ use collector_api::v1::{ImportSightingsRequest, ImportSightingsResponse};
 use common::error::Error;
 use common::networks::parse_network;
 use common::reason::Reason;
+use findings::host::{Host, Retests, Scan, Sighting, Source, is_private};
 use inventory::phrases::first_of;
 use ipnet::IpNet;
 
-use super::account::Omission;
-use super::formats::{self, Format, Sink, Summary};
-use super::matching;
-use super::routed::Routed;
-use super::scope::ForeignHosts;
 use crate::cluster::view::ClusterView;
 use crate::limits::{HOSTS_MAX, IMPORT_SCANS_MAX, NETWORKS_MAX};
 use crate::model::{Changes, Observations};
-use findings::host::{Host, Retests, Scan, Sighting, Source, is_private};
+use super::matching;
+use super::account::Omission;
+use super::formats::{self, Format, Sink, Summary};
+use super::routed::Routed;
+use super::scope::ForeignHosts;
 
 /// What decides which parts of a file are stored.
 #[derive(Default)]

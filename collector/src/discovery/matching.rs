@@ -7,11 +7,11 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 
 use collector_api::fact;
+use findings::host::Host;
 
 use crate::cluster::view::ClusterView;
 use crate::limits::{ADDRESS_MATCH_MS, ROUTER_ADDRESSES_MIN};
 use crate::model::Observations;
-use findings::host::Host;
 
 /// What an enrolled device can be recognised by.
 #[derive(Debug, Default)]

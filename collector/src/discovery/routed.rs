@@ -4,9 +4,9 @@ use std::collections::{HashMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
 
 use collector_api::fact;
+use findings::host::Peer;
 
 use crate::model::Observations;
-use findings::host::Peer;
 
 #[derive(Default)]
 pub(super) struct Routed {

@@ -1,9 +1,8 @@
 //! How one conversation sends passwords, and when it has stopped (ADR 0060).
 
 use collector_api::v1::ObservedPassword;
-use serde::{Deserialize, Serialize};
-
 use findings::limits::{FACT_IN_USE_MS, PASSWORD_UNUSED_MS};
+use serde::{Deserialize, Serialize};
 
 /// The mechanisms in use, by name; bounded by the set of names. Stored as JSON under these names.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -6,20 +6,20 @@ use std::time::{Duration, Instant};
 
 use collector_api::v1;
 use common::error::Error;
+use findings::evaluation::{Identities, Input, Register, evaluate, list, refused, totals};
+use findings::limits::OCCURRENCES_MAX;
 use inventory::{Observed, Snapshot};
 use metrics::gauge;
 use tokio::time::sleep;
 
-use super::worker::Worker;
-use super::{Collector, locked};
+use crate::discovery;
 use crate::cluster::declarations::Declarations;
 use crate::cluster::refusals::{REFUSALS_POLL, Refusals};
-use crate::discovery;
 use crate::discovery::evidence::stored_hosts;
-use findings::evaluation::{Identities, Input, Register, evaluate, list, refused, totals};
 use crate::limits::{DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN};
-use findings::limits::OCCURRENCES_MAX;
 use crate::summary::Summaries;
+use super::{Collector, locked};
+use super::worker::Worker;
 
 /// The findings, and what they are evaluated from.
 pub(super) struct Evaluator {

@@ -13,7 +13,6 @@ pub mod host;
 mod in_force;
 pub mod limits;
 pub mod patch;
-pub mod report;
 pub mod vex;
 
 pub use client::Findings;

@@ -258,7 +258,7 @@ async fn change_absences(
 }
 
 /// Writes a document whose body is JSON.
-pub(crate) async fn put(
+pub async fn put(
     client: &Client,
     kind: DocumentKind,
     name: &str,

@@ -26,10 +26,11 @@ pub mod phrases;
 mod protection;
 mod query;
 mod refusals;
-pub mod report;
 mod row;
 mod search;
 mod snapshot;
+#[cfg(feature = "testing")]
+pub mod testing;
 pub mod version_change;
 
 pub use attention::{Attention, AttentionKind};

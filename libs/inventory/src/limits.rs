@@ -85,18 +85,3 @@ pub const IMPORT_WRITES_MAX: usize = 32;
 
 /// Columns of an imported file.
 pub const COLUMNS_MAX: usize = 512;
-
-/// The period of the first report.
-pub const FIRST_REPORT_MS: u64 = 31 * DAY_MS;
-
-/// A report counts what was seen within this time as there, also if its period is shorter.
-pub const REPORT_RECENT_MS: u64 = 7 * DAY_MS;
-
-/// Events that a report reads in one call.
-pub const REPORT_PAGE_EVENTS: u32 = 10_000;
-
-/// Calls for the events of one report.
-pub const REPORT_PAGES_MAX: usize = 20;
-
-/// Documents that hold the text of one report.
-pub const REPORT_PARTS_MAX: usize = 128;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use findings::Findings;
-use findings::report::{Month, Report, Sources};
+use reports::board::{Month, Report, Sources};
 use inventory::Snapshot;
 use serde::Serialize;
 

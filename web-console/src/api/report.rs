@@ -2,7 +2,7 @@
 
 use common::error::Error;
 use common::reason::Reason;
-use findings::report::{Report, Sources};
+use reports::board::{Report, Sources};
 use serde_json::json;
 
 use super::page::record_download;

@@ -2,13 +2,13 @@
 
 use std::net::SocketAddr;
 
+use findings::host::{Sighting, Source, Transport};
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::discovery::account::Omission;
 use super::sink::{Format, Sink};
 use super::values::{first_line, unicast_mac};
-use crate::discovery::account::Omission;
-use findings::host::{Sighting, Source, Transport};
 
 #[derive(Deserialize)]
 struct Listing {

@@ -3,16 +3,16 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use findings::host::{Alert, Port, Scan, ScanOptions, Sighting, Source, Transport};
+use findings::limits::{HOST_ALERTS_MAX, HOST_PORTS_MAX};
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
+use crate::discovery::account::Omission;
+use crate::limits::{SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
 use super::nmap_scripts;
 use super::sink::{Format, Row, Sink};
 use super::values::{is_identifier, unicast_mac};
-use crate::discovery::account::Omission;
-use crate::limits::{SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
-use findings::limits::{HOST_ALERTS_MAX, HOST_PORTS_MAX};
-use findings::host::{Alert, Port, Scan, ScanOptions, Sighting, Source, Transport};
 
 /// The `<host>` that is being read.
 #[derive(Default)]

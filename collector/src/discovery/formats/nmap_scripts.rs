@@ -2,9 +2,9 @@
 //! read: the rest may have banners, file names and passwords. So may nmap's command line.
 
 use collector_api::alert;
+use findings::host::Alert;
 
 use super::values::{cves, printable};
-use findings::host::Alert;
 
 /// The alert, if the output says that the host is or is likely vulnerable.
 pub(super) fn vulnerability(id: &str, output: &str) -> Option<Alert> {

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
+use findings::host::{Sighting, Source, Watched};
 use jiff::Timestamp;
 use jiff::tz::Offset;
 
 use crate::discovery::account::{Account, Omission};
 use crate::limits::{HOSTS_MAX, IMPORT_AHEAD_MAX_MS};
-use findings::host::{Sighting, Source, Watched};
 
 /// The tool that has written a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

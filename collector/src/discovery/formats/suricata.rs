@@ -2,11 +2,11 @@
 //! have payloads, URLs and user names.
 
 use collector_api::alert;
+use findings::host::{Alert, Source};
 
+use crate::discovery::account::Omission;
 use super::sink::{Format, Row, Sink};
 use super::values::{Fields, both_ends, cves, optional_address, printable};
-use crate::discovery::account::Omission;
-use findings::host::{Alert, Source};
 
 pub(super) fn is_event(field: Fields<'_>) -> bool {
     field("event_type").is_some() && (time(field).is_some() || field("alert").is_some())

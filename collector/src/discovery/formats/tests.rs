@@ -1,10 +1,10 @@
 //! Each format, whole and damaged.
 
 use collector_api::v1::ImportSightingsResponse;
+use findings::host::{Alert, Sighting};
 use serde_json::{Value, json};
 
 use super::*;
-use findings::host::{Alert, Sighting};
 
 const NOW_MS: u64 = 2_000_000_000_000;
 

@@ -2,11 +2,11 @@
 
 use std::net::IpAddr;
 
+use findings::host::{Alert, Sighting, Source};
 use serde_json::Value;
 
 use crate::discovery::account::Omission;
 use crate::limits::{ALERT_CVES_MAX, ALERT_TEXT_BYTES_MAX};
-use findings::host::{Alert, Sighting, Source};
 
 /// The value of a field of one entry of a log.
 pub(super) type Fields<'a> = &'a dyn Fn(&str) -> Option<String>;

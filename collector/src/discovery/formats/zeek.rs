@@ -2,11 +2,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use findings::host::{Port, Sighting, Source, Transport};
+
+use crate::discovery::account::Omission;
+use super::zeek_alerts;
 use super::sink::{Format, Row, Sink};
 use super::values::{Fields, both_ends, end_of, optional_address, unicast_mac};
-use super::zeek_alerts;
-use crate::discovery::account::Omission;
-use findings::host::{Port, Sighting, Source, Transport};
 
 /// Whether a JSON object is from any log of Zeek.
 pub(super) fn is_entry(field: Fields<'_>) -> bool {

@@ -2,9 +2,9 @@
 //! type is read: `msg` and `sub` quote the traffic.
 
 use collector_api::alert;
+use findings::host::Alert;
 
 use super::values::{cves, is_identifier};
-use findings::host::Alert;
 
 /// The alert for a type of notice. Zeek rates none, so the name decides.
 pub(super) fn notice(note: &str) -> Option<Alert> {

@@ -7,18 +7,18 @@ use collector_api::finding::{QUESTION, change, state};
 use collector_api::v1::{Finding, FindingAdvisory, Occurrence, PatchStatus};
 use common::confirmed_time::ClockReading;
 use common::status::Status;
-use crate::patch::Patches;
-use crate::in_force::same_version;
-use crate::decision::Outcome;
 use inventory::Row;
 use inventory::phrases::make;
 
+use crate::decision::Outcome;
+use crate::in_force::same_version;
+use crate::limits::{DAY_MS, OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
+use crate::patch::Patches;
+use super::{identities, product, rating, refused, resolution};
 use super::register::{Change, Entry, Register, Update};
 use super::rule::{Detection, Input};
 use super::rules::RULES;
 use super::transition::{Detected, Step, advance, date, resolve};
-use super::{identities, product, rating, refused, resolution};
-use crate::limits::{DAY_MS, OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
 
 /// The detections of one finding, by device id.
 type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;

@@ -5,8 +5,9 @@ use collector_api::fact;
 use collector_api::finding::STATED_VERSION;
 use collector_api::v1::Occurrence;
 use common::networks::parse_network;
-use crate::in_force::same_version;
 use inventory::{Class, Field, Row};
+
+use crate::in_force::same_version;
 
 /// The product with each version that the device may have: the declared one, and the one that it
 /// states if that is another. Both are matched, so neither a stale inventory nor a device's own

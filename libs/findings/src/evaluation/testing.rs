@@ -8,21 +8,21 @@ use advisories::{Catalog, Document};
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{self, Finding, ListFindingsRequest};
 use common::confirmed_time::ClockReading;
-use crate::patch::Patches;
-use crate::documents::Named;
-use crate::in_force::Decisions;
-use crate::decision::{Decision, Outcome, Target, Who};
 use inventory::{Field, Peer, Row, Snapshot, State, Stored};
 use serde_json::json;
 
-use crate::host::StoredHosts;
+use crate::decision::{Decision, Outcome, Target, Who};
+use crate::documents::Named;
+use crate::evaluation::{list, totals};
 use crate::evaluation::evaluate::evaluate;
 use crate::evaluation::identities::Identities;
 use crate::evaluation::refused::Refused;
 use crate::evaluation::register::Register;
 use crate::evaluation::rule::Input;
-use crate::evaluation::{list, totals};
+use crate::host::StoredHosts;
+use crate::in_force::Decisions;
 use crate::limits::DAY_MS;
+use crate::patch::Patches;
 
 #[derive(Default)]
 pub struct Site {

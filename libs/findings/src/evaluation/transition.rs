@@ -2,11 +2,10 @@
 
 use collector_api::finding::{change, state};
 use collector_api::v1::{DecisionInForce, Occurrence};
-use crate::limits::REMINDER_DAYS;
-use crate::in_force::same_version;
-use crate::decision::Outcome;
 
-use crate::limits::DAY_MS;
+use crate::decision::Outcome;
+use crate::in_force::same_version;
+use crate::limits::{REMINDER_DAYS, DAY_MS};
 
 /// The kind of a change, and its sentence.
 pub(super) type Step = (&'static str, String);

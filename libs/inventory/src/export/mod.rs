@@ -92,7 +92,7 @@ fn declared_make(row: &Row) -> [&str; 2] {
 }
 
 /// RFC 3339 in UTC, to the second; empty for never.
-pub(crate) fn time(ms: u64) -> String {
+pub fn time(ms: u64) -> String {
     let seconds = i64::try_from(ms / 1_000).ok().filter(|_| ms > 0);
     let time = seconds.and_then(|it| jiff::Timestamp::from_second(it).ok());
     time.map(|time| time.to_string()).unwrap_or_default()

@@ -1,11 +1,10 @@
 //! One line why, and one what to do.
 
 use collector_api::{refusal as reasons, v1};
-use inventory::limits::DAY_MS;
 use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
+use inventory::limits::DAY_MS;
+use inventory::testing::{NOW_MS, Site, conversation, refusal};
 use kms_client::model::{ContainLevel, DeviceState};
-
-use crate::site::{NOW_MS, Site, conversation, refusal};
 
 /// `ct-2`, with a route and traffic.
 pub(crate) fn site() -> Site {

@@ -4,9 +4,8 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use inventory::{Field, Query, export};
+use inventory::testing::{NOW_MS, Site};
 use serde_json::Value;
-
-use crate::site::{NOW_MS, Site};
 
 fn site() -> Site {
     let mut site = Site::new();

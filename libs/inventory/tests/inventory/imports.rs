@@ -2,17 +2,17 @@
 
 use inventory::Field::{AssetNumber, Location, Mac, Serial, Vendor};
 use inventory::import::{Mapping, Outcome, Plan, Target};
+use inventory::testing::Site;
 use kms_client::model::DeviceState;
 
 use crate::saved_lists::import;
-use crate::site::Site;
 
 fn cells(line: &str) -> Vec<String> {
     line.split(';').map(str::to_owned).collect()
 }
 
 /// The first line is the header.
-pub(crate) fn plan(site: &Site, lines: &[&str]) -> Plan {
+fn plan(site: &Site, lines: &[&str]) -> Plan {
     import(site, lines.join("\n").as_bytes()).unwrap().0
 }
 

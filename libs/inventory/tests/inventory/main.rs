@@ -7,7 +7,5 @@ mod diagnoses;
 mod exports;
 mod imports;
 mod paths;
-mod reports;
 mod rows;
 mod saved_lists;
-mod site;

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use collector_api::{event, refusal as reasons, v1};
 use inventory::{Field, Gateway, State};
+use inventory::testing::{NOW_MS, Site, refusal};
 use kms_client::model::GatewayFault;
 
 use crate::diagnoses::{site, state_and_diagnosis};
-use crate::site::{NOW_MS, Site, refusal};
 
 /// The last answer of [`site`] is 4 s old.
 #[track_caller]

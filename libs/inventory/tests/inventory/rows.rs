@@ -1,13 +1,10 @@
 //! The join, searches, attention, and the effect of a containment.
 
 use collector_api::{fact, refusal as reasons};
+use inventory::{AttentionKind, Class, Field, Impact, Observed, Protection, Query, Snapshot, Sort, Source, State};
 use inventory::limits::DAY_MS;
-use inventory::{
-    AttentionKind, Class, Field, Impact, Observed, Protection, Query, Snapshot, Sort, Source, State,
-};
+use inventory::testing::{NOW_MS, Site, conversation, refusal, stored};
 use kms_client::model::{Absence, Absences, ContainLevel, ContainOrder};
-
-use crate::site::{NOW_MS, Site, conversation, refusal, stored};
 
 fn ids(snapshot: &Snapshot, query: &Query) -> Vec<String> {
     let rows = snapshot.select(query);

@@ -1,13 +1,10 @@
 //! A list of devices as people and spreadsheets save, edit and damage it.
 
-use inventory::Field::{
-    AssetNumber, Criticality, Location, Model, Serial, SoftwareVersion, Vendor,
-};
+use inventory::Field::{AssetNumber, Criticality, Location, Model, Serial, SoftwareVersion, Vendor};
 use inventory::import::{DeviceList, Mapping, Outcome, Overwrite, Plan, is_known_column};
-use spreadsheet::testing::{csv, saved_forms, table};
+use inventory::testing::Site;
 use spreadsheet::{Account, Options, Origin, Sheet};
-
-use crate::site::Site;
+use spreadsheet::testing::{csv, saved_forms, table};
 
 pub(crate) fn import(site: &Site, bytes: &[u8]) -> Result<(Plan, Account), String> {
     let sheet = Sheet::read(
@@ -170,7 +167,7 @@ fn what_a_class_declares_is_known_too() {
     };
     site.declared
         .classes
-        .insert("n".into(), crate::site::stored(class));
+        .insert("n".into(), inventory::testing::stored(class));
     check(&site, "device;model\np;Pump", "p: Pump", "is unlike");
     check(&site, "device;model;risk\np;PX-2;B", "p: PX-2", "stays");
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use common::error::Error;
 use inventory::import::{Overwrite, Plan};
-use inventory::report::{self, History, Kind, Report, SignedReport};
+use reports::difference::{self, History, Kind, Report, SignedReport};
 use inventory::{Snapshot, collector_client};
 use kms_client::Client;
 use serde::Serialize;
@@ -63,7 +63,7 @@ pub(super) async fn run(
     format: Format,
     arguments: &ReportArguments,
 ) -> Result<(), Failure> {
-    let stored = report::list(client).await?;
+    let stored = difference::list(client).await?;
     if arguments.list {
         return list(format, &stored);
     }
@@ -100,7 +100,7 @@ pub(super) async fn run(
         confirm_signature(client, &report)?;
     }
     let signed = SignedReport::sign(report, &client.identity())?;
-    report::store(client, &signed).await?;
+    difference::store(client, &signed).await?;
     show(&signed.report, Some(&signed), account)
 }
 

@@ -7,9 +7,8 @@ use collector_api::v1::Occurrence;
 use common::status::Status;
 use inventory::Row;
 
-use crate::host::StoredHost;
 use crate::evaluation::rule::Input;
-use crate::host::Transport;
+use crate::host::{StoredHost, Transport};
 
 /// See the module. Only its subject and the text of its evidence are stored, so the port, address
 /// or device that it was about is read from those.

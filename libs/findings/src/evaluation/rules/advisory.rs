@@ -6,13 +6,13 @@ use std::sync::Arc;
 use advisories::{Assessment, Product, Remedy, Verdict};
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{FindingAdvisory, FindingVulnerability};
-use crate::decision::Outcome;
-use crate::patch::PatchState;
 use inventory::Row;
 
+use crate::decision::Outcome;
 use crate::evaluation::product;
 use crate::evaluation::rating::Scores;
 use crate::evaluation::rule::{AdvisoryDetection, Detection, Input, Rule};
+use crate::patch::PatchState;
 
 pub(super) const RULE: Rule = Rule {
     name: ADVISORY,

@@ -1,9 +1,9 @@
 //! When a decision applies, and when it stops applying.
 
 use collector_api::v1::ObservedDevice;
-use crate::decision::{Outcome, Who};
 use inventory::{Field, State};
 
+use crate::decision::{Outcome, Who};
 use crate::evaluation::testing::{Site, devices, model};
 use crate::limits::{DAY_MS, RESOLVED_RETENTION_MS};
 

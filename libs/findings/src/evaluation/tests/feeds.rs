@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use advisories::{Advisory, Document};
-use crate::decision::Outcome;
 use serde_json::json;
 
+use crate::decision::Outcome;
 use crate::evaluation::testing::{Site, devices};
 use crate::limits::DAY_MS;
 

@@ -1,0 +1,50 @@
+//! What the report says, for readers who know neither Ward nor security.
+//!
+//! A finding is a "weakness", an advisory a "warning", a patch an "update". Each section names the
+//! time that it describes.
+
+mod chart;
+mod decisions;
+mod exposure;
+mod phrases;
+mod scope;
+mod summary;
+mod weaknesses;
+
+use self::phrases::{day, excerpt};
+use crate::document::Document;
+use super::figures::Report;
+use crate::limits::NAME_CHARS_MAX;
+
+impl Report {
+    #[must_use]
+    pub fn document(&self) -> Document {
+        let board = match &*self.organization {
+            "" => "the hospital's board".to_owned(),
+            name => format!("the board of {}", excerpt(name, NAME_CHARS_MAX)),
+        };
+        let so_far = if self.is_past() { "" } else { " so far" };
+        let sections = [
+            Some(summary::requests(self)),
+            exposure::groups(self),
+            exposure::trend(self),
+            Some(weaknesses::section(self)),
+            Some(decisions::section(self)),
+            Some(scope::section(self)),
+        ];
+        Document {
+            title: "Cyber security of medical devices".to_owned(),
+            subtitle: format!(
+                "Report to {board} for {}{so_far}",
+                self.month.format("%B %Y")
+            ),
+            summary: summary::conclusion(self),
+            sections: sections.into_iter().flatten().collect(),
+            footer: format!(
+                "Made on {} by Ward, the software that protects and monitors the network \
+                 connections of these devices.",
+                day(self.created_ms)
+            ),
+        }
+    }
+}

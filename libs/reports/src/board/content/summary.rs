@@ -1,0 +1,225 @@
+//! The conclusion, and what is asked of the board.
+
+use super::phrases::{count, day, devices, join, number, today};
+use crate::document::{Block, Section, Text};
+use crate::board::figures::{Exposure, Report};
+use crate::limits::ENDING_DAYS;
+
+/// How many devices are exposed, how many of them urgently, and whether that has improved.
+pub(super) fn conclusion(report: &Report) -> Text {
+    let Some(exposure) = &report.exposure else {
+        let month = report.month.format("%B %Y");
+        let strong = format!("There are no figures for {month}, because none were recorded then.");
+        let now = &report.today.exposure;
+        let rest = format!("The rest of this report is as of today. {}", headline(now));
+        return Text::new(strong, rest);
+    };
+    if exposure.devices == 0 {
+        let strong = format!(
+            "On {}, no medical device was registered.",
+            day(exposure.time_ms)
+        );
+        return Text::new(
+            strong,
+            "This report can therefore say nothing about that day.",
+        );
+    }
+    let sentences = [
+        (exposure.serious() > 0).then(|| exploited(report, exposure)),
+        Some(change(report, exposure)),
+        (exposure.unrated > 0).then(|| {
+            let devices = count(exposure.unrated, "device", "devices");
+            format!("{devices} had an unrated weakness, which may be serious.")
+        }),
+        accepted(report, exposure),
+        unchecked(report, exposure),
+        since_then(report, exposure),
+        Some("These are weaknesses, not reports of attacks or of harm to patients.".to_owned())
+            .filter(|_| exposure.serious() > 0),
+    ];
+    let sentences: Vec<_> = sentences.into_iter().flatten().collect();
+    Text::new(headline(exposure), sentences.join(" "))
+}
+
+fn headline(exposure: &Exposure) -> String {
+    let (day, all) = (day(exposure.time_ms), number(exposure.devices));
+    match exposure.serious() {
+        0 => format!(
+            "On {day}, no serious security weakness was known to be open on the hospital's {}.",
+            count(
+                exposure.devices,
+                "networked medical device",
+                "networked medical devices"
+            )
+        ),
+        serious => format!(
+            "On {day}, {} of the hospital's {all} networked medical devices had a serious \
+             security weakness that was still open.",
+            number(serious)
+        ),
+    }
+}
+
+fn exploited(report: &Report, exposure: &Exposure) -> String {
+    match exposure.exploited {
+        0 if report.today.kev_ms.is_none() => {
+            "Whether attackers have used any of them was not checked.".to_owned()
+        }
+        0 => "Attackers are not known to have used any of these open weaknesses.".to_owned(),
+        exploited => format!(
+            "On {} of them it was a weakness that attackers have already used elsewhere.",
+            number(exploited)
+        ),
+    }
+}
+
+fn change(report: &Report, now: &Exposure) -> String {
+    let Some((month, before)) = report.previous() else {
+        return "There are no figures of the month before to compare with.".to_owned();
+    };
+    let (month, was, is) = (month.format("%B"), before.serious(), now.serious());
+    if was == is {
+        return format!("The total is the same as in {month}.");
+    }
+    let direction = if is < was { "fallen" } else { "risen" };
+    let (was, is) = (number(was), number(is));
+    format!("The total has {direction} from {was} in {month} to {is}.")
+}
+
+/// An acceptance lowers the total as a fix does, so the conclusion names them.
+fn accepted(report: &Report, now: &Exposure) -> Option<String> {
+    let before = report
+        .previous()
+        .map_or(now.accepted, |(_, it)| it.accepted);
+    let growth = match now.accepted.saturating_sub(before) {
+        0 => String::new(),
+        more => format!(" ({} more than in the previous month)", number(more)),
+    };
+    let mut in_force = report.acceptances.iter().filter(|it| it.is_in_force);
+    let exploited = if in_force.any(|it| it.weakness.is_exploited()) {
+        " Attackers have also used a weakness that is accepted today."
+    } else {
+        ""
+    };
+    let devices = devices(now.accepted);
+    (now.accepted > 0).then(|| {
+        format!(
+            "These numbers omit risks that staff accepted instead of fixing them, on \
+             {devices}{growth}.{exploited}"
+        )
+    })
+}
+
+fn unchecked(report: &Report, it: &Exposure) -> Option<String> {
+    if it.advisories == 0 {
+        let text = "No manufacturers' warnings had been loaded, so most weaknesses cannot show.";
+        return Some(text.to_owned());
+    }
+    let causes = [
+        (it.unmatched + it.questions > 0).then_some("some devices are not fully checked"),
+        (report.has_old_feeds()).then_some("the lists of known weaknesses are out of date"),
+    ];
+    let causes: Vec<_> = causes.into_iter().flatten().collect();
+    (!causes.is_empty())
+        .then(|| format!("The true number may be higher: {}.", join(&causes, "and")))
+}
+
+fn since_then(report: &Report, then: &Exposure) -> Option<String> {
+    let now = &report.today.exposure;
+    let (serious, exploited) = (number(now.serious()), number(now.exploited));
+    ((now.serious(), now.exploited) != (then.serious(), then.exploited)).then(|| {
+        format!("Today the total is {serious}, of which {exploited} with a weakness already used.")
+    })
+}
+
+/// Of today, since that is when the board can act.
+pub(super) fn requests(report: &Report) -> Section {
+    let now = &report.today.exposure;
+    let all = [
+        deadline(now),
+        updates(report),
+        acceptances(report),
+        gaps(report),
+    ];
+    let all: Vec<_> = all.into_iter().flatten().collect();
+    let block = if all.is_empty() {
+        Block::Paragraph(Text::plain("To take note. Nothing needs a decision."))
+    } else {
+        Block::Numbered(all)
+    };
+    Section {
+        title: "What the board is asked to do".to_owned(),
+        period: today(report.created_ms),
+        blocks: vec![block],
+    }
+}
+
+fn deadline(now: &Exposure) -> Option<Text> {
+    let others = devices(now.other_serious);
+    if now.exploited == 0 {
+        let strong = format!("Ask management for a plan with dates for the {others}");
+        return (now.other_serious > 0).then(|| Text::new(strong, "with a serious weakness."));
+    }
+    let strong = format!("Set a deadline for the {}", devices(now.exploited));
+    let mut rest = "with a weakness that attackers have already used: management should update, \
+                    replace or disconnect them first"
+        .to_owned();
+    if now.other_serious > 0 {
+        rest += &format!(", and present a plan for the other {others} with a serious weakness");
+    }
+    Some(Text::new(strong, rest + "."))
+}
+
+fn updates(report: &Report) -> Option<Text> {
+    let patches = &report.today.patches;
+    let waiting = patches.available + patches.overdue;
+    let rest = format!(
+        "For {} (accepted risks included), a security update exists but is not scheduled or is \
+         overdue.",
+        devices(waiting)
+    );
+    (waiting > 0).then(|| Text::new("Provide staff and downtime.", rest))
+}
+
+fn acceptances(report: &Report) -> Option<Text> {
+    let in_force = report.acceptances.iter().filter(|it| it.is_in_force);
+    let ending = in_force.clone().filter(|it| it.is_ending).count() as u64;
+    let exploited = in_force.clone().filter(|it| it.weakness.is_exploited());
+    let (exploited, all) = (exploited.count() as u64, in_force.count() as u64);
+    let strong = format!("Confirm or reject the {}", count(all, "risk", "risks"));
+    let accepted = devices(report.today.exposure.accepted);
+    let mut rest =
+        format!("that staff have accepted on {accepted} (see \"Decisions and accepted risks\").");
+    if exploited > 0 {
+        let exploited = count(exploited, "concerns", "concern");
+        rest += &format!(" {exploited} a weakness that attackers have used.");
+    }
+    if ending > 0 {
+        let ending = count(ending, "acceptance ends", "acceptances end");
+        rest += &format!(" {ending} within {ENDING_DAYS} days.");
+    }
+    (all > 0).then(|| Text::new(strong, rest))
+}
+
+fn gaps(report: &Report) -> Option<Text> {
+    let now = &report.today.exposure;
+    if now.devices == 0 {
+        let rest = "None is registered, so none can be checked.";
+        return Some(Text::new("Have the medical devices registered.", rest));
+    }
+    if now.advisories == 0 {
+        let rest = "Without them, devices cannot be checked for published weaknesses.";
+        return Some(Text::new("Have the manufacturers' warnings loaded.", rest));
+    }
+    let (unmatched, questions) = (devices(now.unmatched), devices(now.questions));
+    let tasks = [
+        (now.unmatched > 0).then(|| format!("record the model of {unmatched}")),
+        (now.questions > 0).then(|| {
+            format!("clarify for {questions} whether a manufacturer's security warning applies")
+        }),
+        (report.has_old_feeds()).then(|| "load current lists of known weaknesses".to_owned()),
+    ];
+    let tasks: Vec<_> = tasks.into_iter().flatten().collect();
+    let rest = format!("Staff should {}.", join(&tasks, "and"));
+    (!tasks.is_empty()).then(|| Text::new("Have the checks completed.", rest))
+}

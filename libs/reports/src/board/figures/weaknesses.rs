@@ -1,0 +1,121 @@
+//! A finding on some of its devices, and how far their patches are.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use collector_api::finding::{QUESTION, state};
+use collector_api::v1::{Finding, Occurrence};
+use inventory::{MOST_CRITICAL, phrases};
+use serde::Serialize;
+
+use crate::board::month::date;
+
+/// A finding on its open devices, or on those of one acceptance.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(crate) struct Weakness {
+    /// Such as `F-31`.
+    pub(crate) finding: String,
+    pub(crate) rule: String,
+    pub(crate) title: String,
+    /// The advisory's id, or empty.
+    pub(crate) advisory: String,
+    /// `KEV`, `ask`, or the severity.
+    pub(crate) worst: String,
+    /// Of the worst vulnerability, or empty.
+    pub(crate) cvss_vector: String,
+    pub(crate) devices: u64,
+    /// Those of them that support life.
+    pub(crate) critical_devices: u64,
+    /// Vendor and model, the most frequent first.
+    pub(crate) models: Vec<String>,
+    pub(crate) since_ms: u64,
+    pub(crate) patches: PatchCounts,
+}
+
+/// Devices by the state of their patches. One with several is counted in the first that applies.
+#[derive(Debug, Clone, Copy, Default, Serialize)]
+pub(crate) struct PatchCounts {
+    /// The sum of the others.
+    pub(crate) devices: u64,
+    /// Planned for a day that has passed.
+    pub(crate) overdue: u64,
+    pub(crate) available: u64,
+    pub(crate) none: u64,
+    pub(crate) forbidden: u64,
+    pub(crate) planned: u64,
+    pub(crate) mitigated: u64,
+}
+
+impl Weakness {
+    /// The findings with open devices, without questions, in the collector's order.
+    pub(super) fn list_open(findings: &[Finding], now_ms: u64) -> Vec<Self> {
+        let open = |finding: &Finding| {
+            let all = finding.occurrences.iter();
+            let open: Vec<_> = all.filter(|it| it.state == state::OPEN).collect();
+            (finding.rule != QUESTION && !open.is_empty())
+                .then(|| Self::new(finding, &open, now_ms))
+        };
+        findings.iter().filter_map(open).collect()
+    }
+
+    pub(crate) fn is_exploited(&self) -> bool {
+        self.worst == "KEV"
+    }
+
+    pub(super) fn new(finding: &Finding, on: &[&Occurrence], now_ms: u64) -> Self {
+        let mut counts = BTreeMap::<_, usize>::new();
+        for it in on.iter().filter(|it| !it.model.is_empty()) {
+            let model = phrases::make(&it.vendor, &it.model);
+            *counts.entry(model.trim().to_owned()).or_default() += 1;
+        }
+        let mut models = Vec::from_iter(counts);
+        models.sort_by_key(|(_, count)| Reverse(*count));
+        let advisory = finding.advisory.as_ref();
+        let worst = advisory.and_then(|it| it.vulnerabilities.first());
+        let critical = on.iter().filter(|it| it.criticality == MOST_CRITICAL);
+        Self {
+            finding: finding.id(),
+            rule: finding.rule.clone(),
+            title: finding.title.clone(),
+            advisory: advisory.map(|it| it.id.clone()).unwrap_or_default(),
+            worst: finding.worst.clone(),
+            cvss_vector: worst.map(|it| it.cvss_vector.clone()).unwrap_or_default(),
+            devices: on.len() as u64,
+            critical_devices: critical.count() as u64,
+            models: models.into_iter().map(|(model, _)| model).collect(),
+            since_ms: on.iter().map(|it| it.since_ms).min().unwrap_or(0),
+            patches: PatchCounts::new(on.iter().copied(), now_ms),
+        }
+    }
+}
+
+impl PatchCounts {
+    pub(super) fn new<'a>(on: impl Iterator<Item = &'a Occurrence>, now_ms: u64) -> Self {
+        let today = date(now_ms).to_string();
+        let mut ranks = BTreeMap::new();
+        for (id, patch) in on.filter_map(|it| Some((&it.device_id, it.patch.as_ref()?))) {
+            let rank = match &*patch.state {
+                "planned" if !patch.due.is_empty() && patch.due < today => 0,
+                "available" => 1,
+                "forbidden" => 3,
+                "planned" => 4,
+                "mitigated" => 5,
+                _ => 2,
+            };
+            let first = ranks.entry(id).or_insert(rank);
+            *first = rank.min(*first);
+        }
+        let count = |rank| ranks.values().filter(|it| **it == rank).count() as u64;
+        let [overdue, available, none, forbidden, planned, mitigated] =
+            [0, 1, 2, 3, 4, 5].map(count);
+        Self {
+            devices: ranks.len() as u64,
+            overdue,
+            available,
+            none,
+            forbidden,
+            planned,
+            mitigated,
+        }
+    }
+}

@@ -1,0 +1,211 @@
+//! Signs a report with an operator's own key, keeps it in documents, and verifies it.
+//!
+//! The document `NAME` has the signature; `NAME.1`, `NAME.2` and so on have the report's JSON, in
+//! parts of 48 KiB. The parts are written first, so a report is kept whole or not at all.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
+use common::error::Error;
+use common::reason::Reason;
+use inventory::edit::put;
+use kms_client::Client;
+use kms_client::model::Document;
+use net::identity::{CertificateInfo, Identity, Role};
+use net::tls::{self, ExpectedPeer, ExpiryCheck};
+use ring::digest::{SHA256, digest};
+use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
+use rustls_pki_types::{CertificateDer, UnixTime};
+use serde::{Deserialize, Serialize};
+
+use crate::limits::REPORT_PARTS_MAX;
+use super::Report;
+
+/// A report whose signature was made or verified by this process.
+#[derive(Debug, Clone, Serialize)]
+pub struct SignedReport {
+    #[serde(flatten)]
+    pub report: Report,
+    /// The id of the operator who signed it.
+    pub signed_by: String,
+    /// The SHA-256 of `document`, in hex.
+    pub sha256: String,
+    /// The signed text: a line that names its purpose, and the report's JSON.
+    pub document: String,
+    /// ECDSA over P-256 with SHA-256, ASN.1, in base64.
+    pub signature: String,
+    /// The operator's certificate, DER in base64.
+    pub certificate: String,
+    /// Its SubjectPublicKeyInfo, DER in base64.
+    pub public_key: String,
+}
+
+/// The body of the document `NAME`.
+#[derive(Serialize, Deserialize)]
+struct Head {
+    parts: usize,
+    signature: String,
+    certificate: String,
+    public_key: String,
+}
+
+impl SignedReport {
+    /// Signs a report.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` for an identity that is not an operator's.
+    pub fn sign(report: Report, identity: &Identity) -> Result<Self, Error> {
+        if identity.id().role() != Role::Operator {
+            return Err(Error::new(
+                Reason::Denied,
+                "only an operator can sign a report",
+            ));
+        }
+        let json = serde_json::to_string(&report).map_err(|error| {
+            Error::new(Reason::Internal, "a report cannot be encoded").with_source(error)
+        })?;
+        let document = format!("{PURPOSE}{json}");
+        Ok(Self {
+            report,
+            signed_by: identity.id().id().to_owned(),
+            sha256: hex::encode(digest(&SHA256, document.as_bytes())),
+            signature: STANDARD.encode(identity.sign_p256(document.as_bytes())?),
+            certificate: STANDARD.encode(identity.certificate()),
+            public_key: STANDARD.encode(identity.public_key()?),
+            document,
+        })
+    }
+
+    /// Verifies that an operator of the cluster of `own` has signed `document`, and reads it. The
+    /// operator's certificate may have expired since.
+    ///
+    /// # Errors
+    ///
+    /// `VERIFY_FAILED`.
+    pub fn verify(
+        document: String,
+        [signature, certificate, public_key]: [String; 3],
+        own: &Identity,
+    ) -> Result<Self, Error> {
+        let decode = |text: &String| STANDARD.decode(text).map_err(|_| failed("it is malformed"));
+        let der = CertificateDer::from(decode(&certificate)?);
+        let operators = ExpectedPeer::of(own.id().trust_domain(), &[Role::Operator]);
+        let verifier = tls::client_verifier(own, operators, ExpiryCheck::LeftToTheServer)?;
+        let unused = UnixTime::since_unix_epoch(Duration::ZERO);
+        let foreign = || failed("its certificate is not that of an operator of this cluster");
+        let verified = verifier.verify_client_cert(&der, &[], unused);
+        verified.map_err(|_| foreign())?;
+        let signer = CertificateInfo::read(&der).map_err(|_| foreign())?;
+        let spki = decode(&public_key)?;
+        let point = spki.last_chunk::<P256_POINT_BYTES>();
+        let point = point.filter(|_| digest(&SHA256, &spki).as_ref() == signer.spki_sha256);
+        let key = UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, point.ok_or_else(foreign)?);
+        let verified = key.verify(document.as_bytes(), &decode(&signature)?);
+        verified.map_err(|_| failed("it was changed after it was signed"))?;
+        let report = document.strip_prefix(PURPOSE).map(serde_json::from_str);
+        let report = report.and_then(Result::ok);
+        Ok(Self {
+            report: report.ok_or_else(|| failed("what was signed is not a report"))?,
+            signed_by: signer.id.id().to_owned(),
+            sha256: hex::encode(digest(&SHA256, document.as_bytes())),
+            document,
+            signature,
+            certificate,
+            public_key,
+        })
+    }
+}
+
+/// Keeps a signed report.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` for a report over 6 MiB; `CONFLICT` if one has its name; `DENIED`.
+pub async fn store(client: &Client, signed: &SignedReport) -> Result<(), Error> {
+    let (kind, name) = (DocumentKind::Report, &signed.report.name);
+    let parts = signed.document.as_bytes().chunks(DOCUMENT_BYTES_MAX);
+    if parts.len() > REPORT_PARTS_MAX {
+        let message = "the report is too large to keep; retire the devices that are gone, first";
+        return Err(Error::new(Reason::InvalidArgument, message));
+    }
+    let head = Head {
+        parts: parts.len(),
+        signature: signed.signature.clone(),
+        certificate: signed.certificate.clone(),
+        public_key: signed.public_key.clone(),
+    };
+    let mut written = Vec::new();
+    let write = async {
+        for (index, part) in parts.enumerate() {
+            let name = format!("{name}.{}", index + 1);
+            written.push((client.put_document(kind, &name, part, 0).await?, name));
+        }
+        Ok::<_, Error>(())
+    };
+    if let Err(error) = Box::pin(write).await {
+        // Parts without a head are ignored, so those that stay only take space.
+        for (revision, name) in written {
+            if client.delete_document(kind, &name, revision).await.is_err() {
+                break;
+            }
+        }
+        return Err(error);
+    }
+    put(client, kind, name, &head, 0).await.map(drop)
+}
+
+/// Reads and verifies all kept reports, by name: the oldest first.
+///
+/// # Errors
+///
+/// As [`Client::list_documents`].
+pub async fn list(client: &Client) -> Result<BTreeMap<String, Result<SignedReport, Error>>, Error> {
+    let documents = client.list_documents(DocumentKind::Report).await?;
+    let by_name: BTreeMap<_, _> = documents.iter().map(|it| (&*it.name, it)).collect();
+    let own = client.identity();
+    let heads = documents.iter().filter(|it| !it.name.contains('.'));
+    let reports = heads.map(|head| (head.name.clone(), open(head, &by_name, &own)));
+    Ok(reports.collect())
+}
+
+fn open(
+    stored: &Document,
+    by_name: &BTreeMap<&str, &Document>,
+    own: &Identity,
+) -> Result<SignedReport, Error> {
+    let head: Head = stored.json().map_err(|_| failed("it is malformed"))?;
+    let mut bytes = Vec::new();
+    for number in 1..=head.parts.min(REPORT_PARTS_MAX) {
+        let part = by_name.get(&*format!("{}.{number}", stored.name));
+        bytes.extend(&part.ok_or_else(|| failed("a part of it is missing"))?.body);
+    }
+    let document = String::from_utf8(bytes).map_err(|_| failed("it is malformed"))?;
+    let proof = [head.signature, head.certificate, head.public_key];
+    let signed = SignedReport::verify(document, proof, own)?;
+    // The cluster has accepted the author's certificate when it was written, so the key of a
+    // revoked operator cannot sign reports afterwards.
+    if signed.report.name == stored.name && signed.signed_by == stored.author {
+        Ok(signed)
+    } else {
+        Err(failed(
+            "it was stored by another operator, or under another name",
+        ))
+    }
+}
+
+fn failed(why: &str) -> Error {
+    Error::new(
+        Reason::VerifyFailed,
+        format!("the report's signature is not valid: {why}"),
+    )
+}
+
+/// Begins what is signed, so that the signature is valid for nothing else.
+const PURPOSE: &str = "ward device report v1\n";
+
+/// An uncompressed point, with which a SubjectPublicKeyInfo ends.
+const P256_POINT_BYTES: usize = 65;

@@ -1,0 +1,110 @@
+//! A document as one HTML file, which loads nothing and runs nothing.
+
+use crate::document::model::{Block, Document, Drawing, Label, Rect, Section, Shape, Table, Text, Tone};
+
+impl Document {
+    #[must_use]
+    pub fn html(&self) -> String {
+        let sections: String = self.sections.iter().map(section).collect();
+        format!(
+            "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+             <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
+             <title>{}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{}</h1>\n\
+             <p class=\"subtitle\">{}</p>\n<p class=\"summary\">{}</p>\n{sections}</main>\n\
+             <footer>{}</footer>\n</body>\n</html>\n",
+            escape(&self.full_title()),
+            escape(&self.title),
+            escape(&self.subtitle),
+            text(&self.summary),
+            escape(&self.footer),
+        )
+    }
+}
+
+fn section(section: &Section) -> String {
+    let blocks: String = section.blocks.iter().map(block).collect();
+    let (title, period) = (escape(&section.title), escape(&section.period));
+    format!("<section>\n<h2>{title} <small>{period}</small></h2>\n{blocks}</section>\n")
+}
+
+fn block(block: &Block) -> String {
+    let list = |tag: &str, items: &[Text]| {
+        let items = items.iter().map(|it| format!("<li>{}</li>\n", text(it)));
+        format!("<{tag}>\n{}</{tag}>\n", items.collect::<String>())
+    };
+    match block {
+        Block::Paragraph(it) => format!("<p>{}</p>\n", text(it)),
+        Block::Numbered(items) => list("ol", items),
+        Block::Bullets(items) => list("ul", items),
+        Block::Table(it) => table(it),
+        Block::Drawing(it) => drawing(it),
+    }
+}
+
+fn text(text: &Text) -> String {
+    let (strong, rest) = (escape(&text.strong), escape(&text.rest));
+    if strong.is_empty() {
+        rest
+    } else {
+        format!("<b style=\"color:{}\">{strong}</b> {rest}", rgb(text.tone))
+    }
+}
+
+fn table(table: &Table) -> String {
+    let class = |is_number| if is_number { " class=\"number\"" } else { "" };
+    let head = table.columns.iter().map(|it| {
+        let (class, percent, title) = (class(it.is_number), it.percent, escape(it.title));
+        format!("<th scope=\"col\"{class} style=\"width:{percent}%\">{title}</th>")
+    });
+    let rows = table.rows.iter().map(|row| {
+        let cells = row.iter().zip(&table.columns);
+        let cells =
+            cells.map(|(cell, it)| format!("<td{}>{}</td>", class(it.is_number), text(cell)));
+        format!("<tr>{}</tr>\n", cells.collect::<String>())
+    });
+    let (head, rows) = (head.collect::<String>(), rows.collect::<String>());
+    format!("<table>\n<thead><tr>{head}</tr></thead>\n<tbody>\n{rows}</tbody>\n</table>\n")
+}
+
+fn drawing(drawing: &Drawing) -> String {
+    let shapes = drawing.shapes.iter().map(|shape| match shape {
+        Shape::Rect(it) => rect(it),
+        Shape::Label(it) => label(it),
+    });
+    format!(
+        "<svg role=\"img\" aria-label=\"{}\" viewBox=\"0 0 {} {}\">\n{}</svg>\n",
+        escape(&drawing.description),
+        drawing.width,
+        drawing.height,
+        shapes.collect::<String>()
+    )
+}
+
+fn rect(it: &Rect) -> String {
+    let (x, y, width, height, fill) = (it.x, it.y, it.width, it.height, rgb(it.tone));
+    format!("<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" fill=\"{fill}\"/>\n")
+}
+
+fn label(it: &Label) -> String {
+    let (x, y, size, fill, text) = (it.x, it.y, it.size, rgb(it.tone), escape(&it.text));
+    let weight = if it.is_bold { "bold" } else { "normal" };
+    let anchor = if it.is_centred { "middle" } else { "start" };
+    format!(
+        "<text x=\"{x}\" y=\"{y}\" font-size=\"{size}\" font-weight=\"{weight}\" \
+         text-anchor=\"{anchor}\" fill=\"{fill}\">{text}</text>\n"
+    )
+}
+
+fn rgb(tone: Tone) -> String {
+    format!("#{}", hex::encode(tone.rgb()))
+}
+
+fn escape(text: &str) -> String {
+    let text = text.replace('&', "&amp;").replace('"', "&quot;");
+    text.replace('<', "&lt;").replace('>', "&gt;")
+}
+
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'";
+
+const STYLE: &str = include_str!("page.css");

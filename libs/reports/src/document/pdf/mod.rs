@@ -1,0 +1,125 @@
+//! A document as a PDF file of A4 pages, with text that can be searched and copied.
+
+mod font;
+mod layout;
+mod wrap;
+
+use pdf_writer::{Content, Finish, Name, Pdf, Rect, Ref, Str, TextStr};
+
+use self::layout::Strip;
+use crate::document::model::{Document, Label, Shape, Tone};
+
+impl Document {
+    /// The whole file. The same document always has the same bytes.
+    #[must_use]
+    pub fn pdf(&self) -> Vec<u8> {
+        let (scale, pages) = self.fit();
+        let [catalog, tree, info, regular, bold] = [1, 2, 3, 4, 5].map(Ref::new);
+        let ids = (6..).step_by(2).map(|it| (Ref::new(it), Ref::new(it + 1)));
+        let ids: Vec<_> = ids.take(pages.len()).collect();
+        let mut pdf = Pdf::new();
+        let mut root = pdf.catalog(catalog);
+        root.pages(tree).lang(TextStr("en"));
+        root.viewer_preferences().display_doc_title(true);
+        root.finish();
+        let title = self.full_title();
+        (pdf.document_info(info).title(TextStr(&title))).producer(TextStr("Ward"));
+        let kids = ids.iter().map(|(page, _)| *page);
+        pdf.pages(tree).kids(kids).count(ids.len() as i32);
+        for (id, name) in [(regular, REGULAR), (bold, BOLD)] {
+            let mut font = pdf.type1_font(id);
+            (font.base_font(name)).encoding_predefined(Name(b"WinAnsiEncoding"));
+        }
+        for (index, (strip, (id, stream))) in pages.iter().zip(ids).enumerate() {
+            let mut page = pdf.page(id);
+            page.media_box(Rect::new(0.0, 0.0, PAGE_WIDTH, PAGE_HEIGHT));
+            page.parent(tree).contents(stream);
+            (page.resources().fonts().pair(REGULAR, regular)).pair(BOLD, bold);
+            page.finish();
+            let number = format!("Page {} of {}", index + 1, pages.len());
+            let mut content = Content::new();
+            draw(&mut content, &strip.shapes, scale);
+            draw(&mut content, &self.footer_of(strip, number), 1.0);
+            pdf.stream(stream, &content.finish());
+        }
+        pdf.finish()
+    }
+
+    /// The largest scale at which it has two pages; if there is none, more pages at full size.
+    fn fit(&self) -> (f32, Vec<Strip>) {
+        let at = |scale: f32| (scale, layout::pages(self, WIDTH / scale, HEIGHT / scale));
+        let mut attempts = SCALES.into_iter().map(at);
+        let fitting = attempts.find(|(_, pages)| pages.len() <= 2);
+        fitting.unwrap_or_else(|| at(1.0))
+    }
+
+    fn footer_of(&self, page: &Strip, number: String) -> Vec<Shape> {
+        let label = |x, below: f32, text| {
+            Shape::Label(Label {
+                x,
+                y: HEIGHT + below,
+                text,
+                size: FOOTER_SIZE,
+                tone: Tone::Muted,
+                ..Label::default()
+            })
+        };
+        let x = WIDTH - font::width(&number, FOOTER_SIZE, false);
+        let mut shapes = vec![
+            label(0.0, 16.0, self.footer.clone()),
+            label(x, 16.0, number),
+        ];
+        let is_replaced =
+            |it: &Shape| matches!(it, Shape::Label(it) if !font::can_encode(&it.text));
+        if page.shapes.iter().any(is_replaced) {
+            shapes.push(label(0.0, 26.0, REPLACED.to_owned()));
+        }
+        shapes
+    }
+}
+
+/// Shapes count down from the top left corner of the text, and PDF counts up.
+fn draw(content: &mut Content, shapes: &[Shape], scale: f32) {
+    let set_tone = |content: &mut Content, tone: Tone| {
+        let [red, green, blue] = tone.rgb().map(|it| f32::from(it) / 255.0);
+        content.set_fill_rgb(red, green, blue);
+    };
+    content.save_state();
+    content.transform([scale, 0.0, 0.0, scale, LEFT, PAGE_HEIGHT - TOP]);
+    for shape in shapes {
+        match shape {
+            Shape::Rect(it) => {
+                set_tone(content, it.tone);
+                content.rect(it.x, -it.y - it.height, it.width, it.height);
+                content.fill_nonzero();
+            }
+            Shape::Label(it) => {
+                let width = font::width(&it.text, it.size, it.is_bold);
+                let x = it.x - if it.is_centred { width / 2.0 } else { 0.0 };
+                set_tone(content, it.tone);
+                content.begin_text();
+                content.set_font(if it.is_bold { BOLD } else { REGULAR }, it.size);
+                content.next_line(x, -it.y);
+                content.show(Str(&font::encode(&it.text))).end_text();
+            }
+        }
+    }
+    content.restore_state();
+}
+
+const REGULAR: Name<'_> = Name(b"Helvetica");
+const BOLD: Name<'_> = Name(b"Helvetica-Bold");
+
+/// In points, as are the following.
+const PAGE_WIDTH: f32 = 595.0;
+const PAGE_HEIGHT: f32 = 842.0;
+const LEFT: f32 = 48.0;
+const TOP: f32 = 42.0;
+const WIDTH: f32 = PAGE_WIDTH - 2.0 * LEFT;
+const HEIGHT: f32 = PAGE_HEIGHT - TOP - 50.0;
+const FOOTER_SIZE: f32 = 7.5;
+
+const SCALES: [f32; 4] = [1.0, 0.97, 0.94, 0.9];
+
+const REPLACED: &str =
+    "On this page, ? stands for characters that the font lacks. The HTML form shows them.";
