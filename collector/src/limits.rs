@@ -62,7 +62,6 @@ pub(crate) const EVALUATION_PAUSE_MIN: Duration = Duration::from_secs(1);
 pub(crate) const CHANGES_PAGE_MAX: u32 = 5_000;
 pub(crate) const CHANGES_PAGE_BYTES_MAX: usize = 16 << 20;
 
-
 // What one record may contain.
 
 pub(crate) const SEQUENCE_MAX: u64 = 1 << 60;

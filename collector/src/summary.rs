@@ -5,11 +5,11 @@ use std::collections::{HashMap, HashSet};
 use collector_api::{fact, v1};
 use findings::limits::UNUSED_MS;
 
-use crate::{equipment, fingerprint, silent};
 use crate::cluster::view::ClusterView;
 use crate::limits::{DUPLICATES_SHOWN_MAX, LOOP_ENDED_MS};
 use crate::model::{Conversation, Device, Observations};
 use crate::vendors::Vendors;
+use crate::{equipment, fingerprint, silent};
 
 /// Makes the summaries of one moment.
 pub(crate) struct Summaries<'a> {

@@ -8,27 +8,30 @@ use super::routed::Routed;
 use crate::cluster::view::ClusterView;
 use crate::model::Observations;
 
-    pub(crate) fn stored_hosts(observations: &Observations, view: &ClusterView, declared: &[Device]) -> StoredHosts {
-        let mut stored = StoredHosts::default();
-        if observations.hosts.is_empty() {
-            return stored;
-        }
-        let routed = Routed::of(observations);
-        let mut identities = identify(observations, view, observations.hosts.keys().copied());
-        inventory::match_declared_macs(&mut identities, declared);
-        for ((address, host), identity) in observations.hosts.iter().zip(identities) {
-            let forwarded = host
-                .peers
-                .iter()
-                .filter(|peer| routed.forwards(*address, peer));
-            let host = StoredHost {
-                host: host.clone(),
-                device_id: (identity.confidence == "certain").then_some(identity.device_id),
-                forwarded: forwarded.map(|peer| peer.address).collect(),
-                is_infrastructure: routed.infrastructure.contains(address),
-            };
-            stored.insert(*address, host);
-        }
-        stored
+pub(crate) fn stored_hosts(
+    observations: &Observations,
+    view: &ClusterView,
+    declared: &[Device],
+) -> StoredHosts {
+    let mut stored = StoredHosts::default();
+    if observations.hosts.is_empty() {
+        return stored;
     }
-
+    let routed = Routed::of(observations);
+    let mut identities = identify(observations, view, observations.hosts.keys().copied());
+    inventory::match_declared_macs(&mut identities, declared);
+    for ((address, host), identity) in observations.hosts.iter().zip(identities) {
+        let forwarded = host
+            .peers
+            .iter()
+            .filter(|peer| routed.forwards(*address, peer));
+        let host = StoredHost {
+            host: host.clone(),
+            device_id: (identity.confidence == "certain").then_some(identity.device_id),
+            forwarded: forwarded.map(|peer| peer.address).collect(),
+            is_infrastructure: routed.infrastructure.contains(address),
+        };
+        stored.insert(*address, host);
+    }
+    stored
+}

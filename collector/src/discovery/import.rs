@@ -12,14 +12,14 @@ use findings::host::{Host, Retests, Scan, Sighting, Source, is_private};
 use inventory::phrases::first_of;
 use ipnet::IpNet;
 
+use super::account::Omission;
+use super::formats::{self, Format, Sink, Summary};
+use super::matching;
+use super::routed::Routed;
+use super::scope::ForeignHosts;
 use crate::cluster::view::ClusterView;
 use crate::limits::{HOSTS_MAX, IMPORT_SCANS_MAX, NETWORKS_MAX};
 use crate::model::{Changes, Observations};
-use super::matching;
-use super::account::Omission;
-use super::formats::{self, Format, Sink, Summary};
-use super::routed::Routed;
-use super::scope::ForeignHosts;
 
 /// What decides which parts of a file are stored.
 #[derive(Default)]

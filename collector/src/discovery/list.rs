@@ -7,12 +7,12 @@ use collector_api::v1;
 use findings::host::{Host, Peer, Port, Source};
 use prost::Message;
 
+use super::matching::{self, Confidence, Matcher};
+use super::routed::Routed;
 use crate::cluster::view::ClusterView;
 use crate::limits::LISTED_ALERTS_BYTES_MAX;
 use crate::model::Observations;
 use crate::vendors::Vendors;
-use super::matching::{self, Confidence, Matcher};
-use super::routed::Routed;
 
 /// The hosts by address, without the traffic that passes Ward and without servers and gateways.
 pub(crate) fn list(

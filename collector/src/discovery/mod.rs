@@ -2,14 +2,14 @@
 //! them, and `list` shows those with the devices that `matching` finds.
 
 mod account;
+pub(crate) mod evidence;
 pub(crate) mod formats;
 pub(crate) mod import;
 pub(crate) mod list;
 mod matching;
-mod routed;
-pub(crate) mod scope;
-pub(crate) mod evidence;
 #[cfg(test)]
 mod resolution_tests;
+mod routed;
+pub(crate) mod scope;
 #[cfg(test)]
 mod tests;

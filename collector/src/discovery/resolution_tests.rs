@@ -4,7 +4,9 @@
 use collector_api::v1::ImportSightingsRequest;
 use findings::Outcome;
 use findings::evaluation::retests;
-use findings::evaluation::testing::{Site, assert_resolved, assert_unresolved, device, devices, direct};
+use findings::evaluation::testing::{
+    Site, assert_resolved, assert_unresolved, device, devices, direct,
+};
 use findings::host::{StoredHost, StoredHosts};
 use inventory::State;
 use serde_json::json;
@@ -209,4 +211,3 @@ fn an_unused_port_ends_by_its_use_or_a_scan_and_not_by_a_pause_of_the_log() {
         assert_resolved(&network.import(1, &evidence), reason);
     }
 }
-

@@ -4,11 +4,11 @@ use collector_api::v1::{self, ImportSightingsRequest};
 use findings::host::Host;
 use findings::limits::HOST_ALERTS_MAX;
 
+use super::import::{Import, Known};
 use crate::cluster::view::ClusterView;
 use crate::limits::DAY_MS;
 use crate::model::{Changes, Observations};
 use crate::vendors::Vendors;
-use super::import::{Import, Known};
 
 /// The hosts of a collector, and its clock.
 struct Site {

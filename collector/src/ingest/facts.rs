@@ -1,14 +1,14 @@
 //! Records of a device's facts and certificates.
 
-use collector_api::{event, fact};
 use collector_api::v1::{CertificateSeen, Fact, FactsSeen, ObservedCertificate, ObservedFact};
+use collector_api::{event, fact};
 use findings::limits::FACT_IN_USE_MS;
 use kms_client::model::GatewayRole;
 
-use crate::{equipment, fingerprint};
+use super::{Ignored, Ingest, validate};
 use crate::limits::{CERTIFICATES_PER_USAGE_MAX, COUNT_MAX, FACT_NAMES_MAX, FACT_VALUES_MAX};
 use crate::model::Device;
-use super::{Ignored, Ingest, validate};
+use crate::{equipment, fingerprint};
 
 impl Ingest<'_> {
     /// Applies what a device has stated at its edge.

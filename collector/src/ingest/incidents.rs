@@ -2,15 +2,15 @@
 
 use std::net::SocketAddr;
 
-use collector_api::{event, refusal};
 use collector_api::v1::{ArchiveGap, Event, FlowsCut, Refused};
+use collector_api::{event, refusal};
 use common::ids::is_service_name;
 use findings::host::{Host, Sighting, Source, Transport};
 use kms_client::model::GatewayRole;
 
+use super::{Ignored, Ingest, validate};
 use crate::discovery::scope::ForeignHosts;
 use crate::limits::{COUNT_MAX, NETWORKS_MAX};
-use super::{Ignored, Ingest, validate};
 
 impl Ingest<'_> {
     /// Stores refusals, also those of a source that is no device.

@@ -15,11 +15,11 @@ use std::net::IpAddr;
 
 pub(crate) use active_hours::ActiveHours;
 use collector_api::v1::Event;
-use findings::host::Host;
 pub(crate) use device::{Conversation, Device, Traffic};
 pub(crate) use feed::{
     Feed, FeedAddress, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, Validators,
 };
+use findings::host::Host;
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
 
 use crate::limits::{HOSTS_MAX, HOUR_MS};

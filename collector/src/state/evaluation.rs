@@ -12,14 +12,16 @@ use inventory::{Observed, Snapshot};
 use metrics::gauge;
 use tokio::time::sleep;
 
-use crate::discovery;
+use super::worker::Worker;
+use super::{Collector, locked};
 use crate::cluster::declarations::Declarations;
 use crate::cluster::refusals::{REFUSALS_POLL, Refusals};
+use crate::discovery;
 use crate::discovery::evidence::stored_hosts;
-use crate::limits::{DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN};
+use crate::limits::{
+    DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN,
+};
 use crate::summary::Summaries;
-use super::{Collector, locked};
-use super::worker::Worker;
 
 /// The findings, and what they are evaluated from.
 pub(super) struct Evaluator {

@@ -5,17 +5,19 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use collector_api::finding::state;
-use collector_api::v1::{ImportSightingsRequest, ImportSightingsResponse, ImportedFindings, ListFindingsRequest};
+use collector_api::v1::{
+    ImportSightingsRequest, ImportSightingsResponse, ImportedFindings, ListFindingsRequest,
+};
 use common::error::Error;
 use common::reason::Reason;
 use findings::evaluation::{retests, rules};
 
+use super::Collector;
 use crate::discovery::formats::{Format, is_kernel_sets};
 use crate::discovery::import::{Entries, Import, Known};
 use crate::discovery::list::identify;
 use crate::discovery::scope::ForeignHosts;
 use crate::model::Changes;
-use super::Collector;
 
 impl Collector {
     /// Returns when the hosts are on disk, and the findings are evaluated. `gateway` is the caller,

@@ -1,15 +1,17 @@
 //! The tables of findings: their present state, their history, and the totals of each day.
 
-use collector_api::v1::{FindingChange, FindingTotals, ListFindingChangesRequest, ListFindingChangesResponse, Occurrence};
+use collector_api::v1::{
+    FindingChange, FindingTotals, ListFindingChangesRequest, ListFindingChangesResponse, Occurrence,
+};
 use common::error::Error;
 use findings::evaluation::{Register, Update};
 use prost::Message;
-use rusqlite::{OptionalExtension, Row, Transaction, params, params_from_iter};
 use rusqlite::types::Value;
+use rusqlite::{OptionalExtension, Row, Transaction, params, params_from_iter};
 
-use crate::limits::{CHANGES_PAGE_BYTES_MAX, CHANGES_PAGE_MAX, DAY_MS, EVENTS_PAGE_DEFAULT};
-use super::{Reader, Store};
 use super::sql::{int, message, uint};
+use super::{Reader, Store};
+use crate::limits::{CHANGES_PAGE_BYTES_MAX, CHANGES_PAGE_MAX, DAY_MS, EVENTS_PAGE_DEFAULT};
 
 impl Store {
     pub(crate) fn load_findings(&mut self) -> Result<Register, Error> {

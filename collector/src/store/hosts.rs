@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use findings::host::Host;
-use rusqlite::{Error, Transaction, params};
 use rusqlite::types::Type;
+use rusqlite::{Error, Transaction, params};
 
-use crate::model::Changes;
 use super::sql::{from_json, json};
+use crate::model::Changes;
 
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<IpAddr, Host>> {
     let mut select = transaction.prepare("SELECT address, host FROM hosts")?;

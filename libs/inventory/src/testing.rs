@@ -9,8 +9,8 @@ use collector_api::{fact, v1};
 use envelope::id::KeyId;
 use kms_client::model::{Containment, Device, DeviceState, EntryStatus, Route};
 
-use crate::{Declared, Field, Fields, Gateway, Observed, Row, Snapshot, Stored};
 use crate::limits::DAY_MS;
+use crate::{Declared, Field, Fields, Gateway, Observed, Row, Snapshot, Stored};
 
 /// The collector's clock.
 pub const NOW_MS: u64 = 1_800_000_000_000;
@@ -147,11 +147,7 @@ pub fn stored<T>(value: T) -> Stored<T> {
     }
 }
 
-pub fn conversation(
-    service: &str,
-    first_seen_ms: u64,
-    last_seen_ms: u64,
-) -> v1::Conversation {
+pub fn conversation(service: &str, first_seen_ms: u64, last_seen_ms: u64) -> v1::Conversation {
     v1::Conversation {
         id: Some(v1::ConversationId {
             service: service.into(),

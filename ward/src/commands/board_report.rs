@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use findings::Findings;
-use reports::board::{Month, Report, Sources};
 use inventory::Snapshot;
+use reports::board::{Month, Report, Sources};
 use serde::Serialize;
 
 use super::devices::notices::print_notices;

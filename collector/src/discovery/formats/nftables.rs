@@ -6,9 +6,9 @@ use findings::host::{Sighting, Source, Transport};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::discovery::account::Omission;
 use super::sink::{Format, Sink};
 use super::values::{first_line, unicast_mac};
+use crate::discovery::account::Omission;
 
 #[derive(Deserialize)]
 struct Listing {

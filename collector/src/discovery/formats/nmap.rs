@@ -8,11 +8,11 @@ use findings::limits::{HOST_ALERTS_MAX, HOST_PORTS_MAX};
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
-use crate::discovery::account::Omission;
-use crate::limits::{SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
 use super::nmap_scripts;
 use super::sink::{Format, Row, Sink};
 use super::values::{is_identifier, unicast_mac};
+use crate::discovery::account::Omission;
+use crate::limits::{SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
 
 /// The `<host>` that is being read.
 #[derive(Default)]

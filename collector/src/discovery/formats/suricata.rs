@@ -4,9 +4,9 @@
 use collector_api::alert;
 use findings::host::{Alert, Source};
 
-use crate::discovery::account::Omission;
 use super::sink::{Format, Row, Sink};
 use super::values::{Fields, both_ends, cves, optional_address, printable};
+use crate::discovery::account::Omission;
 
 pub(super) fn is_event(field: Fields<'_>) -> bool {
     field("event_type").is_some() && (time(field).is_some() || field("alert").is_some())

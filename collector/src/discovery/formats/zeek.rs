@@ -4,10 +4,10 @@ use std::net::{IpAddr, SocketAddr};
 
 use findings::host::{Port, Sighting, Source, Transport};
 
-use crate::discovery::account::Omission;
-use super::zeek_alerts;
 use super::sink::{Format, Row, Sink};
 use super::values::{Fields, both_ends, end_of, optional_address, unicast_mac};
+use super::zeek_alerts;
+use crate::discovery::account::Omission;
 
 /// Whether a JSON object is from any log of Zeek.
 pub(super) fn is_entry(field: Fields<'_>) -> bool {

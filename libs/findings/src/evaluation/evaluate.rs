@@ -10,15 +10,15 @@ use common::status::Status;
 use inventory::Row;
 use inventory::phrases::make;
 
-use crate::decision::Outcome;
-use crate::in_force::same_version;
-use crate::limits::{DAY_MS, OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
-use crate::patch::Patches;
-use super::{identities, product, rating, refused, resolution};
 use super::register::{Change, Entry, Register, Update};
 use super::rule::{Detection, Input};
 use super::rules::RULES;
 use super::transition::{Detected, Step, advance, date, resolve};
+use super::{identities, product, rating, refused, resolution};
+use crate::decision::Outcome;
+use crate::in_force::same_version;
+use crate::limits::{DAY_MS, OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
+use crate::patch::Patches;
 
 /// The detections of one finding, by device id.
 type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;

@@ -7,11 +7,11 @@ use collector_api::finding::UNRATED;
 use collector_api::v1::{DecisionInForce, FindingAdvisory};
 use inventory::{Row, Snapshot};
 
+use super::identities::Identities;
+use super::refused::Refused;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::patch::PatchState;
-use super::identities::Identities;
-use super::refused::Refused;
 
 /// A rule: a pure function, and its name in findings and decisions.
 pub(crate) struct Rule {

@@ -6,8 +6,8 @@ use inventory::phrases::{counted, first_of};
 
 use super::rule::Input;
 use super::rules::evidence::{date, is_recent};
-use crate::limits::{DAY_MS, LOG_PAUSE_MAX_MS, UNUSED_MS};
 use crate::host::Source;
+use crate::limits::{DAY_MS, LOG_PAUSE_MAX_MS, UNUSED_MS};
 
 /// Sentences about what no source covers.
 pub(super) fn missing(input: &Input<'_>) -> Vec<String> {

@@ -1,6 +1,9 @@
 //! A site in memory, for tests: devices, advisories, decisions and a clock.
 
-#![cfg_attr(not(test), expect(clippy::unwrap_used, reason = "a test that panics has failed"))]
+#![cfg_attr(
+    not(test),
+    expect(clippy::unwrap_used, reason = "a test that panics has failed")
+)]
 
 use std::collections::HashSet;
 
@@ -13,12 +16,12 @@ use serde_json::json;
 
 use crate::decision::{Decision, Outcome, Target, Who};
 use crate::documents::Named;
-use crate::evaluation::{list, totals};
 use crate::evaluation::evaluate::evaluate;
 use crate::evaluation::identities::Identities;
 use crate::evaluation::refused::Refused;
 use crate::evaluation::register::Register;
 use crate::evaluation::rule::Input;
+use crate::evaluation::{list, totals};
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::limits::DAY_MS;
@@ -225,4 +228,3 @@ pub fn assert_resolved(history: &str, reason: &str) {
         "{reason}: {history}"
     );
 }
-

@@ -5,7 +5,7 @@ use collector_api::v1::{DecisionInForce, Occurrence};
 
 use crate::decision::Outcome;
 use crate::in_force::same_version;
-use crate::limits::{REMINDER_DAYS, DAY_MS};
+use crate::limits::{DAY_MS, REMINDER_DAYS};
 
 /// The kind of a change, and its sentence.
 pub(super) type Step = (&'static str, String);

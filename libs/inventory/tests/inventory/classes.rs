@@ -2,8 +2,8 @@
 
 use collector_api::fact;
 use collector_api::v1::FormerFingerprint;
-use inventory::{Class, Field, Query, export};
 use inventory::testing::{Site, stored};
+use inventory::{Class, Field, Query, export};
 
 /// `ct` has the fingerprint `new`, and had `old` in this period.
 fn site(since_ms: u64, until_ms: u64) -> Site {

@@ -1,9 +1,9 @@
 //! One line why, and one what to do.
 
 use collector_api::{refusal as reasons, v1};
-use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
 use inventory::limits::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal};
+use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
 use kms_client::model::{ContainLevel, DeviceState};
 
 /// `ct-2`, with a route and traffic.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use collector_api::{event, refusal as reasons, v1};
-use inventory::{Field, Gateway, State};
 use inventory::testing::{NOW_MS, Site, refusal};
+use inventory::{Field, Gateway, State};
 use kms_client::model::GatewayFault;
 
 use crate::diagnoses::{site, state_and_diagnosis};

@@ -1,9 +1,11 @@
 //! The join, searches, attention, and the effect of a containment.
 
 use collector_api::{fact, refusal as reasons};
-use inventory::{AttentionKind, Class, Field, Impact, Observed, Protection, Query, Snapshot, Sort, Source, State};
 use inventory::limits::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal, stored};
+use inventory::{
+    AttentionKind, Class, Field, Impact, Observed, Protection, Query, Snapshot, Sort, Source, State,
+};
 use kms_client::model::{Absence, Absences, ContainLevel, ContainOrder};
 
 fn ids(snapshot: &Snapshot, query: &Query) -> Vec<String> {

@@ -1,10 +1,12 @@
 //! A list of devices as people and spreadsheets save, edit and damage it.
 
-use inventory::Field::{AssetNumber, Criticality, Location, Model, Serial, SoftwareVersion, Vendor};
+use inventory::Field::{
+    AssetNumber, Criticality, Location, Model, Serial, SoftwareVersion, Vendor,
+};
 use inventory::import::{DeviceList, Mapping, Outcome, Overwrite, Plan, is_known_column};
 use inventory::testing::Site;
-use spreadsheet::{Account, Options, Origin, Sheet};
 use spreadsheet::testing::{csv, saved_forms, table};
+use spreadsheet::{Account, Options, Origin, Sheet};
 
 pub(crate) fn import(site: &Site, bytes: &[u8]) -> Result<(Plan, Account), String> {
     let sheet = Sheet::read(

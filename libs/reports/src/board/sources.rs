@@ -1,7 +1,7 @@
 //! Reads what a report is made of.
 
-use collector_api::{CollectorClient, v1};
 use collector_api::finding::state;
+use collector_api::{CollectorClient, v1};
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
@@ -10,8 +10,8 @@ use inventory::Snapshot;
 use jiff::tz::TimeZone;
 use kms_client::Client;
 
-use crate::limits::TREND_MONTHS_MAX;
 use super::month::Month;
+use crate::limits::TREND_MONTHS_MAX;
 
 /// What the collector and the cluster have answered.
 #[derive(Debug)]

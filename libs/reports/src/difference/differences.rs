@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use collector_api::{event, v1};
-use inventory::{Field, Row, State, Snapshot};
 use inventory::import::{Outcome, Plan, PlannedRow};
 use inventory::phrases::{self, counted};
+use inventory::{Field, Row, Snapshot, State};
 
-use crate::limits::{FIRST_REPORT_MS, REPORT_RECENT_MS};
 use super::{Finding, History, Kind, Report};
+use crate::limits::{FIRST_REPORT_MS, REPORT_RECENT_MS};
 
 /// The events that say that others are missing.
 pub(super) const LOSSES: [&str; 4] = [

@@ -12,9 +12,9 @@ use common::error::Error;
 use serde::{Deserialize, Serialize};
 
 pub use self::signed::{SignedReport, list, store};
-use inventory::import::Plan;
 use crate::limits::{FIRST_REPORT_MS, REPORT_PAGE_EVENTS, REPORT_PAGES_MAX};
 use inventory::Snapshot;
+use inventory::import::Plan;
 
 /// What differs at the end of a period. Its JSON is what is signed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -21,8 +21,8 @@ use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use rustls_pki_types::{CertificateDer, UnixTime};
 use serde::{Deserialize, Serialize};
 
-use crate::limits::REPORT_PARTS_MAX;
 use super::Report;
+use crate::limits::REPORT_PARTS_MAX;
 
 /// A report whose signature was made or verified by this process.
 #[derive(Debug, Clone, Serialize)]

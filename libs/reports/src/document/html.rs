@@ -1,6 +1,8 @@
 //! A document as one HTML file, which loads nothing and runs nothing.
 
-use crate::document::model::{Block, Document, Drawing, Label, Rect, Section, Shape, Table, Text, Tone};
+use crate::document::model::{
+    Block, Document, Drawing, Label, Rect, Section, Shape, Table, Text, Tone,
+};
 
 impl Document {
     #[must_use]

@@ -4,9 +4,9 @@ use collector_api::v1::{
     DecisionInForce, FeedContent, Finding, FindingAdvisory, FindingTotals, FindingVulnerability,
     ListFindingsResponse, Occurrence, PatchStatus,
 };
-use reports::board::{Report, Sources};
 use findings::{Decision, Named, Outcome};
 use inventory::{Protection, Row, Snapshot, State, Stored};
+use reports::board::{Report, Sources};
 
 pub(crate) const TODAY: &str = "2031-03-10";
 

@@ -5,11 +5,11 @@ use collector_api::alert;
 use common::status::Status;
 use inventory::Row;
 
+use super::case::{Case, ended, port_of};
 use crate::evaluation::register::Register;
 use crate::evaluation::rules::evidence::{date, is_recent};
-use crate::host::{StoredHost, Host, Peer, Port, Retests, Source};
+use crate::host::{Host, Peer, Port, Retests, Source, StoredHost};
 use crate::limits::UNUSED_MS;
-use super::case::{Case, ended, port_of};
 
 /// The ports and scripts of the findings that lack evidence.
 pub fn retests(register: &Register) -> Retests {

@@ -3,9 +3,9 @@
 use collector_api::v1::{Finding, FindingAdvisory, FindingVulnerability};
 use serde_json::json;
 
-use crate::evaluation::testing::Site;
 use crate::evaluation::order::worst_first;
 use crate::evaluation::rating::rate;
+use crate::evaluation::testing::Site;
 
 #[test]
 fn advisories_are_ordered_by_exploitation_epss_cvss_and_criticality() {

@@ -44,10 +44,7 @@ fn what_gateways_have_found_ends_only_by_later_traffic() {
             ..Default::default()
         });
         let row = in_order(&site, fault);
-        assert!(
-            site.history_of(row.clone()).contains("opened"),
-            "{reason}"
-        );
+        assert!(site.history_of(row.clone()).contains("opened"), "{reason}");
         site.elapsed_ms += 40 * DAY_MS;
         let aged = site.history_of(row);
         assert_unresolved(&(aged + &site.history_of(device("ct-1", |_| {}))));

@@ -1,8 +1,8 @@
 //! The trend as stacked bars from zero, with their numbers in rows below them.
 
 use super::phrases::{EXPLOITED, SERIOUS, number};
-use crate::document::{Drawing, Label, Shape, Tone};
 use crate::board::figures::{Exposure, Report, TrendPoint};
+use crate::document::{Drawing, Label, Shape, Tone};
 
 pub(super) fn draw(report: &Report) -> Drawing {
     let points = &report.trend;

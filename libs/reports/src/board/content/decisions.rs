@@ -2,8 +2,8 @@
 
 use super::phrases::{count, excerpt, join, number, short_day, today};
 use super::weaknesses::{plain_title, rating, reference, which_devices};
-use crate::document::{Block, Column, Section, Table, Text, Tone};
 use crate::board::figures::{Acceptance, DecisionCounts, Report};
+use crate::document::{Block, Column, Section, Table, Text, Tone};
 use crate::limits::{ACCEPTANCE_ROWS_MAX, NAME_CHARS_MAX, TEXT_CHARS_MAX};
 
 pub(super) fn section(report: &Report) -> Section {

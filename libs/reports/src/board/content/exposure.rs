@@ -2,8 +2,8 @@
 
 use super::chart;
 use super::phrases::{EXPLOITED, LESSER, SERIOUS, UNRATED, count, day, join, number};
-use crate::document::{Block, Column, Section, Table, Text, Tone};
 use crate::board::figures::{Exposure, Report};
+use crate::document::{Block, Column, Section, Table, Text, Tone};
 
 pub(super) fn groups(report: &Report) -> Option<Section> {
     let it = report.exposure.as_ref().filter(|it| it.devices > 0)?;

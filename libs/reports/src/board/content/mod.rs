@@ -12,8 +12,8 @@ mod summary;
 mod weaknesses;
 
 use self::phrases::{day, excerpt};
-use crate::document::Document;
 use super::figures::Report;
+use crate::document::Document;
 use crate::limits::NAME_CHARS_MAX;
 
 impl Report {

@@ -2,8 +2,8 @@
 
 use jiff::tz::TimeZone;
 
-use crate::document::Tone;
 use crate::board::month::{date, date_in};
+use crate::document::Tone;
 
 /// The three ratings, as every section names them.
 pub(super) const EXPLOITED: (&str, Tone) = ("Serious, used by attackers", Tone::Bad);

@@ -1,8 +1,8 @@
 //! How far traffic is protected, and what the report cannot see.
 
 use super::phrases::{count, day, devices, number, today};
-use crate::document::{Block, Section, Text};
 use crate::board::figures::{Encryption, Report};
+use crate::document::{Block, Section, Text};
 
 pub(super) fn section(report: &Report) -> Section {
     let now = &report.today;

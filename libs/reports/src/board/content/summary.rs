@@ -1,8 +1,8 @@
 //! The conclusion, and what is asked of the board.
 
 use super::phrases::{count, day, devices, join, number, today};
-use crate::document::{Block, Section, Text};
 use crate::board::figures::{Exposure, Report};
+use crate::document::{Block, Section, Text};
 use crate::limits::ENDING_DAYS;
 
 /// How many devices are exposed, how many of them urgently, and whether that has improved.

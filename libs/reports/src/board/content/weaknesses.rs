@@ -1,9 +1,12 @@
 //! The worst open findings in plain language, and the state of patches.
 
+use super::phrases::{
+    EXPLOITED, LESSER, SERIOUS, UNRATED, count, devices, excerpt, join, number, sentence,
+    short_day, today,
+};
 use crate::board::figures::{PatchCounts, Report, Weakness};
 use crate::document::{Block, Column, Section, Table, Text, Tone};
 use crate::limits::{NAME_CHARS_MAX, TEXT_CHARS_MAX};
-use super::phrases::{EXPLOITED, LESSER, SERIOUS, UNRATED, count, devices, excerpt, join, number, sentence, short_day, today};
 
 pub(super) fn section(report: &Report) -> Section {
     let now = &report.today;

@@ -6,14 +6,14 @@ use std::ops::Range;
 use collector_api::finding::state;
 use collector_api::v1::Finding;
 use common::confirmed_time::TOLERANCE_MS;
-use findings::{Decision, Outcome};
 use findings::limits::DAY_MS;
+use findings::{Decision, Outcome};
 use inventory::Stored;
 use serde::Serialize;
 
+use super::weaknesses::Weakness;
 use crate::board::sources::Sources;
 use crate::limits::ENDING_DAYS;
-use super::weaknesses::Weakness;
 
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(crate) struct DecisionCounts {

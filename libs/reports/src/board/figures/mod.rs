@@ -10,9 +10,9 @@ use serde::Serialize;
 pub(super) use self::acceptances::{Acceptance, DecisionCounts};
 pub(super) use self::devices::{Encryption, Exposure};
 pub(super) use self::weaknesses::{PatchCounts, Weakness};
-use crate::limits::{FEED_AGE_DAYS_MAX, TREND_MONTHS_MAX, WORST_ROWS_MAX};
 use super::month::Month;
 use super::sources::Sources;
+use crate::limits::{FEED_AGE_DAYS_MAX, TREND_MONTHS_MAX, WORST_ROWS_MAX};
 use findings::limits::DAY_MS;
 
 /// The figures of one month, and of the day on which they are made.
