@@ -11,8 +11,7 @@ check:
 # Format, and let clippy mend what it can.
 fix:
     cargo fmt --all
-    cargo fmt --manifest-path libs/envelope/fuzz/Cargo.toml
-    cargo fmt --manifest-path gateway-proxy/fuzz/Cargo.toml
+    cargo fmt --manifest-path tools/fuzz/Cargo.toml
     cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 
 # The tests, as in the README.
@@ -71,16 +70,15 @@ bench-archive:
 fuzz seconds="60":
     .ci/fuzz {{ seconds }}
 
-# Fuzz one, a target of libs/envelope/fuzz or, with crate=gateway-proxy, of gateway-proxy/fuzz, with
-# the address sanitizer (needs nightly and cargo-fuzz).
-fuzz-one target seconds="60" crate="libs/envelope":
-    cd {{ crate }} && cargo +nightly fuzz run {{ target }} -- -max_total_time={{ seconds }}
+# Fuzz one target of tools/fuzz with the address sanitizer (needs nightly and cargo-fuzz).
+fuzz-one target seconds="60":
+    cargo +nightly fuzz run --fuzz-dir tools/fuzz {{ target }} -- -max_total_time={{ seconds }}
 
 # The tables and the plot of docs/reference/performance.md, with the program of the packages (over
 # an hour).
 bench:
     deploy/package/compile
-    cargo build --release -p cluster-tests --bins --features bench
+    cargo build --release -p bench --features programs
     target/release/bench_gateway --ward target/dist/ward --plot docs/images/requests.svg
     target/release/bench_gateway --ward target/dist/ward --observe
     target/release/bench_kms --ward target/dist/ward
@@ -89,7 +87,7 @@ bench:
 # stunnel4, haproxy, nginx-light, libnginx-mod-stream; who is not installed is named and left out.
 bench-gateway rounds="5" *args:
     # Apart: together the tool would have the points at which tests end it.
-    cargo build --release -p cluster-tests --bins --features bench
+    cargo build --release -p bench --features programs
     cargo build --release -p ward
     target/release/bench_gateway --rounds {{ rounds }} {{ args }}
 
@@ -102,7 +100,7 @@ screenshots devices="1000":
 # What reporting to a collector costs a gateway pair: CPU and latency with it and without.
 bench-reporting rounds="15" seconds="2":
     # Apart: together the tool would have the points at which tests end it.
-    cargo build --release -p cluster-tests --bins --features bench
+    cargo build --release -p bench --features programs
     cargo build --release -p ward
     target/release/bench_gateway --reporting --rounds {{ rounds }} --seconds {{ seconds }}
 
@@ -110,7 +108,7 @@ bench-reporting rounds="15" seconds="2":
 # `vault`, in the PATH) or else of etcd (Debian's etcd-server): rates, latencies, CPU, ratios.
 bench-kms *args:
     # Apart: together the tool would have the points at which tests end it.
-    cargo build --release -p cluster-tests --bins --features bench
+    cargo build --release -p bench --features programs
     cargo build --release -p ward
     target/release/bench_kms {{ args }}
 

@@ -1,15 +1,13 @@
-//! Real processes and real faults: fixtures, scenarios, attacks and benchmarks for the whole stack.
+//! Real processes and real faults: fixtures, scenarios and attacks for the whole stack.
 //!
 //! [`process`] starts programs and waits for them, [`network`] relays and captures their traffic.
 //! [`stack`] is a whole `ward up`, [`cluster`] single KMS nodes with injected faults, [`site`] such
 //! a cluster with gateways, [`hosts`] the hosts of the documentation; [`peers`] are the devices and
 //! servers around them. [`scenario`] uses all of these at any size: the tests run them small, `just
 //! scenario` large. [`history`] checks the answers that clients got, [`attack`] sends what broke
-//! other systems, `bench` (with that feature) compares with other products.
+//! other systems.
 
 pub mod attack;
-#[cfg(any(test, feature = "bench"))]
-pub mod bench;
 pub mod cluster;
 pub mod history;
 pub mod hosts;

@@ -3,8 +3,8 @@
 use super::counts::Counts;
 use super::figures::{Column, Figures};
 use super::peers::Peer;
-use crate::bench::goal::Goal::{self, AtLeast, AtMost};
-use crate::bench::goal::{cell, heading, line};
+use crate::goal::Goal::{self, AtLeast, AtMost};
+use crate::goal::{cell, heading, line};
 
 type Row = (&'static str, fn(&Figures) -> f64, Option<Goal>);
 

@@ -11,13 +11,13 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 use super::load;
-use crate::bench::BenchArguments;
-use crate::peers::echo::Echo;
-use crate::peers::sink::sink_server;
-use crate::process::usage::thread_times;
-use crate::scenario::reporting::observed::Observed;
-use crate::stack::{Plan, Stack};
-use crate::statistics::median;
+use crate::BenchArguments;
+use cluster_tests::peers::echo::Echo;
+use cluster_tests::peers::sink::sink_server;
+use cluster_tests::process::usage::thread_times;
+use cluster_tests::scenario::reporting::observed::Observed;
+use cluster_tests::stack::{Plan, Stack};
+use cluster_tests::statistics::median;
 
 struct Pair {
     stack: Stack,

@@ -13,15 +13,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use bench::BenchArguments;
+use bench::gateway::clients::{Dicom, Hl7};
+use bench::gateway::counts::{self, Counts};
+use bench::gateway::figures::{CONNECTIONS, Column, Figures, RequestFigures};
+use bench::gateway::peers::{Pair, Peer};
+use bench::gateway::{handshake, instructions, load, observe, plot, reporting, sessions, table};
 use clap::Parser;
-use cluster_tests::bench::BenchArguments;
-use cluster_tests::bench::gateway::clients::{Dicom, Hl7};
-use cluster_tests::bench::gateway::counts::{self, Counts};
-use cluster_tests::bench::gateway::figures::{CONNECTIONS, Column, Figures, RequestFigures};
-use cluster_tests::bench::gateway::peers::{Pair, Peer};
-use cluster_tests::bench::gateway::{
-    handshake, instructions, load, observe, plot, reporting, sessions, table,
-};
 use cluster_tests::peers::echo::Echo;
 use cluster_tests::peers::hl7::AckServer;
 use cluster_tests::peers::sink;

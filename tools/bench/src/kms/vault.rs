@@ -23,8 +23,8 @@ use tokio_rustls::TlsConnector;
 
 use super::load::Caller;
 use super::pki::Pki;
-use crate::process::ports::free_addresses;
-use crate::process::wait;
+use cluster_tests::process::ports::free_addresses;
+use cluster_tests::process::wait;
 
 /// The cluster; its processes are killed when it is dropped.
 pub struct Vault {

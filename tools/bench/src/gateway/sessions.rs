@@ -8,8 +8,8 @@ use rustls::client::UnbufferedClientConnection;
 use rustls::server::UnbufferedServerConnection;
 use rustls::unbuffered::{ConnectionState, UnbufferedStatus};
 
-use crate::bench::kms::pki::Pki;
-use crate::process::usage::memory_bytes;
+use crate::kms::pki::Pki;
+use cluster_tests::process::usage::memory_bytes;
 
 const SESSIONS: usize = 5_000;
 

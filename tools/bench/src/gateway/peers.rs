@@ -7,10 +7,10 @@ use std::{fs, io};
 
 use rustix::process::Pid;
 
-use crate::peers::authority::{Authority, CertificateExpiry};
-use crate::process::ports::free_addresses;
-use crate::process::wait;
-use crate::stack::{Plan, Stack};
+use cluster_tests::peers::authority::{Authority, CertificateExpiry};
+use cluster_tests::process::ports::free_addresses;
+use cluster_tests::process::wait;
+use cluster_tests::stack::{Plan, Stack};
 
 /// Who can be put under load.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
@@ -231,7 +231,9 @@ impl Pair {
         match &self.running {
             Running::Processes(children) => children
                 .iter()
-                .flat_map(|child| crate::process::usage::with_descendants(Pid::from_child(child)))
+                .flat_map(|child| {
+                    cluster_tests::process::usage::with_descendants(Pid::from_child(child))
+                })
                 .collect(),
             Running::Ward(stack) => vec![stack.pid("edge"), stack.pid("core")],
             Running::Stopped => Vec::new(),
@@ -244,8 +246,10 @@ impl Drop for Pair {
         match std::mem::replace(&mut self.running, Running::Stopped) {
             Running::Processes(children) => {
                 for mut child in children {
-                    for pid in crate::process::usage::with_descendants(Pid::from_child(&child)) {
-                        crate::process::service::signal(pid, rustix::process::Signal::KILL);
+                    for pid in
+                        cluster_tests::process::usage::with_descendants(Pid::from_child(&child))
+                    {
+                        cluster_tests::process::service::signal(pid, rustix::process::Signal::KILL);
                     }
                     child.wait().expect("our own child");
                 }

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::{fs, io};
 
 use super::load;
-use crate::process::files;
-use crate::process::programs::script;
-use crate::process::service::{Running, Service};
-use crate::stack::Plan;
+use cluster_tests::process::files;
+use cluster_tests::process::programs::script;
+use cluster_tests::process::service::{Running, Service};
+use cluster_tests::stack::Plan;
 
 /// Messages of the shorter run and of the longer one. Starts and handshakes are the same in both.
 const MESSAGES: [usize; 2] = [200, 5_200];

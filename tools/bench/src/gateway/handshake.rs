@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::network::capture::Capture;
+use cluster_tests::network::capture::Capture;
 
 /// The extension `key_share` in a ServerHello (RFC 8446, 4.2.8): 36 bytes, the group X25519, and a
 /// key of 32 bytes. In a ClientHello the length of a list comes first.

@@ -17,10 +17,10 @@ use tokio::runtime::Runtime;
 
 use super::load::{self, MESSAGE_BYTES};
 use super::peers::{Pair, Peer};
-use crate::bench::BenchArguments;
-use crate::bench::goal::heading;
-use crate::peers::echo::Echo;
-use crate::statistics::median;
+use crate::BenchArguments;
+use crate::goal::heading;
+use cluster_tests::peers::echo::Echo;
+use cluster_tests::statistics::median;
 
 /// The name of each row, its pair, and whether [`minimal_archive`] runs beside that.
 const ROWS: [(&str, Peer, bool); 4] = [

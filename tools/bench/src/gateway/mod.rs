@@ -9,7 +9,7 @@ pub mod instructions;
 pub mod load;
 pub mod observe;
 pub mod peers;
-#[cfg(feature = "bench")]
+#[cfg(feature = "programs")]
 pub mod plot;
 pub mod reporting;
 pub mod sessions;
