@@ -26,9 +26,10 @@ quick:
 test-all:
     .ci/test
 
-# Write the Rust code of both gRPC contracts, after a change of a .proto file.
+# Write what is generated: the code of the gRPC contracts, and the reference of settings.
 generate:
     cargo run -p codegen
+    cargo run -p settings-reference
 
 # Licences, bans, sources and advisories of all dependencies (needs cargo-deny and the network).
 deny:

@@ -16,19 +16,22 @@ use crate::siem::{self, DestinationConfig, SiemSection};
 pub struct ConfigFile {
     /// Where gateways, the tool and the console connect.
     pub listen: SocketAddr,
-    /// Whether `listen` may be every address of the host.
+    /// Permits `0.0.0.0` or `[::]` in `listen`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub any_address: bool,
     /// The folder of its identity; by default that of this file.
     pub identity_dir: Option<PathBuf>,
     /// The folder of its store; by default that of this file.
     pub data_dir: Option<PathBuf>,
-    /// The size limit of the store.
+    /// Size limit of the store; default 2048. It needs some 20 MiB more on the disk.
     pub store_max_mib: Option<u64>,
-    /// IEEE's `oui.csv`; by default that of the package ieee-data, if it is installed.
+    /// IEEE's `oui.csv`, which names the makers of MAC addresses; by default that of the package
+    /// ieee-data. `mam.csv`, `oui36.csv` and `iab.csv` beside it are read too.
     pub oui_file: Option<PathBuf>,
-    /// `/metrics`, `/live` and `/ready`; none without it.
+    /// Health and metrics, in plain HTTP; not served without this table.
     pub ops: Option<OpsSection>,
+    /// A destination for events, findings and audit logs; at most eight. Relative paths start at
+    /// the folder of this file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub siem: Vec<SiemSection>,
 }
@@ -36,9 +39,9 @@ pub struct ConfigFile {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OpsSection {
-    /// Where the pages are served, in plain text.
+    /// The address of the pages.
     pub listen: SocketAddr,
-    /// Whether that may be every address of the host.
+    /// Permits `0.0.0.0` or `[::]` in `listen`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub any_address: bool,
 }

@@ -20,22 +20,44 @@ use super::record::StreamKind;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SiemSection {
+    /// 1 to 32 of `a-z0-9-._`. Progress is stored under this name.
     name: String,
+    /// The receiver's `HOST:PORT`. Give this or `file`.
     syslog: Option<String>,
+    /// A file with one record a line, created with mode 0640. The systemd unit may write only to
+    /// the collector's folder and `/var/log/ward`.
     file: Option<PathBuf>,
+    /// The format of the records; default `ocsf`.
     format: Option<Format>,
+    /// What is sent; by default everything.
     streams: Option<Vec<StreamKind>>,
+    /// Whether a new destination also gets what is stored already; default `beginning`.
     start: Option<Start>,
+    /// The longest message, 2048 to 65536; by default 7600 plus the header.
     message_max_bytes: Option<usize>,
+    /// How the receiver finds the end of a message; default `octet-counting`.
     framing: Option<Framing>,
+    /// True by default. Plain TCP is permitted only to loopback.
     tls: Option<bool>,
+    /// What counts as delivered; default `close`. Use `tcp` for a receiver that never closes a
+    /// connection.
     confirm_by: Option<ConfirmBy>,
+    /// PEM file of the receiver's authority, or of its own certificate; by default the system's
+    /// authorities.
     ca_file: Option<PathBuf>,
+    /// The name in the receiver's certificate; by default the host. It is not checked for a
+    /// certificate in `ca_file` without alternative names.
     server_name: Option<String>,
+    /// PEM file, for a receiver that demands a client certificate.
     certificate_file: Option<PathBuf>,
+    /// PEM file with that certificate's key.
     key_file: Option<PathBuf>,
+    /// How long the receiver needs to store a record safely, 1 to 300; default 5.
     confirm_seconds: Option<u64>,
+    /// For connecting, writing and closing, 1 to 300; default 30.
     timeout_seconds: Option<u64>,
+    /// The size at which the file is renamed to `FILE.1`; default 256. With logrotate, set it above
+    /// what the file reaches.
     file_max_mib: Option<u64>,
 }
 

@@ -12,60 +12,63 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConfigFile {
-    /// The gateway's own id, as in its SPIFFE id.
+    /// The id under which the gateway enrolled.
     pub id: String,
-    /// Which half of a pair this gateway is.
+    /// An edge is beside the devices, a core beside the servers.
     pub role: Role,
-    /// Folder of the gateway's identity: key, certificate, CA, endpoints of the KMS.
+    /// The folder with its key, its certificate and the addresses of the nodes.
     pub identity_dir: PathBuf,
-    /// Folder for what the gateway keeps: its devices' certificates.
+    /// The folder for its devices' certificates, saved routes and orders, and the event log.
     pub state_dir: PathBuf,
+    /// Health and metrics, in plain HTTP.
     pub ops: Ops,
-    /// Where routes and services of the cluster may make it listen or connect; it takes none of
-    /// them when this is not given.
+    /// Where routes and services of the cluster may make this gateway listen or connect. Without
+    /// this table it takes none of them.
     pub bounds: Option<BoundsSection>,
-    /// Edge: options for routes of the cluster, by the names that these give them.
+    /// Edge: options that a route of the cluster selects with `--profile NAME`.
     #[serde(
         default,
         rename = "route_profile",
         skip_serializing_if = "BTreeMap::is_empty"
     )]
     pub route_profiles: BTreeMap<String, RouteProfile>,
-    /// Core: the same for services of the cluster.
+    /// Core: options that a service of the cluster selects with `--profile NAME`.
     #[serde(
         default,
         rename = "service_profile",
         skip_serializing_if = "BTreeMap::is_empty"
     )]
     pub service_profiles: BTreeMap<String, ServiceProfile>,
-    /// Edge: how the TLS of devices ends here, by the names that routes give it.
+    /// Edge: how it ends the TLS of devices whose route has `tls = "NAME"`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tls: BTreeMap<String, TlsProfileSection>,
-    /// Edge: the cores that may forward the flows of its routes.
+    /// Edge: a core gateway that it may use.
     #[serde(default, rename = "core", skip_serializing_if = "Vec::is_empty")]
     pub cores: Vec<Core>,
+    /// Edge: connects one device to one service. Prefer `ward route add`, which needs no file.
     #[serde(default, rename = "route")]
     pub routes: Vec<Route>,
-    /// Edge: the ways from servers to devices.
+    /// Edge: lets a server connect to a device.
     #[serde(default, rename = "reverse_route")]
     pub reverse_routes: Vec<ReverseRoute>,
+    /// Core: the listener for edge gateways.
     pub tunnel: Option<Tunnel>,
-    /// Core: the services behind it.
+    /// Core: a server that devices connect to. Prefer `ward service add`, which needs no file.
     #[serde(default, rename = "service")]
     pub services: Vec<Service>,
-    /// Core: the listeners for connections of servers.
+    /// Core: where a server connects in order to reach a device.
     #[serde(default, rename = "reverse_listener")]
     pub reverse_listeners: Vec<ReverseListener>,
-    /// Core: whether and where copies are stored.
+    /// Core: the encrypted copy of the traffic.
     pub archive: Option<Archive>,
-    /// Where the gateway reports what it observes; it observes nothing when this is not given.
+    /// Where the gateway reports what it observes. Without this table it observes nothing.
     pub collector: Option<Collector>,
-    /// Data threads; one per core when it is not given.
+    /// Threads that forward data; by default one for each CPU core.
     pub threads: Option<usize>,
-    /// How many seconds flows may continue when the gateway is stopped.
+    /// How long connections may go on when the gateway stops, 0 to 86400; default 5.
     pub drain_seconds: Option<u64>,
-    /// Most MiB of memory for what waits in flows; a quarter of the machine's, or of the service's
-    /// own limit, when it is not given.
+    /// Memory for data that waits in connections, at least 64; by default a quarter of what the
+    /// machine or the service has.
     pub memory_max_mib: Option<usize>,
 }
 
@@ -80,9 +83,9 @@ pub enum Role {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ops {
-    /// Address of metrics and health.
+    /// The address of the pages.
     pub listen: SocketAddr,
-    /// Whether `listen` may be every address of this host.
+    /// Permits `0.0.0.0` or `[::]` in `listen`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub any_address: bool,
 }
@@ -90,13 +93,13 @@ pub struct Ops {
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Collector {
-    /// Its listener, `host:port`.
+    /// The collector's `HOST:PORT`.
     pub address: String,
-    /// Its application id, verified against its certificate; `collector` when it is not given.
+    /// The id in its certificate; default `collector`.
     pub id: Option<String>,
-    /// Most MiB of the event log; 256 when it is not given.
+    /// Size limit of the event log, 1 to 16384; default 256.
     pub log_max_mib: Option<u64>,
-    /// How often traffic is logged while the collector answers; 60 when it is not given.
+    /// How often traffic counters are reported, 1 to 3600; default 60.
     pub counters_seconds: Option<u64>,
 }
 
@@ -109,7 +112,7 @@ pub struct BoundsSection {
     /// Core: the addresses and networks that it may connect to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub connect: Vec<String>,
-    /// The ports there: `"104"` or `"2575-2999"`.
+    /// The permitted ports, such as `"104"` or `"2575-2999"`.
     #[serde(default)]
     pub ports: Vec<String>,
 }
@@ -117,10 +120,14 @@ pub struct BoundsSection {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct RouteProfile {
+    /// As in `[[route]]`.
     pub tls: Option<String>,
+    /// As in `[[route]]`.
     pub plain: Option<String>,
+    /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept_proxy: Vec<String>,
+    /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub transparent: bool,
 }
@@ -128,21 +135,23 @@ pub struct RouteProfile {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceProfile {
+    /// As in `[[service]]`.
     pub send_proxy: Option<ProxyVersion>,
+    /// As in `[[service]]`.
     #[serde(default, rename = "keep_source", skip_serializing_if = "Not::not")]
     pub preserve_source: bool,
+    /// TLS to the server.
     pub tls: Option<ServerTls>,
 }
 
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Core {
-    /// The core gateway's id, verified against its certificate.
+    /// The id in its certificate.
     pub id: String,
-    /// Its tunnel listener, `host:port`.
+    /// Its tunnel listener, `HOST:PORT`.
     pub address: String,
-    /// Flows go to the cores with the lowest, as long as one of them is there; 1 when it is not
-    /// given.
+    /// A core is used only while none with a lower number answers; default 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority: Option<u8>,
 }
@@ -150,51 +159,53 @@ pub struct Core {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Route {
-    /// The device that connects here.
+    /// The device's id.
     pub device: String,
+    /// `hl7`, `dicom`, `mqtt`, `astm`, `http`, `tls` or `tcp`.
     pub protocol: String,
-    /// Address the device connects to.
+    /// The address that the device connects to.
     pub listen: SocketAddr,
-    /// Whether `listen` may be every address of this host.
+    /// Permits `0.0.0.0` or `[::]` in `listen`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub any_address: bool,
-    /// Addresses and networks that the device may have; any when none is given.
+    /// The device's addresses or networks; by default any. Routes can share a listener if each
+    /// lists its own.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from: Vec<String>,
-    /// Addresses and networks of proxies: each connection of theirs begins with a header of the
-    /// PROXY protocol, and `from` is compared with the address in it.
+    /// Addresses or networks of load balancers that send the PROXY protocol. `from` is compared
+    /// with the address in their header.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept_proxy: Vec<String>,
-    /// Whether `listen` is the server's own address, whose connections are taken on their way.
+    /// `listen` is the server's own address, and the gateway intercepts connections to it.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub transparent: bool,
-    /// The `[tls.NAME]` of a device that speaks TLS by itself; none by default.
+    /// The name of a `[tls.NAME]`, for a device that speaks TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<String>,
-    /// Tunnel listener of its one core gateway, `host:port`; not given where a `[[core]]` is meant.
+    /// `HOST:PORT` of this route's only core gateway, instead of the `[[core]]` tables.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub core: Option<String>,
-    /// That core gateway's id, verified against its certificate.
+    /// The id in that core's certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub core_id: Option<String>,
-    /// The ids of those `[[core]]`s that have the service; all when none is given.
+    /// The ids of the `[[core]]` tables that have the service; by default all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cores: Vec<String>,
-    /// What the core calls the service.
+    /// The service's name at the core.
     pub service: String,
-    /// The server itself, `host:port`: where the device's connections go in plain text while no
-    /// core can forward them and an order of two operators is in force; never when it is not given.
+    /// The server's own `HOST:PORT`. Connections go there unencrypted while no core answers and two
+    /// operators have allowed it; never without this key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain: Option<String>,
-    /// How many KiB either side of a flow keeps of what it sends, until that is delivered; 0 for
-    /// none. 1024 for `hl7` and `dicom` when it is not given, otherwise none.
+    /// Undelivered data that is kept to resume a connection after a lost tunnel, for each
+    /// direction: 0, or 64 to 16384. The default is 1024 for `hl7` and `dicom`, otherwise 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_kib: Option<u16>,
-    /// What the device may say; anything when it is not given.
+    /// What the device may send. A missing key allows everything, an empty list nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow: Option<Allow>,
-    /// How many seconds the device may be silent, not even answering a probe, before the
-    /// connection counts as dead (as RFC 5482 calls it); 7200 when it is not given.
+    /// How long the device may leave TCP unanswered before its connection counts as dead, 10 to
+    /// 604800; default 7200.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout_seconds: Option<u64>,
 }
@@ -203,43 +214,43 @@ pub struct Route {
 #[derive(Clone, Debug, Default, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct Allow {
-    /// HL7: kinds of messages, `ORU^R01` or `ADT^*`.
+    /// Message types, such as `ORU^R01` or `ADT^*`.
     pub hl7: Option<Vec<String>>,
-    /// DICOM: titles that the device may use for itself.
+    /// DICOM titles that the device may use for itself.
     pub calling_ae: Option<Vec<String>>,
-    /// DICOM: titles that it may call.
+    /// DICOM titles that it may call.
     pub called_ae: Option<Vec<String>>,
-    /// DICOM: SOP classes of its requests, by keyword or UID.
+    /// DICOM SOP classes, by keyword or UID.
     pub sop_classes: Option<Vec<String>>,
-    /// MQTT: topic filters that it may publish below.
+    /// Topic filters, with `+` and `#`, that it may publish to.
     pub mqtt_publish: Option<Vec<String>>,
-    /// MQTT: topic filters that it may subscribe to.
+    /// Topic filters that it may subscribe to.
     pub mqtt_subscribe: Option<Vec<String>>,
-    /// HTTP: requests, `GET /fhir/metadata` or `GET /fhir/*`.
+    /// Requests, such as `GET /fhir/*`.
     pub http: Option<Vec<String>>,
 }
 
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReverseRoute {
-    /// The device that is connected to.
+    /// The device's id.
     pub device: String,
+    /// As in `[[route]]`.
     pub protocol: String,
-    /// Where the device listens, `host:port`.
+    /// The `HOST:PORT` where the device listens.
     pub target: String,
-    /// Tunnel listener of its one core gateway, `host:port`; not given where a `[[core]]` is meant.
+    /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub core: Option<String>,
-    /// That core gateway's id, verified against its certificate.
+    /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub core_id: Option<String>,
-    /// The ids of those `[[core]]`s that its server may connect through; all when none is given.
+    /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cores: Vec<String>,
-    /// What the core calls the device's server.
+    /// The `service` of the core's `[[reverse_listener]]`.
     pub service: String,
-    /// How many seconds the device may be silent, not even answering a probe, before the
-    /// connection counts as dead (as RFC 5482 calls it); 7200 when it is not given.
+    /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout_seconds: Option<u64>,
 }
@@ -247,23 +258,24 @@ pub struct ReverseRoute {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReverseListener {
-    /// The device that is connected to.
+    /// The device's id.
     pub device: String,
+    /// As in `[[route]]`.
     pub protocol: String,
-    /// Address the server connects to.
+    /// The address that the server connects to.
     pub listen: SocketAddr,
-    /// Whether `listen` may be every address of this host.
+    /// Permits `0.0.0.0` or `[::]` in `listen`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub any_address: bool,
-    /// Addresses and networks that connections may come from; everywhere when none is given.
+    /// The server's addresses or networks; by default any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from: Vec<String>,
-    /// What the edge calls the device's server.
+    /// The `service` of the edge's `[[reverse_route]]`.
     pub service: String,
+    /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_kib: Option<u16>,
-    /// How many seconds the server may be silent, not even answering a probe, before the
-    /// connection counts as dead (as RFC 5482 calls it); 7200 when it is not given.
+    /// As in `[[route]]`, for the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout_seconds: Option<u64>,
 }
@@ -271,8 +283,9 @@ pub struct ReverseListener {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tunnel {
+    /// The address that edge gateways connect to.
     pub listen: SocketAddr,
-    /// Whether `listen` may be every address of this host.
+    /// Permits `0.0.0.0` or `[::]` in `listen`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub any_address: bool,
 }
@@ -280,27 +293,28 @@ pub struct Tunnel {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Service {
+    /// The name that routes use.
     pub name: String,
+    /// As in `[[route]]`.
     pub protocol: String,
-    /// The server's address, `host:port`.
+    /// The server's `HOST:PORT`.
     pub upstream: String,
-    /// Devices that may reach it.
+    /// The ids of the devices that may reach it.
     pub devices: Vec<String>,
-    /// Addresses and networks that the devices have; any when none is given.
+    /// The devices' addresses or networks; by default any. Required with `send_proxy` and
+    /// `keep_source`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from: Vec<String>,
-    /// Which header of the PROXY protocol passes the device's address to the server; none by
-    /// default.
+    /// Passes the device's address to the server in a PROXY header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub send_proxy: Option<ProxyVersion>,
-    /// Whether the server is connected to from the device's own address.
+    /// Connects to the server from the device's own address.
     #[serde(default, rename = "keep_source", skip_serializing_if = "Not::not")]
     pub preserve_source: bool,
-    /// How the server is verified where it speaks TLS; it is spoken to in clear otherwise.
+    /// TLS to the server; without this table the connection is unencrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<ServerTls>,
-    /// How many seconds the server may be silent, not even answering a probe, before the
-    /// connection counts as dead (as RFC 5482 calls it); 7200 when it is not given.
+    /// As in `[[route]]`, for the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout_seconds: Option<u64>,
 }
@@ -309,16 +323,16 @@ pub struct Service {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct TlsProfileSection {
-    /// The certificates for devices: the one with the name that a device requests is used,
-    /// otherwise the first.
+    /// A certificate for devices. They get the one with the name that they request, otherwise the
+    /// first.
     pub certificates: Vec<CertificateFiles>,
-    /// Authorities of the devices' own certificates; no certificate is requested when it is not
-    /// given.
+    /// PEM file of the authorities of the devices' certificates; without it, none is requested.
     pub client_ca: Option<PathBuf>,
-    /// Whether a device may speak in clear, too.
+    /// Also accepts connections without TLS.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub also_plain: bool,
-    /// What becomes of TLS that is too old to end here; it is forwarded by default.
+    /// Whether TLS that is too old to end here is carried to the server unchanged (the default) or
+    /// refused.
     #[serde(default)]
     pub weak: LegacyTls,
 }
@@ -327,9 +341,9 @@ pub struct TlsProfileSection {
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct CertificateFiles {
-    /// PEM: the certificate, then its issuers.
+    /// PEM file with the certificate, then its issuers.
     pub chain: PathBuf,
-    /// PEM: its private key.
+    /// PEM file with the private key.
     pub key: PathBuf,
 }
 
@@ -347,15 +361,16 @@ pub enum LegacyTls {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServerTls {
-    /// Authorities that the server's certificate may be from: a PEM file.
+    /// PEM file of the server's authorities.
     pub ca: Option<PathBuf>,
-    /// The server's own certificate, where no authority vouches for it: a PEM file.
+    /// PEM file of the server's own certificate, instead of `ca`. Only its key is compared; RSA
+    /// needs 2048 bits or more.
     pub pinned: Option<PathBuf>,
-    /// The name in the server's certificate, where it is not the host of `upstream`.
+    /// The name in the server's certificate; by default the host of `upstream`.
     pub server_name: Option<String>,
-    /// The gateway's certificate for a server that requests one.
+    /// The gateway's certificate, for a server that requests one.
     pub certificate: Option<CertificateFiles>,
-    /// The oldest TLS that is spoken, `1.2` or `1.3`; `1.2` by default.
+    /// The oldest TLS version; default 1.2.
     pub minimum: Option<TlsVersion>,
 }
 
@@ -382,26 +397,29 @@ pub enum ProxyVersion {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Archive {
+    /// Whether payloads are stored.
     pub mode: ArchiveMode,
+    /// The archive's folder.
     pub dir: PathBuf,
-    /// A segment that has so many MiB is followed by another.
+    /// The size at which a segment is closed, 1 to 1024; default 128.
     pub segment_mib: Option<u64>,
-    /// So is one that is so many minutes old.
+    /// The age at which it is closed, 1 to 10080; default 60.
     pub segment_minutes: Option<u64>,
-    /// Most GiB of the whole archive.
+    /// Size limit of the whole archive. Set it below the size of the disk.
     pub capacity_gib: Option<u64>,
-    /// How many days an object is stored at least; for ever when it is not given.
+    /// Days that an object is kept at least. Without it nothing is deleted.
     #[serde(rename = "keep_days")]
     pub retention_days: Option<u64>,
-    /// What happens to flows while the archive cannot store what they forward.
+    /// While the archive cannot store: `gap` (the default) forwards and records what is missing,
+    /// `stop` makes devices wait.
     pub fail_mode: Option<FailMode>,
-    /// Whether a service's reply waits until the request is on the disk.
+    /// Holds the server's answer until the request is on the disk, which takes one disk sync.
     pub durable: Option<bool>,
-    /// The key of the KMS that signs closed segments; they are not signed when it is not given.
+    /// The KMS key that signs closed segments; by default they are not signed.
     pub sign_with: Option<String>,
-    /// The store that closed segments are uploaded to.
+    /// An S3-compatible store to which closed segments are uploaded.
     pub store: Option<ArchiveStore>,
-    /// Devices with rules of their own.
+    /// Rules for one device. Except for `capacity_gib`, the defaults are the values of `[archive]`.
     #[serde(default, rename = "device", skip_serializing_if = "Vec::is_empty")]
     pub devices: Vec<DeviceArchive>,
 }
@@ -410,17 +428,17 @@ pub struct Archive {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ArchiveStore {
-    /// `s3://BUCKET/PREFIX`; each archive has one of its own.
+    /// `s3://BUCKET/PREFIX`, with a prefix that nothing else uses.
     pub url: String,
-    /// Where a store other than Amazon's answers.
+    /// As in `[backup.store]` of `node.toml`.
     pub endpoint: Option<String>,
+    /// As in `[backup.store]`.
     pub region: Option<String>,
-    /// The certificates that the store's one is issued by, PEM.
+    /// As in `[backup.store]`.
     pub ca: Option<PathBuf>,
-    /// The file of credentials, where the environment has none.
+    /// As in `[backup.store]`.
     pub credentials: Option<PathBuf>,
-    /// After how many days a segment is stored in the object store alone; never when it is not
-    /// given.
+    /// Days until an uploaded segment is removed from the disk; by default it stays.
     #[serde(rename = "keep_local_days")]
     pub local_retention_days: Option<u64>,
 }
@@ -429,17 +447,18 @@ pub struct ArchiveStore {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeviceArchive {
+    /// The device's id.
     pub id: String,
-    /// Most GiB of this device.
+    /// Size limit for this device.
     pub capacity_gib: Option<u64>,
-    /// How many days an object of the device is stored at least.
+    /// As in `[archive]`.
     #[serde(rename = "keep_days")]
     pub retention_days: Option<u64>,
-    /// What happens to its flows while the archive cannot store what they forward.
+    /// As in `[archive]`.
     pub fail_mode: Option<FailMode>,
-    /// Whether a service's reply to it waits until its request is on the disk.
+    /// As in `[archive]`.
     pub durable: Option<bool>,
-    /// The name that the device uses in DICOM or HL7; another name is reported as an event.
+    /// The device's DICOM titles or HL7 sending applications. Another name is reported as an event.
     pub names: Option<Vec<String>>,
 }
 

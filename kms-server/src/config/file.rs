@@ -11,29 +11,30 @@ use crate::seal::TokenSettings;
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConfigFile {
+    /// The folder of the node's identity, log, state and audit log.
     pub data_dir: PathBuf,
-    /// Whether the whole cluster runs on one machine and belongs to one person, as under `ward up`:
-    /// a service in use is then changed without a second operator.
+    /// The whole cluster belongs to one person, as under `ward up`: a service in use can then be
+    /// changed without a second operator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub one_machine: bool,
-    /// What it binds, `host:port` each.
+    /// The addresses that the node binds, each as `HOST:PORT`.
     pub listen: ListenSection,
-    /// The addresses for others; by default those that are bound.
+    /// The addresses by which others reach the node, where they differ from those of `[listen]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<AdvertiseSection>,
-    /// How it gets the root key.
+    /// How the node gets the root key. With neither table below, it needs shares after each start.
     #[serde(default)]
     pub seal: SealSection,
-    /// Where backups are written, and when; none without a schedule.
+    /// Scheduled backups; there are none without this table. It must be the same on every node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupSection>,
-    /// The membership; missing entries have their defaults.
+    /// How nodes become voters. The leader's value counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<MembershipSection>,
-    /// The log; missing entries have their defaults.
+    /// The Raft log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<LogSection>,
-    /// Hints for the first contact.
+    /// Where to look for other nodes at the first start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peers: Vec<PeerSection>,
 }
@@ -41,10 +42,13 @@ pub struct ConfigFile {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ListenSection {
+    /// For the tool, gateways and applications.
     pub api: String,
+    /// For other nodes.
     pub peer: String,
+    /// For hosts and people that enroll.
     pub join: String,
-    /// Health and metrics.
+    /// For health and metrics, in plain HTTP.
     pub ops: String,
 }
 
@@ -52,8 +56,11 @@ pub struct ListenSection {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdvertiseSection {
+    /// Replaces `listen.api`.
     pub api: Option<String>,
+    /// Replaces `listen.peer`.
     pub peer: Option<String>,
+    /// Replaces `listen.join`.
     pub join: Option<String>,
 }
 
@@ -61,10 +68,10 @@ pub struct AdvertiseSection {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct SealSection {
-    /// From a file that only its owner reads.
+    /// A secret in a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<FileSealSection>,
-    /// From a hardware security module.
+    /// A key in a hardware security module.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pkcs11: Option<TokenSettings>,
 }
@@ -73,17 +80,17 @@ pub struct SealSection {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct BackupSection {
-    /// A folder that every node has mounted.
+    /// An absolute path that every node has mounted.
     pub folder: Option<PathBuf>,
-    /// Hours between two full backups.
+    /// Hours between full backups, 1 to 744; default 24.
     pub every_hours: Option<u64>,
-    /// The longest wait before changes are written as an increment.
+    /// The longest wait before changes are written as an increment, 1 to 30; default 10.
     pub increment_seconds: Option<u64>,
-    /// Days after which a backup is deleted, unless it is the newest.
+    /// Days until a backup is deleted, unless it is the newest; default 30.
     pub retention_days: Option<u64>,
-    /// Days after which a copy of an audit file is deleted.
+    /// Days until a copy of an audit file is deleted; default 2555.
     pub audit_retention_days: Option<u64>,
-    /// Instead of a folder: an S3-compatible store.
+    /// An S3-compatible store, instead of `folder`.
     pub store: Option<StoreSettings>,
 }
 
@@ -99,14 +106,14 @@ pub struct FileSealSection {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct MembershipSection {
-    /// How many seconds a new node must keep up without interruption before it votes.
+    /// Seconds that a new node must keep up before it votes, at most 3600; default 5.
     pub steady_s: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogSection {
-    /// How many entries after a snapshot the next one is written: fewer make a start shorter and
+    /// Entries between snapshots, 50 to 1000000; default 50000. Fewer make a start shorter, and
     /// write the state more often.
     pub snapshot_entries: Option<u64>,
 }

@@ -12,7 +12,9 @@ use super::error::TokenError;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct TokenSettings {
+    /// The vendor's PKCS#11 library.
     pub module: PathBuf,
+    /// The token's label.
     pub token: String,
     /// A file with the user's PIN, which only its owner may read.
     pub pin_file: PathBuf,

@@ -14,18 +14,19 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct StoreSettings {
-    /// `s3://BUCKET/PREFIX`; each archive has a prefix of its own.
+    /// `s3://BUCKET/PREFIX`, with a prefix that nothing else uses.
     pub url: String,
-    /// Where a store other than Amazon's answers, such as `https://minio.example:9000`.
+    /// The URL of a store other than Amazon's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
-    /// The store's region; `us-east-1` when it is not given.
+    /// The store's region; default `us-east-1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// The certificates that the store's one is issued by, PEM; those of the system otherwise.
+    /// PEM file of the store's authority; by default the system's authorities.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
-    /// A file of credentials as AWS's own tools read it; used where the environment has none.
+    /// An AWS credentials file with the profile `default`, mode 0600. `AWS_ACCESS_KEY_ID` and
+    /// `AWS_SECRET_ACCESS_KEY` take precedence.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credentials: Option<PathBuf>,
 }

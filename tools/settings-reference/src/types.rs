@@ -1,0 +1,152 @@
+//! Reads from Rust source how serde reads a settings file: the keys, their types and their
+//! comments.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+
+use quote::ToTokens;
+use syn::punctuated::Punctuated;
+use syn::{Attribute, Expr, GenericArgument, Item, Lit, Meta, PathArguments, Token};
+
+/// The types that derive `Deserialize`, by name.
+pub(crate) type Types = BTreeMap<String, Definition>;
+
+pub(crate) enum Definition {
+    Table(Vec<Key>),
+    /// The values of an enum, as they are written in a file.
+    Choice(Vec<String>),
+}
+
+pub(crate) struct Key {
+    /// As it is written in a file.
+    pub(crate) name: String,
+    pub(crate) comment: String,
+    pub(crate) is_required: bool,
+    pub(crate) shape: Shape,
+    /// The Rust type, without `Option`, `Vec` or `BTreeMap` around it.
+    pub(crate) type_name: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Shape {
+    One,
+    List,
+    /// Tables under names that the user chooses.
+    Named,
+}
+
+/// Adds the types of one source file.
+pub(crate) fn read(source: &str, types: &mut Types) -> Result<(), Box<dyn Error>> {
+    for item in syn::parse_file(source)?.items {
+        if let Item::Struct(table) = &item
+            && is_deserialized(&table.attrs)
+        {
+            let fields = table.fields.iter();
+            let fields = fields.filter(|field| serde_option(&field.attrs, "skip").is_none());
+            let keys = fields.map(key).collect();
+            types.insert(table.ident.to_string(), Definition::Table(keys));
+        } else if let Item::Enum(choice) = &item
+            && is_deserialized(&choice.attrs)
+        {
+            let case = serde_option(&choice.attrs, "rename_all");
+            let variants = choice.variants.iter();
+            let values = variants.map(|variant| value(variant, case.as_deref()));
+            let values = values.collect::<Result<_, _>>()?;
+            types.insert(choice.ident.to_string(), Definition::Choice(values));
+        }
+    }
+    Ok(())
+}
+
+fn key(field: &syn::Field) -> Key {
+    let mut is_required = serde_option(&field.attrs, "default").is_none();
+    let mut shape = Shape::One;
+    let (mut type_name, mut argument) = split(&field.ty);
+    while let Some(inner) = argument {
+        match type_name.as_str() {
+            "Option" => is_required = false,
+            "Vec" => shape = Shape::List,
+            "BTreeMap" => shape = Shape::Named,
+            _ => break,
+        }
+        (type_name, argument) = split(inner);
+    }
+    let name = serde_option(&field.attrs, "rename");
+    Key {
+        name: name.unwrap_or_else(|| field.ident.to_token_stream().to_string()),
+        comment: comment(&field.attrs),
+        is_required,
+        shape,
+        type_name,
+    }
+}
+
+/// The name of a type, and its last generic argument.
+fn split(written: &syn::Type) -> (String, Option<&syn::Type>) {
+    let syn::Type::Path(path) = written else {
+        return (written.to_token_stream().to_string(), None);
+    };
+    let last = path.path.segments.last().expect("a path has a name");
+    if let PathArguments::AngleBracketed(generics) = &last.arguments
+        && let Some(GenericArgument::Type(inner)) = generics.args.last()
+    {
+        return (last.ident.to_string(), Some(inner));
+    }
+    (last.ident.to_string(), None)
+}
+
+fn value(variant: &syn::Variant, case: Option<&str>) -> Result<String, Box<dyn Error>> {
+    if let Some(name) = serde_option(&variant.attrs, "rename") {
+        return Ok(name);
+    }
+    let name = variant.ident.to_string();
+    match case {
+        None => Ok(name),
+        Some("lowercase") => Ok(name.to_lowercase()),
+        Some("kebab-case") => {
+            let mut text = String::new();
+            for letter in name.chars() {
+                if letter.is_uppercase() && !text.is_empty() {
+                    text.push('-');
+                }
+                text.push(letter.to_ascii_lowercase());
+            }
+            Ok(text)
+        }
+        Some(other) => Err(format!("rename_all = {other:?} is not known here: add it").into()),
+    }
+}
+
+fn is_deserialized(attributes: &[Attribute]) -> bool {
+    let mut derived = arguments(attributes, "derive");
+    derived.any(|name| name.path().segments.iter().any(|it| it.ident == "Deserialize"))
+}
+
+/// The value of an option in `#[serde(…)]`; empty for one without a value.
+fn serde_option(attributes: &[Attribute], name: &str) -> Option<String> {
+    let option = arguments(attributes, "serde").find(|it| it.path().is_ident(name))?;
+    Some(text(&option).unwrap_or_default())
+}
+
+fn arguments(attributes: &[Attribute], name: &str) -> impl Iterator<Item = Meta> {
+    let named = attributes.iter().filter(move |it| it.path().is_ident(name));
+    let parse = Punctuated::<Meta, Token![,]>::parse_terminated;
+    named.flat_map(move |it| it.parse_args_with(parse).unwrap_or_default())
+}
+
+fn comment(attributes: &[Attribute]) -> String {
+    let lines = attributes.iter().filter(|it| it.path().is_ident("doc"));
+    let joined: String = lines.filter_map(|line| text(&line.meta)).collect();
+    joined.trim().to_owned()
+}
+
+/// The text in `name = "text"`.
+fn text(meta: &Meta) -> Option<String> {
+    if let Meta::NameValue(pair) = meta
+        && let Expr::Lit(literal) = &pair.value
+        && let Lit::Str(text) = &literal.lit
+    {
+        return Some(text.value());
+    }
+    None
+}
