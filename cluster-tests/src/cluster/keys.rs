@@ -25,7 +25,7 @@ enum Event {
 }
 
 /// Creates `keys` keys. Returns ciphertexts of some, and how many calls were repeated.
-pub(crate) async fn create_keys(
+pub async fn create_keys(
     client: &Client,
     keys: usize,
     progress: &mut dyn FnMut(&str),

@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 pub use keys::Sample;
-pub(crate) use keys::create_keys;
+pub use keys::create_keys;
 use rustix::process::{Pid, Signal};
 use tokio::runtime::Handle;
 

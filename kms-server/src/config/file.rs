@@ -80,7 +80,7 @@ pub struct SealSection {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct BackupSection {
-    /// An absolute path that every node has mounted.
+    /// An absolute path that every node has mounted. Ward does not create the folder.
     pub folder: Option<PathBuf>,
     /// Hours between full backups, 1 to 744; default 24.
     pub every_hours: Option<u64>,
@@ -90,7 +90,8 @@ pub struct BackupSection {
     pub retention_days: Option<u64>,
     /// Days until a copy of an audit file is deleted; default 2555.
     pub audit_retention_days: Option<u64>,
-    /// An S3-compatible store, instead of `folder`.
+    /// An S3-compatible store, instead of `folder`. Deleting needs the permissions
+    /// `s3:ListBucketVersions` and `s3:DeleteObjectVersion`.
     pub store: Option<StoreSettings>,
 }
 

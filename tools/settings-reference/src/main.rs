@@ -16,16 +16,31 @@ const INTRODUCTION: &str = "\
 
 <!-- Generated from the doc comments of the settings types by `just generate`. -->
 
-`ward init` and `ward enroll` write these files. An unknown key is an error, and a boolean is false
-unless its line says otherwise. Check a file without starting anything with `ward node`, `ward gateway`
-or `ward collector` and `--config FILE --check`.
+`ward init` and `ward enroll` write these files. An unknown key is an error. A boolean is false
+unless its line says otherwise. To check a file, run `ward node`, `ward gateway` or `ward collector`
+with `--config FILE --check`.
 ";
 
 /// Each settings file, with the sources of its types. Its root type is `ConfigFile`.
 const FILES: [(&str, &[&str]); 3] = [
-    ("node.toml", &["kms-server/src/config/file.rs", "kms-server/src/seal/pkcs11/settings.rs", "libs/archive/src/reader/s3/settings.rs"]),
+    (
+        "node.toml",
+        &[
+            "kms-server/src/config/file.rs",
+            "kms-server/src/seal/pkcs11/settings.rs",
+            "libs/archive/src/reader/s3/settings.rs",
+        ],
+    ),
     ("gateway.toml", &["gateway-proxy/src/config/file.rs"]),
-    ("collector.toml", &["collector/src/config.rs", "collector/src/siem/config.rs", "collector/src/siem/format/mod.rs", "collector/src/siem/record.rs"]),
+    (
+        "collector.toml",
+        &[
+            "collector/src/config.rs",
+            "collector/src/siem/config.rs",
+            "collector/src/siem/format/mod.rs",
+            "collector/src/siem/record.rs",
+        ],
+    ),
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

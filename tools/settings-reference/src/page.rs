@@ -43,9 +43,16 @@ impl<'a> Page<'a> {
                 Some(Definition::Choice(values)) => format!("`\"{}\"`", values.join("\"`, `\"")),
                 None => kind_of(&key.type_name)?.to_owned(),
             };
-            let list_of = if key.shape == Shape::List { "list: " } else { "" };
+            let list_of = if key.shape == Shape::List {
+                "list: "
+            } else {
+                ""
+            };
             let required = if key.is_required { "; required" } else { "" };
-            list += &format!("* `{}` ({list_of}{kind}{required}): {}\n", key.name, key.comment);
+            list += &format!(
+                "* `{}` ({list_of}{kind}{required}): {}\n",
+                key.name, key.comment
+            );
         }
         if !list.is_empty() {
             self.text += &format!("\n{list}");
@@ -56,10 +63,23 @@ impl<'a> Page<'a> {
         Ok(())
     }
 
-    fn write_inner_table(&mut self, prefix: &str, key: &'a Key, inner: &'a [Key]) -> Result<(), Box<dyn Error>> {
-        let suffix = if key.shape == Shape::Named { ".NAME" } else { "" };
+    fn write_inner_table(
+        &mut self,
+        prefix: &str,
+        key: &'a Key,
+        inner: &'a [Key],
+    ) -> Result<(), Box<dyn Error>> {
+        let suffix = if key.shape == Shape::Named {
+            ".NAME"
+        } else {
+            ""
+        };
         let name = format!("{prefix}{}{suffix}", key.name);
-        let heading = if key.shape == Shape::List { format!("`[[{name}]]`") } else { format!("`[{name}]`") };
+        let heading = if key.shape == Shape::List {
+            format!("`[[{name}]]`")
+        } else {
+            format!("`[{name}]`")
+        };
         let required = if key.is_required { " Required." } else { "" };
         self.text += &format!("\n### {heading}\n\n{}{required}", key.comment);
         if let Some(first) = self.headings.get(key.type_name.as_str()) {
@@ -107,14 +127,14 @@ mod tests {
                 #[serde(skip)] hidden: Duration,
             }
             #[derive(Deserialize)] struct Route {
-                /// How.
+                /// Two ways.
                 modes: Option<Vec<Mode>>,
             }
             #[derive(Deserialize)] #[serde(rename_all = "kebab-case")]
             enum Mode { TwoParts, #[serde(rename = "1.2")] Old }"#;
         let expected = "\n* `id` (text; required): Its name.\n\
             \n### `[[route]]`\n\nA way.\n\
-            \n* `modes` (list: `\"two-parts\"`, `\"1.2\"`): How.\n\
+            \n* `modes` (list: `\"two-parts\"`, `\"1.2\"`): Two ways.\n\
             \n### `[profile.NAME]`\n\nA profile. It has the keys of `[[route]]`.\n";
         assert_eq!(described(source).unwrap(), expected);
     }

@@ -119,7 +119,12 @@ fn value(variant: &syn::Variant, case: Option<&str>) -> Result<String, Box<dyn E
 
 fn is_deserialized(attributes: &[Attribute]) -> bool {
     let mut derived = arguments(attributes, "derive");
-    derived.any(|name| name.path().segments.iter().any(|it| it.ident == "Deserialize"))
+    derived.any(|name| {
+        name.path()
+            .segments
+            .iter()
+            .any(|it| it.ident == "Deserialize")
+    })
 }
 
 /// The value of an option in `#[serde(…)]`; empty for one without a value.

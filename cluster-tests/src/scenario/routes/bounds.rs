@@ -124,8 +124,9 @@ fn try_connect(
     };
     let connects = || {
         answered(hospital, std::slice::from_ref(&route));
-        let is_idle = |it: &TcpListener| {
-            it.accept()
+        let is_idle = |server: &TcpListener| {
+            server
+                .accept()
                 .is_err_and(|e| e.kind() == ErrorKind::WouldBlock)
         };
         !servers.iter().all(is_idle)

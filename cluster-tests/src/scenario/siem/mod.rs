@@ -96,11 +96,11 @@ pub async fn run(ward: &Path, dir: &Path, program: Program, size: Size) -> Optio
 /// The status once all events are delivered. A large backlog may take long, but must shrink.
 async fn drained(collector: &CollectorClient) -> v1::SiemDestination {
     // The audit log never stops growing.
-    let left_of = |it: &v1::SiemStream| {
-        if it.name.starts_with("audit") {
-            u64::from(it.delivered == 0)
+    let left_of = |stream: &v1::SiemStream| {
+        if stream.name.starts_with("audit") {
+            u64::from(stream.delivered == 0)
         } else {
-            it.backlog
+            stream.backlog
         }
     };
     let mut before = u64::MAX;

@@ -91,8 +91,10 @@ fn allowed(records: &Path, key: &str) -> usize {
     let text: String = logs.map(read).collect();
     text.lines()
         .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap_or_default())
-        .filter(|it| {
-            it["action"] == "Decrypt" && it["resource"] == key && it["outcome"] == "allowed"
+        .filter(|record| {
+            record["action"] == "Decrypt"
+                && record["resource"] == key
+                && record["outcome"] == "allowed"
         })
         .count()
 }

@@ -14,7 +14,7 @@ use super::error::TokenError;
 pub struct TokenSettings {
     /// The vendor's PKCS#11 library.
     pub module: PathBuf,
-    /// The token's label.
+    /// The token's label, which no other token may have.
     pub token: String,
     /// A file with the user's PIN, which only its owner may read.
     pub pin_file: PathBuf,

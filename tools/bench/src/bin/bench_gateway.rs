@@ -299,9 +299,9 @@ impl Bench<'_> {
         let pair = self.pair("new", &self.args.protocol, self.upstreams.echo.address)?;
         let warm_up = || runtime.block_on(load::new_flows(pair.address, 16, WARM_UP));
         if self.peer.has_tls() {
-            handshake::expect_x25519(warm_up)?
+            handshake::expect_x25519(warm_up)?;
         } else {
-            drop(warm_up())
+            warm_up();
         }
         let before = usage::cpu_time(&pair.pids());
         let (flows, cut) = runtime.block_on(load::new_flows(pair.address, 16, length));

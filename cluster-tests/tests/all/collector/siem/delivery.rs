@@ -280,7 +280,7 @@ async fn destination(
 
 /// Once it has all events, and something of the audit log.
 async fn drained(site: &Site, name: &str) -> v1::SiemDestination {
-    let is_drained = |it: &v1::SiemDestination| match it.streams.as_slice() {
+    let is_drained = |destination: &v1::SiemDestination| match destination.streams.as_slice() {
         [events, _, audit] => events.backlog == 0 && audit.delivered > 0,
         _ => false,
     };
