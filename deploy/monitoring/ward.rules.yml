@@ -1,4 +1,4 @@
-# Prometheus alert rules for Ward: the alarms of docs/operate/monitoring.md, which says what to do.
+# Prometheus alert rules for Ward. docs/operate/monitoring.md says how to install them.
 #
 # Name the scrape jobs of nodes, gateways and the collector so that they begin with "ward", and
 # scrape at least once a minute. "critical" means that devices or their archive are affected, or
