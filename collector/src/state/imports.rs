@@ -132,8 +132,8 @@ impl Collector {
                 .retain(|it| of_file.contains(&*it.device_id));
             !finding.occurrences.is_empty()
         });
-        let devices = findings.iter().flat_map(|it| &it.occurrences);
-        let devices: HashSet<_> = devices.map(|it| &it.device_id).collect();
+        let occurrences = findings.iter().flat_map(|it| &it.occurrences);
+        let devices: HashSet<_> = occurrences.map(|it| &it.device_id).collect();
         let unmatched = entries.iter();
         let unmatched =
             unmatched.filter(|(ends, _)| !ends.iter().any(|it| matched.contains_key(it)));

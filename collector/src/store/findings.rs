@@ -22,7 +22,7 @@ impl Store {
             update.findings = all.collect::<Result<_, _>>()?;
             let mut select = transaction.prepare("SELECT number, occurrence FROM occurrences")?;
             let read = |row: &Row<'_>| Ok((uint(row, 0)?, message(row, 1)?.unwrap_or_default()));
-            update.devices = select.query_map([], read)?.collect::<Result<_, _>>()?;
+            update.occurrences = select.query_map([], read)?.collect::<Result<_, _>>()?;
             let select = "SELECT seq FROM sqlite_sequence WHERE name = 'findings'";
             let last_number = transaction
                 .query_row(select, [], |row| uint(row, 0))
@@ -57,7 +57,7 @@ impl Store {
             }
             let mut save =
                 transaction.prepare_cached("REPLACE INTO occurrences VALUES (?, ?, ?, ?)")?;
-            for (number, it) in &update.devices {
+            for (number, it) in &update.occurrences {
                 save.execute(params![
                     int(*number),
                     it.device_id,

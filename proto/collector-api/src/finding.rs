@@ -52,8 +52,8 @@ impl Finding {
 
     /// What to do on one of its devices. An advisory may have another fix for each product.
     #[must_use]
-    pub fn remedy_on<'a>(&'a self, device: &'a Occurrence) -> &'a str {
-        match &*device.remedy {
+    pub fn remedy_on<'a>(&'a self, occurrence: &'a Occurrence) -> &'a str {
+        match &*occurrence.remedy {
             "" => &self.remedy,
             own => own,
         }

@@ -163,13 +163,13 @@ fn current_kevs(mut all: Vec<Arc<Kev>>) -> Vec<Arc<Kev>> {
 /// By id; of each id the different files that have its newest revision.
 fn newest(mut all: Vec<Arc<Advisory>>) -> Vec<Arc<Advisory>> {
     let age = |it: &Advisory| Reverse((it.updated_ms, it.content.revision.clone()));
-    all.sort_by_cached_key(|it| {
+    all.sort_by_cached_key(|advisory| {
         (
-            it.id.to_ascii_uppercase(),
-            it.namespace.clone(),
-            age(it),
-            it.withdrawn,
-            it.content.checksum,
+            advisory.id.to_ascii_uppercase(),
+            advisory.namespace.clone(),
+            age(advisory),
+            advisory.withdrawn,
+            advisory.content.checksum,
         )
     });
     all.dedup_by(|later, first| {

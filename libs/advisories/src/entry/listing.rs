@@ -365,8 +365,9 @@ fn is_model_token(token: &Token) -> bool {
         Token::Version(version) => {
             let text = version.to_string();
             let mut numbers = text.split(|letter: char| !letter.is_ascii_digit());
-            let is_year = |it: &str| {
-                it.parse()
+            let is_year = |digits: &str| {
+                digits
+                    .parse()
                     .is_ok_and(|year: u32| (1990..2050).contains(&year))
             };
             let first = numbers

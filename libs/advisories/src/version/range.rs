@@ -328,11 +328,11 @@ impl Interval {
             })
         };
         let ends = ends.iter().filter(is_after);
-        let high = ends.reduce(|one, it| {
-            if it.version.reaches(&one.version) {
+        let high = ends.reduce(|one, other| {
+            if other.version.reaches(&one.version) {
                 one
             } else {
-                it
+                other
             }
         });
         Self {

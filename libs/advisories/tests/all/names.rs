@@ -9,9 +9,9 @@ use crate::support::{VENDOR, advisory, answer, catalog, check_table, device};
 /// `model @ version`.
 fn check(table: &str) {
     check_table(table, |input, case| {
-        let entry = |it: &'_ str| match it.split_once(": ") {
+        let entry = |text: &'_ str| match text.split_once(": ") {
             Some((name, versions)) => (name.to_owned(), versions.to_owned()),
-            None => (it.to_owned(), "all versions".to_owned()),
+            None => (text.to_owned(), "all versions".to_owned()),
         };
         let entries: Vec<_> = input.split(" & ").map(entry).collect();
         let entries: Vec<_> = entries.iter().map(|it| (&*it.0, &*it.1)).collect();

@@ -31,7 +31,7 @@ pub fn evaluate(
     clock: &ClockReading,
 ) -> Update {
     let entries = register.entries.values();
-    let stored: usize = entries.clone().map(|it| it.devices.len()).sum();
+    let stored: usize = entries.clone().map(|it| it.occurrences.len()).sum();
     let mut evaluation = Evaluation {
         input,
         patches,
@@ -71,15 +71,15 @@ fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
         for detection in (rule.detect)(input) {
             let is_question = detection.advisory.as_ref().is_some_and(|it| it.is_question);
             let name = if is_question { QUESTION } else { rule.name };
-            let devices = detected
+            let detections = detected
                 .entry((name.to_owned(), detection.subject.clone()))
                 .or_default();
             let row = detection.row;
-            if devices
+            if detections
                 .get(&*row.id)
                 .is_none_or(|it| it.severity < detection.severity)
             {
-                devices.insert(&row.id, detection);
+                detections.insert(&row.id, detection);
             }
         }
     }
@@ -102,7 +102,7 @@ struct Evaluation<'a> {
 impl Evaluation<'_> {
     /// Updates a finding and its detected devices. A new finding has the number 0.
     fn update(&mut self, rule: &str, entry: &Entry, mut detections: Detections<'_>) {
-        detections.retain(|id, _| entry.devices.contains_key(*id) || self.reserve());
+        detections.retain(|id, _| entry.occurrences.contains_key(*id) || self.reserve());
         let Some(mut finding) = describe(rule, &detections) else {
             return;
         };
@@ -113,19 +113,19 @@ impl Evaluation<'_> {
         }
         let has_changed = finding != entry.finding;
         for (id, detection) in detections {
-            let former = entry.devices.get(id);
-            let (device, mut steps) =
+            let former = entry.occurrences.get(id);
+            let (occurrence, mut steps) =
                 advance(former, self.decide(&finding, detection), self.input.now_ms);
             if let Some(former) = former.filter(|it| it.state != state::RESOLVED)
-                && (has_changed || former.vulnerability_ids != device.vulnerability_ids)
+                && (has_changed || former.vulnerability_ids != occurrence.vulnerability_ids)
             {
                 let before = rating::worst_on(&entry.finding, former);
-                let after = rating::worst_on(&finding, &device);
+                let after = rating::worst_on(&finding, &occurrence);
                 let text = format!("The rating has changed from {before} to {after}.");
                 steps.extend((before != after).then_some((change::UPDATED, text)));
             }
-            if former != Some(&device) || !steps.is_empty() {
-                self.push(finding.number, device, steps);
+            if former != Some(&occurrence) || !steps.is_empty() {
+                self.push(finding.number, occurrence, steps);
             }
         }
         if has_changed {
@@ -136,9 +136,9 @@ impl Evaluation<'_> {
     fn reserve(&mut self) -> bool {
         let fits = self.free > 0;
         if fits {
-            self.free -= 1
+            self.free -= 1;
         } else {
-            self.update.dropped += 1
+            self.update.dropped += 1;
         }
         fits
     }
@@ -146,7 +146,7 @@ impl Evaluation<'_> {
     /// Adds what people have decided and recorded.
     fn decide(&self, finding: &Finding, detection: Detection<'_>) -> Detected {
         let subject = finding.decision_subject();
-        let mut device = Occurrence {
+        let mut occurrence = Occurrence {
             since_ms: detection.since_ms,
             why: detection.why,
             remedy: Some(detection.remedy)
@@ -161,19 +161,22 @@ impl Evaluation<'_> {
                 .vulnerabilities
                 .iter()
                 .map(|it| it.id.clone());
-            device.vulnerability_ids = ids.collect();
-            device.unfixed_vulnerability_ids = matched.unfixed;
+            occurrence.vulnerability_ids = ids.collect();
+            occurrence.unfixed_vulnerability_ids = matched.unfixed;
             let advised = || PatchStatus {
                 state: matched.patch.as_str().to_owned(),
                 ..PatchStatus::default()
             };
-            let recorded = self.patches.status(subject, &device).cloned();
-            device.patch = (!matched.is_question).then(|| recorded.unwrap_or_else(advised));
-            (device.entry, answer) = (matched.entry, matched.answer);
+            let recorded = self.patches.status(subject, &occurrence).cloned();
+            occurrence.patch = (!matched.is_question).then(|| recorded.unwrap_or_else(advised));
+            (occurrence.entry, answer) = (matched.entry, matched.answer);
         }
         Detected {
-            decision: self.input.decisions.latest(&finding.rule, subject, &device),
-            device,
+            decision: self
+                .input
+                .decisions
+                .latest(&finding.rule, subject, &occurrence),
+            occurrence,
             answer,
         }
     }
@@ -181,7 +184,7 @@ impl Evaluation<'_> {
     /// Resolves the undetected devices on which it has ended, and expires those resolved long ago.
     fn resolve_others(&mut self, entry: &Entry, detections: &Detections<'_>) {
         let (number, now_ms) = (entry.finding.number, self.input.now_ms);
-        for (id, former) in &entry.devices {
+        for (id, former) in &entry.occurrences {
             if detections.contains_key(&**id) {
                 continue;
             }
@@ -204,7 +207,7 @@ impl Evaluation<'_> {
     /// Decisions apply to it, and end, as if it were detected.
     fn leave_unresolved(&mut self, finding: &Finding, former: &Occurrence, missing: String) {
         let row = self.rows.get(&*former.device_id);
-        let mut device = Occurrence {
+        let mut occurrence = Occurrence {
             entry: former.entry.clone(),
             vulnerability_ids: former.vulnerability_ids.clone(),
             unfixed_vulnerability_ids: former.unfixed_vulnerability_ids.clone(),
@@ -214,20 +217,23 @@ impl Evaluation<'_> {
             ..row.map_or_else(|| former.clone(), |row| product::occurrence(row))
         };
         let subject = finding.decision_subject();
-        let recorded = self.patches.status(subject, &device);
-        device.patch = former
+        let recorded = self.patches.status(subject, &occurrence);
+        occurrence.patch = former
             .patch
             .as_ref()
             .map(|patch| recorded.unwrap_or(patch).clone());
-        let decision = self.input.decisions.latest(&finding.rule, subject, &device);
+        let decision = self
+            .input
+            .decisions
+            .latest(&finding.rule, subject, &occurrence);
         let detected = Detected {
-            device,
+            occurrence,
             decision,
             answer: None,
         };
-        let (device, steps) = advance(Some(former), detected, self.input.now_ms);
-        if device != *former || !steps.is_empty() {
-            self.push(finding.number, device, steps);
+        let (occurrence, steps) = advance(Some(former), detected, self.input.now_ms);
+        if occurrence != *former || !steps.is_empty() {
+            self.push(finding.number, occurrence, steps);
         }
     }
 
@@ -274,8 +280,8 @@ impl Evaluation<'_> {
         former: &Occurrence,
         row: &Row,
     ) -> bool {
-        let (catalog, device) = (self.input.catalog, product::occurrence(row));
-        if (&former.vendor, &former.model) != (&device.vendor, &device.model) {
+        let (catalog, occurrence) = (self.input.catalog, product::occurrence(row));
+        if (&former.vendor, &former.model) != (&occurrence.vendor, &occurrence.model) {
             return false;
         }
         let Some(advisory) = identities::find(catalog, stored) else {
@@ -298,20 +304,20 @@ impl Evaluation<'_> {
         former: &Occurrence,
         row: &Row,
     ) -> String {
-        let device = product::occurrence(row);
+        let occurrence = product::occurrence(row);
         let answer = self
             .input
             .decisions
-            .latest(&finding.rule, advisory.subject(), &device);
+            .latest(&finding.rule, advisory.subject(), &occurrence);
         match (identities::find(self.input.catalog, advisory), answer) {
             (None, _) => "The advisory was removed from the collector.".to_owned(),
             (Some(it), _) if it.withdrawn => "The advisory was withdrawn.".to_owned(),
-            _ if !same_version(&former.version, &device.version) => {
-                let (before, after) = (&former.version, &device.version);
+            _ if !same_version(&former.version, &occurrence.version) => {
+                let (before, after) = (&former.version, &occurrence.version);
                 format!("The version has changed to \"{after}\" from \"{before}\".")
             }
-            _ if (&former.vendor, &former.model) != (&device.vendor, &device.model) => {
-                let [before, after] = [former, &device].map(|it| make(&it.vendor, &it.model));
+            _ if (&former.vendor, &former.model) != (&occurrence.vendor, &occurrence.model) => {
+                let [before, after] = [former, &occurrence].map(|it| make(&it.vendor, &it.model));
                 format!("The model has changed to \"{after}\" from \"{before}\".")
             }
             (_, Some(it)) if it.outcome == Outcome::Affected.as_str() => {
@@ -325,15 +331,15 @@ impl Evaluation<'_> {
         }
     }
 
-    fn push(&mut self, number: u64, device: Occurrence, steps: Vec<Step>) {
+    fn push(&mut self, number: u64, occurrence: Occurrence, steps: Vec<Step>) {
         let changes = steps.into_iter().map(|(kind, message)| Change {
             number,
             kind,
             message,
-            occurrence: device.clone(),
+            occurrence: occurrence.clone(),
         });
         self.update.changes.extend(changes);
-        self.update.devices.push((number, device));
+        self.update.occurrences.push((number, occurrence));
     }
 }
 

@@ -23,14 +23,19 @@ pub fn list(register: &Register, request: &ListFindingsRequest) -> Vec<Finding> 
 
 /// The finding as it is on the selected devices; `None` without any.
 fn summarise(entry: &Entry, request: &ListFindingsRequest) -> Option<Ranked> {
-    let mut devices: Vec<_> = match &*request.device_id {
-        "" => entry.devices.values().collect(),
-        id => entry.devices.get(id).into_iter().collect(),
+    let mut occurrences: Vec<_> = match &*request.device_id {
+        "" => entry.occurrences.values().collect(),
+        id => entry.occurrences.get(id).into_iter().collect(),
     };
-    devices.retain(|it| request.states.is_empty() || request.states.contains(&it.state));
-    devices.sort_by_key(|it| order::device_key(it));
-    let first: &Occurrence = devices.first()?;
-    let in_state = |state| devices.iter().copied().filter(move |it| it.state == state);
+    occurrences.retain(|it| request.states.is_empty() || request.states.contains(&it.state));
+    occurrences.sort_by_key(|it| order::occurrence_key(it));
+    let first: &Occurrence = occurrences.first()?;
+    let in_state = |state| {
+        occurrences
+            .iter()
+            .copied()
+            .filter(move |it| it.state == state)
+    };
     let ends = in_state(state::ACCEPTED).filter_map(|it| Some(it.decision.as_ref()?.until_ms));
     let most_critical = in_state(state::OPEN).filter(|it| it.criticality == MOST_CRITICAL);
     let mut finding = Finding {
@@ -46,17 +51,17 @@ fn summarise(entry: &Entry, request: &ListFindingsRequest) -> Option<Ranked> {
         accepted_until_ms: ends.min().unwrap_or(0),
         ..entry.finding.clone()
     };
-    if in_state(&first.state).all(|device| !device.missing_evidence.is_empty()) {
+    if in_state(&first.state).all(|occurrence| !occurrence.missing_evidence.is_empty()) {
         finding.why += " (no recent evidence)";
     }
     if request.with_occurrences {
-        finding.occurrences = devices.iter().copied().cloned().collect();
+        finding.occurrences = occurrences.iter().copied().cloned().collect();
     }
     // Whoever reads the devices needs the vulnerabilities of all of them.
     if first.state != state::RESOLVED {
-        let rated = devices.iter().copied();
+        let rated = occurrences.iter().copied();
         let is_rated = |it: &&Occurrence| request.with_occurrences || it.state == first.state;
         rating::rate_for(&mut finding, rated.filter(is_rated));
     }
-    Some((finding, order::device_key(first).1))
+    Some((finding, order::occurrence_key(first).1))
 }

@@ -1,6 +1,7 @@
 //! The order of findings, and of their devices.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
 
 use collector_api::finding::{QUESTION, state};
 use collector_api::v1::{Finding, Occurrence};
@@ -17,47 +18,34 @@ pub(super) type Ranked = (Finding, u64);
 /// advisory from which on none is more severe or likely to be exploited.
 pub(super) fn worst_first(findings: Vec<Ranked>) -> Vec<Finding> {
     let group = |it: &Finding| (state_rank(&it.state), it.rule == QUESTION);
-    let scored = findings
-        .into_iter()
-        .map(|(it, rank)| (Scores::of_finding(&it), rank, it));
-    let (mut advisories, others): (Vec<_>, Vec<_>) = scored.partition(|it| it.2.advisory.is_some());
     let tie = |rank, it: &Finding| (rank, Reverse(it.open_devices), it.number);
-    advisories.sort_by(|one, other| {
-        let by_scores = one.0.worst_first(&other.0);
-        by_scores.then_with(|| tie(one.1, &one.2).cmp(&tie(other.1, &other.2)))
-    });
+    let (mut advisories, mut all) = (Vec::new(), Vec::new());
+    for (finding, rank) in findings {
+        let scores = Scores::of_finding(&finding);
+        if finding.advisory.is_some() {
+            advisories.push((scores, tie(rank, &finding), finding));
+        } else {
+            let level = Reverse(level(&finding, scores));
+            all.push(((group(&finding), level, None, tie(rank, &finding)), finding));
+        }
+    }
+    advisories.sort_by(|one, other| one.0.worst_first(&other.0).then(one.1.cmp(&other.1)));
     // From the last advisory to the first: the highest level so far in its group.
-    let mut highest = std::collections::HashMap::new();
-    let advisories = advisories
-        .into_iter()
-        .enumerate()
-        .rev()
-        .map(|(at, (scores, _, it))| {
-            let highest = highest.entry(group(&it)).or_default();
-            *highest = level(&it, scores).max(*highest);
-            ((group(&it), Reverse(*highest), Some(at), tie(0, &it)), it)
-        });
-    let others = others.into_iter().map(|(scores, rank, it)| {
-        (
-            (
-                group(&it),
-                Reverse(level(&it, scores)),
-                None,
-                tie(rank, &it),
-            ),
-            it,
-        )
-    });
-    let mut all: Vec<_> = advisories.chain(others).collect();
+    let mut highest = HashMap::new();
+    for (at, (scores, tie, finding)) in advisories.into_iter().enumerate().rev() {
+        let highest = highest.entry(group(&finding)).or_default();
+        *highest = level(&finding, scores).max(*highest);
+        all.push(((group(&finding), Reverse(*highest), Some(at), tie), finding));
+    }
     all.sort_by_key(|(key, _)| *key);
     all.into_iter().map(|(_, finding)| finding).collect()
 }
 
 /// Orders by state and criticality, and otherwise not at all.
-pub(super) fn device_key(device: &Occurrence) -> (usize, u64) {
+pub(super) fn occurrence_key(occurrence: &Occurrence) -> (usize, u64) {
     (
-        state_rank(&device.state),
-        criticality_rank(&device.criticality),
+        state_rank(&occurrence.state),
+        criticality_rank(&occurrence.criticality),
     )
 }
 

@@ -26,11 +26,11 @@ impl Scores {
     /// The highest of each score.
     pub(super) fn of<'a>(all: impl IntoIterator<Item = &'a FindingVulnerability>) -> Self {
         let higher = |one: Option<f64>, other| if other > one { other } else { one };
-        all.into_iter().fold(Self::default(), |most, it| Self {
-            known_exploited: most.known_exploited || it.known_exploited,
-            epss: higher(most.epss, it.epss),
-            severity: most.severity.max(Some(Severity::of_cvss(it.cvss))),
-            cvss: higher(most.cvss, it.cvss),
+        all.into_iter().fold(Self::default(), |most, next| Self {
+            known_exploited: most.known_exploited || next.known_exploited,
+            epss: higher(most.epss, next.epss),
+            severity: most.severity.max(Some(Severity::of_cvss(next.cvss))),
+            cvss: higher(most.cvss, next.cvss),
         })
     }
 
@@ -82,15 +82,18 @@ pub(super) fn rate(finding: &mut Finding) {
 }
 
 /// Rates a finding by the vulnerabilities of some of its devices.
-pub(super) fn rate_for<'a>(finding: &mut Finding, devices: impl Iterator<Item = &'a Occurrence>) {
+pub(super) fn rate_for<'a>(
+    finding: &mut Finding,
+    occurrences: impl Iterator<Item = &'a Occurrence>,
+) {
     if let Some(advisory) = &mut finding.advisory {
-        let ids: HashSet<_> = devices.flat_map(|it| &it.vulnerability_ids).collect();
+        let ids: HashSet<_> = occurrences.flat_map(|it| &it.vulnerability_ids).collect();
         advisory.vulnerabilities.retain(|it| ids.contains(&it.id));
         rate(finding);
     }
 }
 
-pub(super) fn worst_on<'a>(finding: &'a Finding, device: &Occurrence) -> &'a str {
+pub(super) fn worst_on<'a>(finding: &'a Finding, occurrence: &Occurrence) -> &'a str {
     let Some(advisory) = finding
         .advisory
         .as_ref()
@@ -99,9 +102,9 @@ pub(super) fn worst_on<'a>(finding: &'a Finding, device: &Occurrence) -> &'a str
         return &finding.worst;
     };
     let all = advisory.vulnerabilities.iter();
-    if all.len() == device.vulnerability_ids.len() {
+    if all.len() == occurrence.vulnerability_ids.len() {
         &finding.worst
     } else {
-        Scores::of(all.filter(|it| device.vulnerability_ids.contains(&it.id))).worst()
+        Scores::of(all.filter(|it| occurrence.vulnerability_ids.contains(&it.id))).worst()
     }
 }

@@ -35,7 +35,7 @@ pub fn recent(
         .entries
         .values()
         .filter(|it| it.finding.rule == RULE_NAME);
-    let stored = entries.flat_map(|it| it.devices.values());
+    let stored = entries.flat_map(|it| it.occurrences.values());
     let stored = stored.filter(|it| it.state != state::RESOLVED);
     let stored = stored.filter_map(|it| Some((&it.device_id, day_in(&it.why)?, it.why.clone())));
     let stored = stored.filter(|(_, day, _)| {
@@ -122,7 +122,7 @@ mod tests {
             why: why.into(),
             ..Occurrence::default()
         };
-        entry.devices.insert(stored.device_id.clone(), stored);
+        entry.occurrences.insert(stored.device_id.clone(), stored);
         assert_eq!(on(107, &[], &register), [why]);
         assert!(on(108, &[], &register).is_empty());
         assert_eq!(on(102, &[call(0)], &register), [why.replace("-11", "-13")]);

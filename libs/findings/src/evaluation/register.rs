@@ -22,7 +22,7 @@ pub struct Entry {
     /// Without what depends on the states of its devices.
     pub finding: Finding,
     /// By device id.
-    pub devices: BTreeMap<String, Occurrence>,
+    pub occurrences: BTreeMap<String, Occurrence>,
 }
 
 /// What an evaluation changes. It is stored as a whole, and then applied.
@@ -31,7 +31,7 @@ pub struct Update {
     /// New and changed ones.
     pub findings: Vec<Finding>,
     /// New and changed ones, with the number of their finding.
-    pub devices: Vec<(u64, Occurrence)>,
+    pub occurrences: Vec<(u64, Occurrence)>,
     pub changes: Vec<Change>,
     /// Devices that were resolved a year ago, with the number of their finding.
     pub expired: Vec<(u64, String)>,
@@ -56,17 +56,20 @@ impl Register {
             self.last_number = self.last_number.max(number);
             self.entries.entry(number).or_default().finding = finding;
         }
-        for (number, device) in update.devices {
+        for (number, occurrence) in update.occurrences {
             if let Some(entry) = self.entries.get_mut(&number) {
-                entry.devices.insert(device.device_id.clone(), device);
+                entry
+                    .occurrences
+                    .insert(occurrence.device_id.clone(), occurrence);
             }
         }
         for (number, device_id) in update.expired {
             if let Some(entry) = self.entries.get_mut(&number) {
-                entry.devices.remove(&device_id);
+                entry.occurrences.remove(&device_id);
             }
         }
-        self.entries.retain(|_, entry| !entry.devices.is_empty());
+        self.entries
+            .retain(|_, entry| !entry.occurrences.is_empty());
         self.dropped = update.dropped;
     }
 }
@@ -74,6 +77,6 @@ impl Register {
 impl Update {
     /// Whether there is nothing to store.
     pub fn is_empty(&self) -> bool {
-        self.findings.is_empty() && self.devices.is_empty() && self.expired.is_empty()
+        self.findings.is_empty() && self.occurrences.is_empty() && self.expired.is_empty()
     }
 }

@@ -17,7 +17,7 @@ pub const WORST: [&str; 7] = [KEV, "critical", "high", UNRATED, "medium", "low",
 pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
     let devices = |is_counted: &dyn Fn(&Finding, &Occurrence) -> bool| -> HashSet<&str> {
         let entries = register.entries.values();
-        let all = entries.flat_map(|entry| entry.devices.values().map(move |it| (entry, it)));
+        let all = entries.flat_map(|entry| entry.occurrences.values().map(move |it| (entry, it)));
         let all = all.filter(|(entry, it)| it.enrolled_ms != 0 && is_counted(&entry.finding, it));
         all.map(|(_, it)| &*it.device_id).collect()
     };
@@ -57,14 +57,18 @@ pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
         ..FindingTotals::default()
     };
     for entry in register.entries.values() {
-        let open = entry.devices.values().filter(|it| it.state == state::OPEN);
+        let open = entry
+            .occurrences
+            .values()
+            .filter(|it| it.state == state::OPEN);
         let ratings: HashSet<_> = open
             .map(|it| rating::worst_on(&entry.finding, it))
             .collect();
         if let Some(worst) = WORST.into_iter().find(|it| ratings.contains(it)) {
             *totals.open_findings.entry(worst.to_owned()).or_default() += 1;
         }
-        totals.ending_findings += u64::from(entry.devices.values().any(|it| it.reminded_days != 0));
+        totals.ending_findings +=
+            u64::from(entry.occurrences.values().any(|it| it.reminded_days != 0));
     }
     totals
 }

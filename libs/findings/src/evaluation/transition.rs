@@ -13,7 +13,7 @@ pub(super) type Step = (&'static str, String);
 /// A detection on a device, with the latest decisions about it.
 pub(super) struct Detected {
     /// Without state and decision; `since_ms` is the rule's, or 0.
-    pub(super) device: Occurrence,
+    pub(super) occurrence: Occurrence,
     pub(super) decision: Option<DecisionInForce>,
     /// Shown when no other decision is in force.
     pub(super) answer: Option<DecisionInForce>,
@@ -27,46 +27,49 @@ pub(super) fn advance(
 ) -> (Occurrence, Vec<Step>) {
     let has_ended = |it: &DecisionInForce| is(it, Outcome::Accepted) && it.until_ms <= now_ms;
     let ended = detected.decision.clone().filter(has_ended);
-    let mut device = detected.device;
-    device.decision = detected
+    let mut occurrence = detected.occurrence;
+    occurrence.decision = detected
         .decision
         .filter(|it| !has_ended(it))
         .or(detected.answer);
-    device.state = state_of(device.decision.as_ref()).to_owned();
-    device.reminded_days = reminder_days(&device, now_ms);
+    occurrence.state = state_of(occurrence.decision.as_ref()).to_owned();
+    occurrence.reminded_days = reminder_days(&occurrence, now_ms);
     let continued = former.filter(|it| it.state != state::RESOLVED);
-    let Some(continued) = continued.filter(|it| it.enrolled_ms == device.enrolled_ms) else {
+    let Some(continued) = continued.filter(|it| it.enrolled_ms == occurrence.enrolled_ms) else {
         let resolved_ms = former.map_or(1, |it| it.changed_ms);
-        if !(resolved_ms..now_ms).contains(&device.since_ms) {
-            device.since_ms = now_ms;
+        if !(resolved_ms..now_ms).contains(&occurrence.since_ms) {
+            occurrence.since_ms = now_ms;
         }
-        device.changed_ms = now_ms;
+        occurrence.changed_ms = now_ms;
         let first = match former {
-            None => (change::OPENED, format!("Found: {}.", device.why)),
-            Some(_) => (change::REOPENED, format!("Found again: {}.", device.why)),
+            None => (change::OPENED, format!("Found: {}.", occurrence.why)),
+            Some(_) => (
+                change::REOPENED,
+                format!("Found again: {}.", occurrence.why),
+            ),
         };
-        let steps = [first].into_iter().chain(decided(&device)).collect();
-        return (device, steps);
+        let steps = [first].into_iter().chain(decided(&occurrence)).collect();
+        return (occurrence, steps);
     };
-    device.since_ms = continued.since_ms;
-    device.changed_ms = if continued.state == device.state {
+    occurrence.since_ms = continued.since_ms;
+    occurrence.changed_ms = if continued.state == occurrence.state {
         continued.changed_ms
     } else {
         now_ms
     };
-    let step = if device.state == state::OPEN {
-        (continued.state != state::OPEN).then(|| reopened(continued, &device, ended))
-    } else if continued.decision != device.decision {
-        decided(&device)
+    let step = if occurrence.state == state::OPEN {
+        (continued.state != state::OPEN).then(|| reopened(continued, &occurrence, ended))
+    } else if continued.decision != occurrence.decision {
+        decided(&occurrence)
     } else {
-        reminder(continued, &device)
+        reminder(continued, &occurrence)
     };
     let steps = step
         .into_iter()
-        .chain(patch_changed(continued, &device))
-        .chain(evidence_changed(continued, &device))
+        .chain(patch_changed(continued, &occurrence))
+        .chain(evidence_changed(continued, &occurrence))
         .collect();
-    (device, steps)
+    (occurrence, steps)
 }
 
 /// The occurrence after evidence has shown that it has ended.
@@ -94,8 +97,8 @@ fn state_of(decision: Option<&DecisionInForce>) -> &'static str {
 }
 
 /// The last reminder that is due, or 0.
-fn reminder_days(device: &Occurrence, now_ms: u64) -> u32 {
-    let accepted = device
+fn reminder_days(occurrence: &Occurrence, now_ms: u64) -> u32 {
+    let accepted = occurrence
         .decision
         .as_ref()
         .filter(|it| is(it, Outcome::Accepted));
@@ -106,8 +109,8 @@ fn reminder_days(device: &Occurrence, now_ms: u64) -> u32 {
     due.min().unwrap_or(0)
 }
 
-fn decided(device: &Occurrence) -> Option<Step> {
-    let decision = device.decision.as_ref()?;
+fn decided(occurrence: &Occurrence) -> Option<Step> {
+    let decision = occurrence.decision.as_ref()?;
     let DecisionInForce {
         author,
         owner,
@@ -115,7 +118,7 @@ fn decided(device: &Occurrence) -> Option<Step> {
         ..
     } = decision;
     let until = date(decision.until_ms);
-    match &*device.state {
+    match &*occurrence.state {
         state::ACCEPTED => {
             let text = format!("Accepted until {until} by {author}, owner {owner}: {reason}");
             Some((change::ACCEPTED, text))
@@ -128,10 +131,10 @@ fn decided(device: &Occurrence) -> Option<Step> {
     }
 }
 
-fn reopened(former: &Occurrence, device: &Occurrence, ended: Option<DecisionInForce>) -> Step {
-    let mut ids = device.vulnerability_ids.iter();
-    let text = if !same_version(&former.version, &device.version) {
-        let (before, after) = (&former.version, &device.version);
+fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<DecisionInForce>) -> Step {
+    let mut ids = occurrence.vulnerability_ids.iter();
+    let text = if !same_version(&former.version, &occurrence.version) {
+        let (before, after) = (&former.version, &occurrence.version);
         format!("The version has changed from \"{before}\" to \"{after}\" since the decision.")
     } else if let Some(id) = ids.find(|id| !former.vulnerability_ids.contains(id)) {
         format!("The advisory has added {id} since the decision.")
@@ -148,10 +151,10 @@ fn reopened(former: &Occurrence, device: &Occurrence, ended: Option<DecisionInFo
     (change::REOPENED, text)
 }
 
-fn reminder(former: &Occurrence, device: &Occurrence) -> Option<Step> {
-    let decision = device.decision.as_ref()?;
+fn reminder(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
+    let decision = occurrence.decision.as_ref()?;
     let (owner, until) = (&decision.owner, date(decision.until_ms));
-    let is_due = device.reminded_days != 0 && device.reminded_days != former.reminded_days;
+    let is_due = occurrence.reminded_days != 0 && occurrence.reminded_days != former.reminded_days;
     is_due.then(|| {
         (
             change::ENDING,
@@ -160,22 +163,22 @@ fn reminder(former: &Occurrence, device: &Occurrence) -> Option<Step> {
     })
 }
 
-fn evidence_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {
-    if former.missing_evidence == device.missing_evidence {
+fn evidence_changed(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
+    if former.missing_evidence == occurrence.missing_evidence {
         return None;
     }
-    let text = match &*device.missing_evidence {
-        "" => format!("Detected again: {}.", device.why),
+    let text = match &*occurrence.missing_evidence {
+        "" => format!("Detected again: {}.", occurrence.why),
         missing => format!("No recent evidence, and not known to have ended: {missing}."),
     };
     Some((change::UPDATED, text))
 }
 
-fn patch_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {
-    let patch = device
+fn patch_changed(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
+    let patch = occurrence
         .patch
         .as_ref()
-        .filter(|_| device.patch != former.patch)?;
+        .filter(|_| occurrence.patch != former.patch)?;
     let mut text = format!("Patch: {}", patch.state);
     for (before, part) in [
         (" for ", &patch.due),

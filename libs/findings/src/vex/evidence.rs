@@ -131,19 +131,22 @@ fn route((route, status): &(Route, EntryStatus)) -> String {
         route.service,
         route.protocol,
         status.revision,
-        match status.is_in_force() {
-            true => "in force",
-            false => "not in force at every gateway",
+        if status.is_in_force() {
+            "in force"
+        } else {
+            "not in force at every gateway"
         },
         route.edge,
         route.listen,
-        match route.is_from_any() {
-            true => "any address".to_owned(),
-            false => route.from.join(", "),
+        if route.is_from_any() {
+            "any address".to_owned()
+        } else {
+            route.from.join(", ")
         },
-        match rules.is_empty() {
-            true => "any content".to_owned(),
-            false => format!("only {}", rules.join("; ")),
+        if rules.is_empty() {
+            "any content".to_owned()
+        } else {
+            format!("only {}", rules.join("; "))
         }
     )
 }

@@ -149,8 +149,8 @@ impl<'a> Statement<'a> {
     fn threats(&self) -> Vec<Value> {
         let answers = self.sources.iter().filter_map(|it| it.1.decision.as_ref());
         let answers = answers.filter(|_| self.status == Status::NotAffected);
-        let impacts = answers.map(|it| {
-            let (author, when, reason) = (&it.author, time(it.written_ms), &it.reason);
+        let impacts = answers.map(|answer| {
+            let (author, when, reason) = (&answer.author, time(answer.written_ms), &answer.reason);
             let text = format!("Not affected, by the answer of {author} at {when}: {reason}");
             about_product("impact", &text)
         });

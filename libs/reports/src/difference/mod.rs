@@ -108,8 +108,8 @@ impl Report {
     /// `previous`: a gateway that was cut off delivers its events late.
     #[must_use]
     pub fn history_since_ms(previous: Option<&SignedReport>, now_ms: u64) -> u64 {
-        previous.map_or(now_ms.saturating_sub(FIRST_REPORT_MS), |it| {
-            it.report.from_ms
+        previous.map_or(now_ms.saturating_sub(FIRST_REPORT_MS), |signed| {
+            signed.report.from_ms
         })
     }
 

@@ -131,9 +131,9 @@ fn a_report_against_a_file_has_what_only_one_side_has() {
 fn only_the_unchanged_report_of_an_operator_of_this_cluster_verifies() {
     let authority = Authority::new("ward.local");
     let reader = authority.identity(Role::Operator, "bob");
-    let verify = |it: SignedReport| {
-        let proof = [it.signature, it.certificate, it.public_key];
-        let verified = SignedReport::verify(it.document, proof, &reader);
+    let verify = |signed: SignedReport| {
+        let proof = [signed.signature, signed.certificate, signed.public_key];
+        let verified = SignedReport::verify(signed.document, proof, &reader);
         verified.map(|it| it.signed_by).map_err(|it| it.reason())
     };
     let genuine = signed(&authority.identity_for(Role::Operator, "alice", Validity::OVER));

@@ -10,7 +10,7 @@ use inventory::Row;
 use crate::evaluation::rule::Input;
 use crate::host::{StoredHost, Transport};
 
-/// See the module. Only its subject and the text of its evidence are stored, so the port, address
+/// Only its subject and the text of its evidence are stored, so the port, address
 /// or device that it was about is read from those.
 pub(in crate::evaluation) struct Case<'a> {
     pub(in crate::evaluation) input: &'a Input<'a>,

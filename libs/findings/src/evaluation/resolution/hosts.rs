@@ -15,16 +15,16 @@ use crate::limits::UNUSED_MS;
 pub fn retests(register: &Register) -> Retests {
     let mut retests = Retests::default();
     for entry in register.entries.values() {
-        for device in entry
-            .devices
+        for occurrence in entry
+            .occurrences
             .values()
-            .filter(|device| !device.missing_evidence.is_empty())
+            .filter(|occurrence| !occurrence.missing_evidence.is_empty())
         {
-            retests.ports.extend(port_of(device));
+            retests.ports.extend(port_of(occurrence));
             if entry.finding.rule == "scan-vulnerability" {
                 retests
                     .scripts
-                    .insert((entry.finding.subject.clone(), port_of(device)));
+                    .insert((entry.finding.subject.clone(), port_of(occurrence)));
             }
         }
     }

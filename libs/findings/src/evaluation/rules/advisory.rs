@@ -82,10 +82,10 @@ fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
         }
         is_same
     });
-    let scored = all.into_iter().map(|(it, product)| {
-        let advisory = Arc::new(score(input, &it));
-        let remedy = it.remedy();
-        (it, advisory, remedy, product.clone())
+    let scored = all.into_iter().map(|(found, product)| {
+        let advisory = Arc::new(score(input, &found));
+        let remedy = found.remedy();
+        (found, advisory, remedy, product.clone())
     });
     scored.collect()
 }
@@ -94,14 +94,14 @@ fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
     let (catalog, advisory) = (input.catalog, &assessment.advisory);
     let positions = assessment.vulnerabilities.iter();
     let vulnerabilities = positions.filter_map(|at| advisory.vulnerabilities.get(*at));
-    let vulnerabilities = vulnerabilities.map(|it| FindingVulnerability {
-        id: it.id.clone(),
-        title: it.title.clone(),
-        cwe: it.cwe.clone(),
-        cvss: it.cvss,
-        cvss_vector: it.cvss_vector.clone(),
-        epss: catalog.epss(&it.id),
-        known_exploited: catalog.is_known_exploited(&it.id),
+    let vulnerabilities = vulnerabilities.map(|listed| FindingVulnerability {
+        id: listed.id.clone(),
+        title: listed.title.clone(),
+        cwe: listed.cwe.clone(),
+        cvss: listed.cvss,
+        cvss_vector: listed.cvss_vector.clone(),
+        epss: catalog.epss(&listed.id),
+        known_exploited: catalog.is_known_exploited(&listed.id),
     });
     let mut vulnerabilities: Vec<_> = vulnerabilities.collect();
     // An advisory may list one CVE twice; the higher score counts.
@@ -145,16 +145,16 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
     let mut why = assessment.reason.clone();
     let mut remedy = if advice.is_empty() { NO_REMEDY } else { advice }.to_owned();
     if assessment.verdict == Verdict::Ask {
-        let device = product::occurrence(row);
+        let occurrence = product::occurrence(row);
         let answer = input
             .decisions
-            .latest(QUESTION, advisory.subject(), &device);
+            .latest(QUESTION, advisory.subject(), &occurrence);
         matched.answer = answer.filter(|it| it.outcome == Outcome::Affected.as_str());
         matched.is_question = matched.answer.is_none();
         if let Some(answer) = &matched.answer {
             why = format!("affected, says {}", answer.author);
         } else {
-            let (vendor, model, version) = (&product.vendor, &product.model, &device.version);
+            let (vendor, model, version) = (&product.vendor, &product.model, &occurrence.version);
             subject += &format!(" {vendor} {model} {version}").to_lowercase();
             title = match &**version {
                 "" => format!("{model} without a version? ({})", advisory.id),

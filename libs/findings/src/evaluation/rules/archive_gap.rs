@@ -13,10 +13,10 @@ pub(super) const RULE: Rule = Rule {
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let oldest_ms = input.now_ms.saturating_sub(ARCHIVE_GAP_WARNING_MS);
     let recent = observed(input).filter(|(_, it)| it.last_archive_gap_ms > oldest_ms);
-    let detections = recent.map(|(row, it)| {
-        let why = format!("the latest is of {}", date(it.last_archive_gap_ms));
+    let detections = recent.map(|(row, seen)| {
+        let why = format!("the latest is of {}", date(seen.last_archive_gap_ms));
         Detection {
-            since_ms: it.last_archive_gap_ms,
+            since_ms: seen.last_archive_gap_ms,
             ..detection(row, Severity::Medium, (TITLE, REMEDY), why)
         }
     });

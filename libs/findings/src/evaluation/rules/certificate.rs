@@ -55,14 +55,14 @@ mod tests {
     #[test]
     fn a_certificate_counts_from_thirty_days_before_its_end() {
         let ending = |usage: &str, ends| {
-            [device("ct-1", |it| {
+            [device("ct-1", |seen| {
                 let certificate = |usage: &str, ends| collector_api::v1::CertificateSeen {
                     usage: usage.into(),
                     subject: "CN=x".into(),
                     not_after_ms: day(ends),
                     ..Default::default()
                 };
-                it.certificates = vec![
+                seen.certificates = vec![
                     certificate("listener", TODAY + 90),
                     certificate(usage, ends),
                 ];

@@ -41,13 +41,13 @@ mod tests {
     use super::*;
 
     fn with(device_tls: &str, server_tls: &str, change: fn(&mut v1::Conversation)) -> [Row; 1] {
-        [talking(|it| {
-            (it.device_tls, it.server_tls) = (device_tls.to_owned(), server_tls.to_owned());
-            it.passwords.push(v1::ObservedPassword {
+        [talking(|talk| {
+            (talk.device_tls, talk.server_tls) = (device_tls.to_owned(), server_tls.to_owned());
+            talk.passwords.push(v1::ObservedPassword {
                 mechanism: password::HTTP_BASIC.to_owned(),
                 ..v1::ObservedPassword::default()
             });
-            change(it);
+            change(talk);
         })]
     }
 

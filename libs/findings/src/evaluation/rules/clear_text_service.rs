@@ -27,8 +27,8 @@ mod tests {
 
     #[test]
     fn a_service_is_named_with_its_first_peer() {
-        let ftp = alerted(alert::CLEAR_TEXT, "ftp", |it| {
-            (it.peer, it.is_source) = ("10.8.0.1".into(), true);
+        let ftp = alerted(alert::CLEAR_TEXT, "ftp", |alert| {
+            (alert.peer, alert.is_source) = ("10.8.0.1".into(), true);
         });
         let found = "ct-1 ftp high: FTP without encryption: Zeek saw it in traffic to 10.8.0.1";
         check(&RULE, [ftp], &[found]);

@@ -107,9 +107,9 @@ mod tests {
 
     #[test]
     fn default_names_count_in_any_spelling() {
-        let default = device("ct-1", |it| {
-            (it.ae_title, it.called_ae_title) = ("ae_title".into(), "ANY-SCP".into());
-            it.fingerprint_facts.push(v1::Fact {
+        let default = device("ct-1", |seen| {
+            (seen.ae_title, seen.called_ae_title) = ("ae_title".into(), "ANY-SCP".into());
+            seen.fingerprint_facts.push(v1::Fact {
                 name: fact::HL7_APPLICATION.to_owned(),
                 value: "Sending App".to_owned(),
             });

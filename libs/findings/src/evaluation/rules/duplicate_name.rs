@@ -19,15 +19,15 @@ fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     for (row, it) in titled() {
         holders.entry(&it.ae_title).or_default().push(&row.id);
     }
-    let titles = titled().filter_map(|(row, it)| {
-        let other = holders[&*it.ae_title].iter().find(|id| **id != row.id)?;
-        let why = format!("{other} has the AE title {} too", it.ae_title);
+    let titles = titled().filter_map(|(row, seen)| {
+        let other = holders[&*seen.ae_title].iter().find(|id| **id != row.id)?;
+        let why = format!("{other} has the AE title {} too", seen.ae_title);
         Some((row, "ae-title", Severity::Low, why))
     });
-    let hardware = observed(input).filter_map(|(row, it)| {
+    let hardware = observed(input).filter_map(|(row, seen)| {
         let why = format!(
             "{} states its hardware number too",
-            it.same_hardware_as.first()?
+            seen.same_hardware_as.first()?
         );
         Some((row, "eui64", Severity::Medium, why))
     });
@@ -52,8 +52,8 @@ mod tests {
     #[test]
     fn devices_in_use_with_one_title_or_hardware_number_name_each_other() {
         let titled = |id, title: &str, last_day| {
-            device(id, |it| {
-                (it.ae_title, it.last_seen_ms) = (title.into(), day(last_day))
+            device(id, |seen| {
+                (seen.ae_title, seen.last_seen_ms) = (title.into(), day(last_day))
             })
         };
         let rows = [

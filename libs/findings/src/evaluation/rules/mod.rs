@@ -90,8 +90,8 @@ mod tests {
         let rows = (0..10_000).map(|number| {
             let mut row = talking(|it| it.plaintext_fallback = true);
             row.id = format!("ct-{number}");
-            row.observed = device("", |it| {
-                (it.ae_title, it.last_seen_ms) = ("STORESCU".into(), day(TODAY))
+            row.observed = device("", |seen| {
+                (seen.ae_title, seen.last_seen_ms) = ("STORESCU".into(), day(TODAY))
             })
             .observed;
             row.hosts = imported(|it| it.scanned_ports = vec![scanned(23, "", 0)]).hosts;

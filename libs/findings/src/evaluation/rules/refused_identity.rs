@@ -10,11 +10,16 @@ pub(super) const RULE: Rule = Rule {
 };
 
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
-    let detections = input.refused.iter().map(|it| {
-        let title = format!("{}: a revoked or replaced key is in use", it.row.id);
+    let detections = input.refused.iter().map(|refused| {
+        let title = format!("{}: a revoked or replaced key is in use", refused.row.id);
         Detection {
-            subject: it.row.id.clone(),
-            ..detection(&it.row, Severity::High, (&title, REMEDY), it.why.clone())
+            subject: refused.row.id.clone(),
+            ..detection(
+                &refused.row,
+                Severity::High,
+                (&title, REMEDY),
+                refused.why.clone(),
+            )
         }
     });
     detections.collect()

@@ -12,18 +12,19 @@ pub(super) const RULE: Rule = Rule {
 
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     // An outage of its gateway, or a restart of the collector, does not resolve it.
-    let silent = observed(input).filter(|(row, it)| {
-        it.reported_silent_since_ms != 0 && ![State::Absent, State::Contained].contains(&row.state)
+    let silent = observed(input).filter(|(row, seen)| {
+        seen.reported_silent_since_ms != 0
+            && ![State::Absent, State::Contained].contains(&row.state)
     });
-    let detections = silent.map(|(row, it)| {
+    let detections = silent.map(|(row, seen)| {
         let severity = if row.criticality == MOST_CRITICAL {
             Severity::High
         } else {
             Severity::Medium
         };
-        let why = format!("it last sent on {}", date(it.reported_silent_since_ms));
+        let why = format!("it last sent on {}", date(seen.reported_silent_since_ms));
         Detection {
-            since_ms: it.reported_silent_since_ms,
+            since_ms: seen.reported_silent_since_ms,
             ..detection(row, severity, (TITLE, REMEDY), why)
         }
     });

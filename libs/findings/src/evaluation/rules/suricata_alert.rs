@@ -31,9 +31,9 @@ mod tests {
 
     #[test]
     fn alerts_are_grouped_by_their_signature() {
-        let rdp = alerted(alert::SIGNATURE, "1:7", |it| {
-            (it.title, it.peer) = ("RDP exploit".into(), "192.0.2.7".into());
-            it.cves.push("CVE-2019-0708".into());
+        let rdp = alerted(alert::SIGNATURE, "1:7", |alert| {
+            (alert.title, alert.peer) = ("RDP exploit".into(), "192.0.2.7".into());
+            alert.cves.push("CVE-2019-0708".into());
         });
         let expected = [
             "ct-1 1:7 high: RDP exploit: Suricata saw it in traffic from 192.0.2.7 (CVE-2019-0708)",

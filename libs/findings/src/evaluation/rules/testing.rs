@@ -25,10 +25,13 @@ pub(super) fn detect_in(rule: &Rule, snapshot: &Snapshot) -> Vec<String> {
         hosts: &Default::default(),
         now_ms: day(TODAY),
     };
-    let lines = (rule.detect)(&input).into_iter().map(|it| {
-        assert!(it.remedy.ends_with('.'), "{}", it.remedy);
-        let (id, severity) = (&it.row.id, it.severity.as_str());
-        format!("{id} {} {severity}: {}: {}", it.subject, it.title, it.why)
+    let lines = (rule.detect)(&input).into_iter().map(|found| {
+        assert!(found.remedy.ends_with('.'), "{}", found.remedy);
+        let (id, severity) = (&found.row.id, found.severity.as_str());
+        format!(
+            "{id} {} {severity}: {}: {}",
+            found.subject, found.title, found.why
+        )
     });
     lines.collect()
 }

@@ -41,9 +41,9 @@ mod tests {
     #[test]
     fn a_port_is_unused_only_where_a_log_covers_thirty_days() {
         let logged = |since, until| {
-            [imported(|it| {
-                it.scanned_ports = vec![scanned(80, "", 0), scanned(104, "", 71)];
-                (it.logged_since_ms, it.logged_until_ms) = (day(since), day(until));
+            [imported(|host| {
+                host.scanned_ports = vec![scanned(80, "", 0), scanned(104, "", 71)];
+                (host.logged_since_ms, host.logged_until_ms) = (day(since), day(until));
             })]
         };
         let found =

@@ -40,9 +40,9 @@ mod tests {
     #[test]
     fn versions_before_1_2_are_weak_and_none_is_only_on_a_tls_route() {
         let with = |protocol: &str, tls: &str| {
-            [talking(|it| {
-                protocol.clone_into(&mut it.id.as_mut().unwrap().protocol);
-                (it.device_tls, it.server_tls) = (tls.to_owned(), String::new());
+            [talking(|talk| {
+                protocol.clone_into(&mut talk.id.as_mut().unwrap().protocol);
+                (talk.device_tls, talk.server_tls) = (tls.to_owned(), String::new());
             })]
         };
         check(

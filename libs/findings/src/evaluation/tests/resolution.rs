@@ -160,7 +160,7 @@ fn each_rule_says_what_resolves_its_findings() {
         let mut site = Site::default();
         let entry = site.register.entries.entry(1).or_default();
         (entry.finding.number, entry.finding.rule) = (1, rule.name.to_owned());
-        let former = entry.devices.entry("ct-1".to_owned()).or_default();
+        let former = entry.occurrences.entry("ct-1".to_owned()).or_default();
         (former.device_id, former.state) = ("ct-1".to_owned(), "open".to_owned());
         let history = site.history_of(device("ct-1", |_| {}));
         assert!(
