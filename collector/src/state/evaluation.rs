@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use collector_api::v1;
 use common::error::Error;
+use findings::Rating;
 use findings::evaluation::{Identities, Input, Register, evaluate, list, refused, totals};
 use findings::limits::OCCURRENCES_MAX;
 use inventory::{Observed, Snapshot};
@@ -297,7 +298,7 @@ fn note(problem: &Mutex<Option<String>>, error: Option<&Error>) {
 }
 
 fn set_gauges(totals: &v1::FindingTotals) {
-    for worst in totals::WORST {
+    for worst in Rating::ALL.map(Rating::as_str) {
         let open = totals.open_findings.get(worst).copied().unwrap_or(0);
         gauge!("ward_collector_findings_open", "worst" => worst).set(open as f64);
     }

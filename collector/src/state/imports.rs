@@ -10,7 +10,7 @@ use collector_api::v1::{
 };
 use common::error::Error;
 use common::reason::Reason;
-use findings::evaluation::{retests, rules};
+use findings::evaluation::{Rule, retests};
 
 use super::Collector;
 use crate::discovery::formats::{Format, is_kernel_sets};
@@ -73,7 +73,7 @@ impl Collector {
         &self,
         gateway: Option<&str>,
         request: &ImportSightingsRequest,
-    ) -> Result<(ImportSightingsResponse, Entries, Vec<&'static str>), Error> {
+    ) -> Result<(ImportSightingsResponse, Entries, Vec<Rule>), Error> {
         let now_ms = sys::clock::wall_ms();
         self.check_clock(now_ms)?;
         let view = self.directory.view().unwrap_or_default();
@@ -81,9 +81,9 @@ impl Collector {
         let mut import = Import::read(request, &known, now_ms)?;
         let rules = import.formats().iter().flat_map(|format| match format {
             Format::Nftables => &[],
-            Format::Nmap => rules::OF_NMAP,
-            Format::Zeek => rules::OF_ZEEK,
-            Format::Suricata => rules::OF_SURICATA,
+            Format::Nmap => Rule::OF_NMAP,
+            Format::Zeek => Rule::OF_ZEEK,
+            Format::Suricata => Rule::OF_SURICATA,
         });
         let rules = rules.copied().collect();
         let retests = retests(&self.evaluator.register());
@@ -108,7 +108,7 @@ impl Collector {
     }
 
     /// `None` while findings are out of date.
-    fn count_findings(&self, rules: &[&str], entries: &Entries) -> Option<ImportedFindings> {
+    fn count_findings(&self, rules: &[Rule], entries: &Entries) -> Option<ImportedFindings> {
         let declarations = self.evaluator.current_declarations()?;
         let view = self.directory.view()?;
         let addresses: HashSet<_> = entries.keys().flatten().copied().collect();
@@ -120,7 +120,7 @@ impl Collector {
         let of_file: HashSet<&str> = matched.values().copied().collect();
         let mut findings = self
             .findings(&ListFindingsRequest {
-                rules: rules.iter().map(ToString::to_string).collect(),
+                rules: rules.iter().map(|it| it.as_str().to_owned()).collect(),
                 states: vec![state::OPEN.to_owned(), state::ACCEPTED.to_owned()],
                 with_occurrences: true,
                 ..ListFindingsRequest::default()

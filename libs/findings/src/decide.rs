@@ -193,8 +193,8 @@ fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrenc
 
 /// Withdrawing the answer `affected` returns the device to its question.
 fn rule<'a>(finding: &'a Finding, choice: &Choice, on: &Occurrence) -> &'a str {
-    let outcome = on.decision.as_ref().map(|it| &*it.outcome);
-    let is_answered = finding.rule == ADVISORY && outcome == Some(Outcome::Affected.as_str());
+    let is_affected = on.decision.iter().any(|it| Outcome::Affected.is_of(it));
+    let is_answered = finding.rule == ADVISORY && is_affected;
     if is_answered && choice.outcome == Outcome::Withdrawn {
         QUESTION
     } else {

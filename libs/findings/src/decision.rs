@@ -1,5 +1,6 @@
 //! The body of a document of the kind `decision`. Readers ignore fields that they lack.
 
+use collector_api::v1::DecisionInForce;
 use serde::{Deserialize, Serialize};
 
 /// What a person decided about one finding. It names rule and subject, not the finding's number,
@@ -70,6 +71,11 @@ impl Decision {
 }
 
 impl Outcome {
+    /// Whether a decision in force has this outcome.
+    pub(crate) fn is_of(self, decision: &DecisionInForce) -> bool {
+        decision.outcome == self.as_str()
+    }
+
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

@@ -13,6 +13,7 @@ pub mod host;
 mod in_force;
 pub mod limits;
 pub mod patch;
+mod severity;
 pub mod vex;
 
 pub use client::Findings;
@@ -20,3 +21,4 @@ pub use decide::{Choice, Decided, Scope, decide, end_of_acceptance};
 pub use decision::{Decision, Outcome, Target, Who};
 pub use documents::{Named, load};
 pub use in_force::{Decisions, same_version};
+pub use severity::{Rating, Severity};

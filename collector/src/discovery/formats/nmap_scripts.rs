@@ -2,6 +2,7 @@
 //! read: the rest may have banners, file names and passwords. So may nmap's command line.
 
 use collector_api::alert;
+use findings::Severity;
 use findings::host::Alert;
 
 use super::values::{cves, printable};
@@ -28,8 +29,16 @@ pub(super) fn vulnerability(id: &str, output: &str) -> Option<Alert> {
     let values = |key: &'static str| described.iter().filter_map(move |it| it.strip_prefix(key));
     let has_risk =
         |risk: &str| values("Risk factor: ").any(|it| it.to_lowercase().starts_with(risk));
-    let mut risks = ["critical", "high", "medium", "low"].into_iter();
-    let severity = risks.find(|risk| has_risk(risk)).unwrap_or("high");
+    let mut risks = [
+        Severity::Critical,
+        Severity::High,
+        Severity::Medium,
+        Severity::Low,
+    ]
+    .into_iter();
+    let severity = risks
+        .find(|risk| has_risk(risk.as_str()))
+        .unwrap_or(Severity::High);
     let ids: Vec<_> = values("IDs:").chain([id]).collect();
     Some(Alert {
         cves: cves(&ids.join(" ")),

@@ -2,6 +2,7 @@
 //! have payloads, URLs and user names.
 
 use collector_api::alert;
+use findings::Severity;
 use findings::host::{Alert, Source};
 
 use super::sink::{Format, Row, Sink};
@@ -38,10 +39,10 @@ fn read_event(field: Fields<'_>, sink: &mut Sink<'_>) -> Row {
     let id = format!("{}:{id}", number("alert.gid").unwrap_or(1));
     let rating = text("alert.metadata.signature_severity").to_ascii_lowercase();
     let severity = match number("alert.severity") {
-        Some(1) if rating.contains("critical") => "critical",
-        Some(1) => "high",
-        Some(2) | None => "medium",
-        Some(_) => "low",
+        Some(1) if rating.contains("critical") => Severity::Critical,
+        Some(1) => Severity::High,
+        Some(2) | None => Severity::Medium,
+        Some(_) => Severity::Low,
     };
     let signature = text("alert.signature");
     let alert = Alert {

@@ -2,6 +2,7 @@
 //! type is read: `msg` and `sub` quote the traffic.
 
 use collector_api::alert;
+use findings::Severity;
 use findings::host::Alert;
 
 use super::values::{cves, is_identifier};
@@ -11,9 +12,9 @@ pub(super) fn notice(note: &str) -> Option<Alert> {
     let lower_case = note.to_ascii_lowercase();
     let has = |parts: &[&str]| parts.iter().any(|part| lower_case.contains(part));
     let severity = match (has(&ATTACKS), has(&MAINTENANCE)) {
-        (true, _) => "high",
-        (false, true) => "low",
-        (false, false) => "medium",
+        (true, _) => Severity::High,
+        (false, true) => Severity::Low,
+        (false, false) => Severity::Medium,
     };
     is_identifier(note).then(|| Alert {
         cves: cves(note),
@@ -42,14 +43,14 @@ const ATTACKS: [&str; 6] = [
 const MAINTENANCE: [&str; 4] = ["ssl::", "software::", "weird::", "conn::"];
 
 /// Those that are mostly used with a login are medium.
-const CLEAR_TEXT: [(&str, &str); 9] = [
-    ("ftp", "medium"),
-    ("telnet", "medium"),
-    ("pop3", "medium"),
-    ("imap", "medium"),
-    ("http", "low"),
-    ("mqtt", "low"),
-    ("smtp", "low"),
-    ("snmp", "low"),
-    ("tftp", "low"),
+const CLEAR_TEXT: [(&str, Severity); 9] = [
+    ("ftp", Severity::Medium),
+    ("telnet", Severity::Medium),
+    ("pop3", Severity::Medium),
+    ("imap", Severity::Medium),
+    ("http", Severity::Low),
+    ("mqtt", Severity::Low),
+    ("smtp", Severity::Low),
+    ("snmp", Severity::Low),
+    ("tftp", Severity::Low),
 ];

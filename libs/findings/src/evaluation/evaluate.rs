@@ -11,10 +11,9 @@ use inventory::Row;
 use inventory::phrases::make;
 
 use super::register::{Change, Entry, Register, Update};
-use super::rule::{Detection, Input};
-use super::rules::RULES;
+use super::rule::{Detection, Input, Rule};
 use super::transition::{Detected, Step, advance, date, resolve};
-use super::{identities, product, rating, refused, resolution};
+use super::{identities, product, rating, resolution, rules};
 use crate::decision::Outcome;
 use crate::in_force::same_version;
 use crate::limits::{DAY_MS, OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
@@ -67,12 +66,12 @@ pub fn evaluate(
 /// The detections by rule and subject.
 fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
     let mut detected = BTreeMap::<_, Detections<'a>>::new();
-    for rule in RULES {
-        for detection in (rule.detect)(input) {
+    for rule in Rule::ALL {
+        for detection in rules::detect(rule, input) {
             let is_question = detection.advisory.as_ref().is_some_and(|it| it.is_question);
-            let name = if is_question { QUESTION } else { rule.name };
+            let rule = if is_question { Rule::Question } else { rule };
             let detections = detected
-                .entry((name.to_owned(), detection.subject.clone()))
+                .entry((rule.as_str().to_owned(), detection.subject.clone()))
                 .or_default();
             let row = detection.row;
             if detections
@@ -239,7 +238,7 @@ impl Evaluation<'_> {
 
     /// Good with the sentence for the history, if something shows that it has ended.
     fn has_ended(&self, finding: &Finding, former: &Occurrence) -> Status {
-        if finding.rule == refused::RULE_NAME {
+        if Rule::of(finding) == Some(Rule::RefusedIdentity) {
             if !self.input.is_refused_current {
                 return Status::unknown("the nodes do not answer");
             }
@@ -268,7 +267,7 @@ impl Evaluation<'_> {
             None if row.enrolled_ms != former.enrolled_ms => {
                 Status::observed_now("Its id is now that of another device.")
             }
-            None => resolution::of_device(&finding.rule, &case, row),
+            None => resolution::of_device(Rule::of(finding), &case, row),
         }
     }
 
@@ -320,7 +319,7 @@ impl Evaluation<'_> {
                 let [before, after] = [former, &occurrence].map(|it| make(&it.vendor, &it.model));
                 format!("The model has changed to \"{after}\" from \"{before}\".")
             }
-            (_, Some(it)) if it.outcome == Outcome::Affected.as_str() => {
+            (_, Some(it)) if Outcome::Affected.is_of(&it) => {
                 format!("Affected, says {}: {}", it.author, it.reason)
             }
             (Some(it), _) => format!(

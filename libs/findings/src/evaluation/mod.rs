@@ -14,7 +14,7 @@ pub mod refused;
 mod register;
 mod resolution;
 mod rule;
-pub mod rules;
+mod rules;
 mod sources;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
@@ -28,4 +28,4 @@ pub use identities::Identities;
 pub use list::list;
 pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;
-pub use rule::Input;
+pub use rule::{Input, Rule};

@@ -8,7 +8,7 @@ use collector_api::v1::{Finding, Occurrence};
 use inventory::criticality_rank;
 
 use super::rating::Scores;
-use super::rule::Severity;
+use crate::severity::Severity;
 
 /// A finding, and the rank of its most critical device.
 pub(super) type Ranked = (Finding, u64);

@@ -6,12 +6,7 @@ use std::collections::HashSet;
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{Finding, FindingVulnerability, Occurrence};
 
-use super::rule::Severity;
-
-/// `Finding::worst` of a vulnerability that is known to be exploited.
-pub(super) const KEV: &str = "KEV";
-/// `Finding::worst` of a question.
-pub(super) const UNDECIDED: &str = "ask";
+use crate::severity::{Rating, Severity};
 
 /// What findings of advisories are ordered by, in this order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]
@@ -49,11 +44,11 @@ impl Scores {
         self.severity.unwrap_or(Severity::Unrated)
     }
 
-    fn worst(self) -> &'static str {
+    fn worst(self) -> Rating {
         if self.known_exploited {
-            KEV
+            Rating::Exploited
         } else {
-            self.severity().as_str()
+            Rating::Of(self.severity())
         }
     }
 }
@@ -71,10 +66,10 @@ pub(super) fn rate(finding: &mut Finding) {
     });
     finding.severity = scores.severity().as_str().to_owned();
     if finding.rule == QUESTION {
-        finding.worst = UNDECIDED.to_owned();
+        finding.worst = Rating::Undecided.to_string();
         return;
     }
-    finding.worst = scores.worst().to_owned();
+    finding.worst = scores.worst().to_string();
     finding.title = match advisory.vulnerabilities.first() {
         Some(worst) if worst.id != advisory.id => format!("{} ({})", worst.id, advisory.subject()),
         Some(_) | None => advisory.subject().to_owned(),
@@ -93,17 +88,17 @@ pub(super) fn rate_for<'a>(
     }
 }
 
-pub(super) fn worst_on<'a>(finding: &'a Finding, occurrence: &Occurrence) -> &'a str {
+pub(super) fn worst_on(finding: &Finding, occurrence: &Occurrence) -> Rating {
     let Some(advisory) = finding
         .advisory
         .as_ref()
         .filter(|_| finding.rule == ADVISORY)
     else {
-        return &finding.worst;
+        return Rating::named(&finding.worst);
     };
     let all = advisory.vulnerabilities.iter();
     if all.len() == occurrence.vulnerability_ids.len() {
-        &finding.worst
+        Rating::named(&finding.worst)
     } else {
         Scores::of(all.filter(|it| occurrence.vulnerability_ids.contains(&it.id))).worst()
     }

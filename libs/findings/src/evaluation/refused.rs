@@ -12,10 +12,8 @@ use jiff::Timestamp;
 use kms_client::client::RefusedIdentity;
 
 use super::register::Register;
+use super::rule::Rule;
 use crate::limits::DAY_MS;
-
-/// The name of the rule.
-pub(super) const RULE_NAME: &str = "refused-identity";
 
 /// An identity whose former key was used.
 pub struct Refused {
@@ -34,7 +32,7 @@ pub fn recent(
     let entries = register
         .entries
         .values()
-        .filter(|it| it.finding.rule == RULE_NAME);
+        .filter(|it| Rule::of(&it.finding) == Some(Rule::RefusedIdentity));
     let stored = entries.flat_map(|it| it.occurrences.values());
     let stored = stored.filter(|it| it.state != state::RESOLVED);
     let stored = stored.filter_map(|it| Some((&it.device_id, day_in(&it.why)?, it.why.clone())));
@@ -116,7 +114,7 @@ mod tests {
         assert_eq!(on(101, &[call(3), call(1), call(2)], &register), [why]);
         assert!(on(101, &[call(8)], &register).is_empty());
         let entry = register.entries.entry(1).or_default();
-        entry.finding.rule = RULE_NAME.into();
+        entry.finding.rule = Rule::RefusedIdentity.as_str().into();
         let stored = Occurrence {
             device_id: "operator:eve".into(),
             why: why.into(),

@@ -1,10 +1,10 @@
-//! What a rule gets, and what it returns.
+//! The names of the rules, what a rule gets, and what it returns.
 
 use std::sync::Arc;
 
 use advisories::Catalog;
-use collector_api::finding::UNRATED;
-use collector_api::v1::{DecisionInForce, FindingAdvisory};
+use collector_api::finding::{ADVISORY, QUESTION};
+use collector_api::v1::{DecisionInForce, Finding, FindingAdvisory};
 use inventory::{Row, Snapshot};
 
 use super::identities::Identities;
@@ -12,11 +12,33 @@ use super::refused::Refused;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::patch::PatchState;
+use crate::severity::Severity;
 
-/// A rule: a pure function, and its name in findings and decisions.
-pub(crate) struct Rule {
-    pub(crate) name: &'static str,
-    pub(crate) detect: for<'a> fn(&Input<'a>) -> Vec<Detection<'a>>,
+/// What a finding is about. Each has a file in `rules`, and an arm in `resolution`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rule {
+    Advisory,
+    /// What [`Rule::Advisory`] cannot decide.
+    Question,
+    ArchiveGap,
+    Certificate,
+    ClearPassword,
+    ClearTextService,
+    DefaultName,
+    DuplicateName,
+    NotEnrolled,
+    PastWard,
+    Plaintext,
+    RefusedIdentity,
+    Rejected,
+    RiskyPort,
+    ScanVulnerability,
+    Silent,
+    SuricataAlert,
+    UnusedPort,
+    UnusedRoute,
+    WeakTls,
+    ZeekNotice,
 }
 
 pub struct Input<'a> {
@@ -62,50 +84,82 @@ pub(crate) struct AdvisoryDetection {
     pub(crate) answer: Option<DecisionInForce>,
 }
 
-/// The qualitative ratings of CVSS, the lowest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Severity {
-    Low,
-    Medium,
-    /// It has no score, and may be anything.
-    Unrated,
-    High,
-    Critical,
+impl Rule {
+    pub(super) const ALL: [Self; 21] = [
+        Self::Advisory,
+        Self::Question,
+        Self::ArchiveGap,
+        Self::Certificate,
+        Self::ClearPassword,
+        Self::ClearTextService,
+        Self::DefaultName,
+        Self::DuplicateName,
+        Self::NotEnrolled,
+        Self::PastWard,
+        Self::Plaintext,
+        Self::RefusedIdentity,
+        Self::Rejected,
+        Self::RiskyPort,
+        Self::ScanVulnerability,
+        Self::Silent,
+        Self::SuricataAlert,
+        Self::UnusedPort,
+        Self::UnusedRoute,
+        Self::WeakTls,
+        Self::ZeekNotice,
+    ];
+
+    /// Those that read what nmap has found.
+    pub const OF_NMAP: &[Self] = &[Self::RiskyPort, Self::ScanVulnerability, Self::UnusedPort];
+
+    /// Those that read what Zeek has logged.
+    pub const OF_ZEEK: &[Self] = &[
+        Self::ClearTextService,
+        Self::PastWard,
+        Self::UnusedPort,
+        Self::ZeekNotice,
+    ];
+
+    /// Those that read Suricata's alerts.
+    pub const OF_SURICATA: &[Self] = &[Self::SuricataAlert];
+
+    /// Its name in findings and decisions.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Advisory => ADVISORY,
+            Self::Question => QUESTION,
+            Self::ArchiveGap => "archive-gap",
+            Self::Certificate => "certificate",
+            Self::ClearPassword => "clear-password",
+            Self::ClearTextService => "clear-text-service",
+            Self::DefaultName => "default-name",
+            Self::DuplicateName => "duplicate-name",
+            Self::NotEnrolled => "not-enrolled",
+            Self::PastWard => "past-ward",
+            Self::Plaintext => "plaintext",
+            Self::RefusedIdentity => "refused-identity",
+            Self::Rejected => "rejected",
+            Self::RiskyPort => "risky-port",
+            Self::ScanVulnerability => "scan-vulnerability",
+            Self::Silent => "silent",
+            Self::SuricataAlert => "suricata-alert",
+            Self::UnusedPort => "unused-port",
+            Self::UnusedRoute => "unused-route",
+            Self::WeakTls => "weak-tls",
+            Self::ZeekNotice => "zeek-notice",
+        }
+    }
+
+    /// `None` for a finding that a later version has stored.
+    pub(super) fn of(finding: &Finding) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.as_str() == finding.rule)
+    }
 }
 
 impl<'a> Input<'a> {
     /// The devices that are neither revoked nor retired.
     pub(crate) fn devices(&self) -> impl Iterator<Item = &'a Row> + use<'a> {
         self.snapshot.rows.iter().filter(|row| row.is_in_service())
-    }
-}
-
-impl Severity {
-    /// Its name in the contract.
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Low => "low",
-            Self::Medium => "medium",
-            Self::Unrated => UNRATED,
-            Self::High => "high",
-            Self::Critical => "critical",
-        }
-    }
-
-    /// Reads a name; an unknown one is medium.
-    pub(crate) fn named(name: &str) -> Self {
-        let mut all = [Self::Low, Self::Unrated, Self::High, Self::Critical].into_iter();
-        all.find(|it| it.as_str() == name).unwrap_or(Self::Medium)
-    }
-
-    /// The rating of a base score.
-    pub(crate) fn of_cvss(score: Option<f64>) -> Self {
-        match score {
-            Some(9.0..) => Self::Critical,
-            Some(7.0..) => Self::High,
-            Some(4.0..) => Self::Medium,
-            Some(_) => Self::Low,
-            None => Self::Unrated,
-        }
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn advance(
     detected: Detected,
     now_ms: u64,
 ) -> (Occurrence, Vec<Step>) {
-    let has_ended = |it: &DecisionInForce| is(it, Outcome::Accepted) && it.until_ms <= now_ms;
+    let has_ended = |it: &DecisionInForce| Outcome::Accepted.is_of(it) && it.until_ms <= now_ms;
     let ended = detected.decision.clone().filter(has_ended);
     let mut occurrence = detected.occurrence;
     occurrence.decision = detected
@@ -84,14 +84,10 @@ pub(super) fn resolve(former: &Occurrence, now_ms: u64) -> Occurrence {
     }
 }
 
-fn is(decision: &DecisionInForce, outcome: Outcome) -> bool {
-    decision.outcome == outcome.as_str()
-}
-
 fn state_of(decision: Option<&DecisionInForce>) -> &'static str {
     match decision {
-        Some(it) if is(it, Outcome::Accepted) => state::ACCEPTED,
-        Some(it) if is(it, Outcome::NotAffected) => state::NOT_AFFECTED,
+        Some(it) if Outcome::Accepted.is_of(it) => state::ACCEPTED,
+        Some(it) if Outcome::NotAffected.is_of(it) => state::NOT_AFFECTED,
         Some(_) | None => state::OPEN,
     }
 }
@@ -101,7 +97,7 @@ fn reminder_days(occurrence: &Occurrence, now_ms: u64) -> u32 {
     let accepted = occurrence
         .decision
         .as_ref()
-        .filter(|it| is(it, Outcome::Accepted));
+        .filter(|it| Outcome::Accepted.is_of(it));
     let left_ms = accepted.map_or(u64::MAX, |it| it.until_ms.saturating_sub(now_ms));
     let due = REMINDER_DAYS
         .into_iter()

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::port::Transport;
 use crate::limits::ALERT_CURRENT_MS;
+use crate::severity::Severity;
 
 /// It is stored as JSON under these names; most are those of the contract's `HostAlert`. One that
 /// has ended is retained, so that importing its file again does not bring it back.
@@ -16,7 +17,9 @@ pub struct Alert {
     pub id: String,
     pub port: Option<(Transport, u16)>,
     pub title: String,
-    pub severity: String,
+    /// `None` where only its absence is known.
+    #[serde(with = "severity_name")]
+    pub severity: Option<Severity>,
     pub cves: Vec<String>,
     pub peer: Option<IpAddr>,
     pub is_source: bool,
@@ -31,11 +34,11 @@ pub struct Alert {
 }
 
 impl Alert {
-    pub fn new(kind: &str, id: &str, severity: &str) -> Self {
+    pub fn new(kind: &str, id: &str, severity: Severity) -> Self {
         Self {
             kind: kind.to_owned(),
             id: id.to_owned(),
-            severity: severity.to_owned(),
+            severity: Some(severity),
             ..Self::default()
         }
     }
@@ -74,10 +77,13 @@ impl Alert {
 
     /// Of too many, the one with the lowest rank is deleted.
     pub(super) fn rank(&self, now_ms: u64) -> impl Ord + use<> {
-        let mut severities = ["low", "medium", "high", "critical"].into_iter();
-        let severity = severities.position(|it| it == self.severity);
         let is_current = self.is_current(now_ms);
-        (is_current, self.is_of_scan(), severity, self.last_seen_ms)
+        (
+            is_current,
+            self.is_of_scan(),
+            self.severity,
+            self.last_seen_ms,
+        )
     }
 
     pub fn to_wire(&self) -> v1::HostAlert {
@@ -86,13 +92,49 @@ impl Alert {
             kind: self.kind.clone(),
             id: self.id.clone(),
             title: self.title.clone(),
-            severity: self.severity.clone(),
+            severity: self.severity.map_or("", Severity::as_str).to_owned(),
             cves: self.cves.clone(),
             port: self.port.map(port).unwrap_or_default(),
             peer: self.peer.map(|it| it.to_string()).unwrap_or_default(),
             is_source: self.is_source,
             first_seen_ms: self.first_seen_ms,
             last_seen_ms: self.last_seen_ms,
+        }
+    }
+}
+
+/// A severity is stored as its name, and none as the empty text.
+mod severity_name {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use crate::severity::Severity;
+
+    pub(super) fn serialize<S: Serializer>(
+        severity: &Option<Severity>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(severity.map_or("", Severity::as_str))
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<Severity>, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        Ok((!name.is_empty()).then(|| Severity::named(&name)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_severity_is_stored_as_its_name_and_none_as_the_empty_text() {
+        let high = Alert::new(alert::NOTICE, "a", Severity::High);
+        for (alert, name) in [(high, "high"), (Alert::default(), "")] {
+            let stored = serde_json::to_value(&alert).unwrap();
+            assert_eq!(stored["severity"], name);
+            assert_eq!(serde_json::from_value::<Alert>(stored).unwrap(), alert);
         }
     }
 }

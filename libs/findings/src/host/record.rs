@@ -143,9 +143,11 @@ impl Host {
         }
         for (id, port) in &retests.scripts {
             let alert = Alert {
+                kind: VULNERABILITY.to_owned(),
+                id: id.clone(),
                 port: *port,
                 closed_ms,
-                ..Alert::new(VULNERABILITY, id, "")
+                ..Alert::default()
             };
             let is_known = self.alerts.iter().any(|known| known.is_same(&alert));
             if !is_known && scan.has_repeated(&alert) {

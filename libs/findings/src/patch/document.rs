@@ -114,6 +114,19 @@ fn declared_version(version: &str) -> String {
 }
 
 impl PatchState {
+    /// That of a status; of an unknown one, no fix is known.
+    #[must_use]
+    pub fn of(status: &PatchStatus) -> Self {
+        let all = [
+            Self::Available,
+            Self::Forbidden,
+            Self::Planned,
+            Self::Mitigated,
+        ];
+        let found = all.into_iter().find(|it| it.as_str() == status.state);
+        found.unwrap_or(Self::None)
+    }
+
     /// Its name in JSON and CSV.
     #[must_use]
     pub fn as_str(self) -> &'static str {

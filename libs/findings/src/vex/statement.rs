@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::mitigation::mitigation;
 use super::subject::{Subject, time};
+use crate::patch::PatchState;
 
 /// One vulnerability with all findings that have it. CSAF allows a CVE once in a document.
 pub(super) struct Statement<'a> {
@@ -188,15 +189,15 @@ pub(super) fn note(category: &str, title: &str, text: &str) -> Value {
 fn patch(finding: &Finding, on: &Occurrence, vulnerability: &FindingVulnerability) -> Value {
     let status = on.patch.clone().unwrap_or_default();
     let is_unfixed = on.unfixed_vulnerability_ids.contains(&vulnerability.id);
-    let (category, summary) = match &*status.state {
-        "available" | "planned" if is_unfixed => {
+    let (category, summary) = match PatchState::of(&status) {
+        PatchState::Available | PatchState::Planned if is_unfixed => {
             ("none_available", "No fix is known for this one.")
         }
-        "available" => ("vendor_fix", "A fix is available, and is not installed."),
-        "planned" => ("vendor_fix", "The installation of a fix is planned."),
-        "forbidden" => ("no_fix_planned", "The vendor forbids the fix."),
-        "mitigated" => ("workaround", "A measure outside of Ward reduces the risk."),
-        _ => ("none_available", "No fix is known."),
+        PatchState::Available => ("vendor_fix", "A fix is available, and is not installed."),
+        PatchState::Planned => ("vendor_fix", "The installation of a fix is planned."),
+        PatchState::Forbidden => ("no_fix_planned", "The vendor forbids the fix."),
+        PatchState::Mitigated => ("workaround", "A measure outside of Ward reduces the risk."),
+        PatchState::None => ("none_available", "No fix is known."),
     };
     let mut text = summary.to_owned();
     for (label, value) in [

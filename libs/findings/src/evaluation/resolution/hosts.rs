@@ -7,6 +7,7 @@ use inventory::Row;
 
 use super::case::{Case, ended, port_of};
 use crate::evaluation::register::Register;
+use crate::evaluation::rule::Rule;
 use crate::evaluation::rules::evidence::{date, is_recent};
 use crate::host::{Host, Peer, Port, Retests, Source, StoredHost};
 use crate::limits::UNUSED_MS;
@@ -21,7 +22,7 @@ pub fn retests(register: &Register) -> Retests {
             .filter(|occurrence| !occurrence.missing_evidence.is_empty())
         {
             retests.ports.extend(port_of(occurrence));
-            if entry.finding.rule == "scan-vulnerability" {
+            if Rule::of(&entry.finding) == Some(Rule::ScanVulnerability) {
                 retests
                     .scripts
                     .insert((entry.finding.subject.clone(), port_of(occurrence)));

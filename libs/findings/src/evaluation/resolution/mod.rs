@@ -15,29 +15,36 @@ use inventory::Row;
 pub(super) use self::case::Case;
 pub(super) use self::hosts::of_unknown_host;
 pub use self::hosts::retests;
+use super::rule::Rule;
 use crate::host::Source;
 
 /// Whether the finding of a rule has ended on a device in service.
-pub(super) fn of_device(rule: &str, case: &Case<'_>, row: &Row) -> Status {
+pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Status {
+    let Some(rule) = rule else {
+        return Status::unknown(UNKNOWN_RULE);
+    };
     match rule {
-        "archive-gap" => gateways::archive_gap(case, row),
-        "certificate" => gateways::certificate(case, row),
-        "clear-password" => gateways::clear_password(case, row),
-        "clear-text-service" => hosts::clear_text_service(case),
-        "default-name" => gateways::default_name(case, row),
-        "duplicate-name" => gateways::duplicate_name(case, row),
-        "past-ward" => hosts::past_ward(case, row),
-        "plaintext" => gateways::plaintext(case, row),
-        "rejected" => gateways::rejected(case, row),
-        "risky-port" => hosts::risky_port(case),
-        "scan-vulnerability" => hosts::scan_vulnerability(case),
-        "silent" => gateways::silent(case, row),
-        "suricata-alert" => hosts::logged_alert(case, alert::SIGNATURE, Source::Suricata),
-        "unused-port" => hosts::unused_port(case),
-        "unused-route" => gateways::unused_route(case, row),
-        "weak-tls" => gateways::weak_tls(case, row),
-        "zeek-notice" => hosts::logged_alert(case, alert::NOTICE, Source::Zeek),
-        _ => Status::unknown(UNKNOWN_RULE),
+        Rule::ArchiveGap => gateways::archive_gap(case, row),
+        Rule::Certificate => gateways::certificate(case, row),
+        Rule::ClearPassword => gateways::clear_password(case, row),
+        Rule::ClearTextService => hosts::clear_text_service(case),
+        Rule::DefaultName => gateways::default_name(case, row),
+        Rule::DuplicateName => gateways::duplicate_name(case, row),
+        Rule::PastWard => hosts::past_ward(case, row),
+        Rule::Plaintext => gateways::plaintext(case, row),
+        Rule::Rejected => gateways::rejected(case, row),
+        Rule::RiskyPort => hosts::risky_port(case),
+        Rule::ScanVulnerability => hosts::scan_vulnerability(case),
+        Rule::Silent => gateways::silent(case, row),
+        Rule::SuricataAlert => hosts::logged_alert(case, alert::SIGNATURE, Source::Suricata),
+        Rule::UnusedPort => hosts::unused_port(case),
+        Rule::UnusedRoute => gateways::unused_route(case, row),
+        Rule::WeakTls => gateways::weak_tls(case, row),
+        Rule::ZeekNotice => hosts::logged_alert(case, alert::NOTICE, Source::Zeek),
+        // The caller resolves these by their advisory, their host or the nodes' answer.
+        Rule::Advisory | Rule::Question | Rule::NotEnrolled | Rule::RefusedIdentity => {
+            Status::unknown(UNKNOWN_RULE)
+        }
     }
 }
 

@@ -4,20 +4,15 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use advisories::{Assessment, Product, Remedy, Verdict};
-use collector_api::finding::{ADVISORY, QUESTION};
+use collector_api::finding::QUESTION;
 use collector_api::v1::{FindingAdvisory, FindingVulnerability};
 use inventory::Row;
 
 use crate::decision::Outcome;
 use crate::evaluation::product;
 use crate::evaluation::rating::Scores;
-use crate::evaluation::rule::{AdvisoryDetection, Detection, Input, Rule};
+use crate::evaluation::rule::{AdvisoryDetection, Detection, Input};
 use crate::patch::PatchState;
-
-pub(super) const RULE: Rule = Rule {
-    name: ADVISORY,
-    detect,
-};
 
 /// An assessment other than "not affected", with the scores of its vulnerabilities and the
 /// product that it is about.
@@ -33,7 +28,7 @@ struct Products {
     of_images: Option<Product>,
 }
 
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut known = HashMap::new();
     let mut detections = Vec::new();
     for row in input.devices() {
@@ -149,7 +144,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         let answer = input
             .decisions
             .latest(QUESTION, advisory.subject(), &occurrence);
-        matched.answer = answer.filter(|it| it.outcome == Outcome::Affected.as_str());
+        matched.answer = answer.filter(|it| Outcome::Affected.is_of(it));
         matched.is_question = matched.answer.is_none();
         if let Some(answer) = &matched.answer {
             why = format!("affected, says {}", answer.author);

@@ -3,14 +3,10 @@
 use inventory::limits::ARCHIVE_GAP_WARNING_MS;
 
 use super::evidence::{date, detection, observed};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "archive-gap",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let oldest_ms = input.now_ms.saturating_sub(ARCHIVE_GAP_WARNING_MS);
     let recent = observed(input).filter(|(_, it)| it.last_archive_gap_ms > oldest_ms);
     let detections = recent.map(|(row, seen)| {
@@ -30,14 +26,13 @@ const REMEDY: &str = "Run `ward archive gaps` on the core gateway for what is mi
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn a_gap_counts_for_a_week() {
         let gap = |on| [device("ct-1", |it| it.last_archive_gap_ms = day(on))];
         let found = "ct-1  medium: the archive has a gap: the latest is of 1970-04-05";
-        check(&RULE, gap(TODAY - 6), &[found]);
-        check(&RULE, gap(TODAY - 7), &[]);
-        check(&RULE, gap(0), &[]);
+        check(Rule::ArchiveGap, gap(TODAY - 6), &[found]);
+        check(Rule::ArchiveGap, gap(TODAY - 7), &[]);
+        check(Rule::ArchiveGap, gap(0), &[]);
     }
 }

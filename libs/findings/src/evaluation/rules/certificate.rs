@@ -4,15 +4,11 @@
 use inventory::limits::CERTIFICATE_WARNING_MS;
 
 use super::evidence::{date, detection, observed};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
 use crate::limits::DAY_MS;
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "certificate",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let all = observed(input).flat_map(|(row, it)| it.certificates.iter().map(move |it| (row, it)));
     let ending = all.filter_map(|(row, certificate)| {
         let ends_ms = certificate.not_after_ms;
@@ -50,7 +46,6 @@ const REMEDY: &str = "Get a new certificate from its issuer, and install it on t
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn a_certificate_counts_from_thirty_days_before_its_end() {
@@ -70,12 +65,12 @@ mod tests {
         };
         let soon = "ct-1 server/CN=x medium: a certificate ends soon: \
             the server's certificate CN=x ends on 1970-05-10";
-        check(&RULE, ending("server", TODAY + 29), &[soon]);
+        check(Rule::Certificate, ending("server", TODAY + 29), &[soon]);
         let urgent = soon.replace("medium", "high").replace("05-10", "04-17");
-        check(&RULE, ending("server", TODAY + 6), &[&urgent]);
+        check(Rule::Certificate, ending("server", TODAY + 6), &[&urgent]);
         let expired = "ct-1 device high: a certificate has expired: \
             the device's certificate CN=x ended on 1970-04-11";
-        check(&RULE, ending("device", TODAY), &[expired]);
-        check(&RULE, ending("server", TODAY + 30), &[]);
+        check(Rule::Certificate, ending("device", TODAY), &[expired]);
+        check(Rule::Certificate, ending("server", TODAY + 30), &[]);
     }
 }

@@ -3,14 +3,10 @@
 use collector_api::password;
 
 use super::evidence::{conversations, detection, direction};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "clear-password",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut detections = Vec::new();
     for (row, peer, conversation) in conversations(input) {
         // A side that is not reported yet is not taken to be in clear.
@@ -55,20 +51,28 @@ mod tests {
     fn a_password_is_in_clear_where_either_side_has_no_tls_or_the_tunnel_is_bypassed() {
         let found = "ct-1 pacs/http-basic high: a password crosses the wire: HTTP Basic to pacs";
         let tls = "TLS 1.2";
-        check(&RULE, with("none", tls, |_| {}), &[found]);
-        check(&RULE, with(tls, "none", |_| {}), &[found]);
+        check(Rule::ClearPassword, with("none", tls, |_| {}), &[found]);
+        check(Rule::ClearPassword, with(tls, "none", |_| {}), &[found]);
         check(
-            &RULE,
+            Rule::ClearPassword,
             with(tls, tls, |it| it.plaintext_fallback = true),
             &[found],
         );
         let reverse = with("none", "", |it| it.id.as_mut().unwrap().reverse = true);
-        check(&RULE, reverse, &[&found.replace("to pacs", "from pacs")]);
-        check(&RULE, with(tls, tls, |_| {}), &[]);
-        check(&RULE, with(tls, "", |_| {}), &[]);
-        check(&RULE, with("none", "none", |it| it.passwords.clear()), &[]);
         check(
-            &RULE,
+            Rule::ClearPassword,
+            reverse,
+            &[&found.replace("to pacs", "from pacs")],
+        );
+        check(Rule::ClearPassword, with(tls, tls, |_| {}), &[]);
+        check(Rule::ClearPassword, with(tls, "", |_| {}), &[]);
+        check(
+            Rule::ClearPassword,
+            with("none", "none", |it| it.passwords.clear()),
+            &[],
+        );
+        check(
+            Rule::ClearPassword,
             with("none", "none", |it| it.last_seen_ms = day(70)),
             &[],
         );

@@ -3,14 +3,9 @@
 use collector_api::alert;
 
 use super::evidence::{of_alerts, traffic};
-use crate::evaluation::rule::{Detection, Input, Rule};
+use crate::evaluation::rule::{Detection, Input};
 
-pub(super) const RULE: Rule = Rule {
-    name: "clear-text-service",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     of_alerts(input, (alert::CLEAR_TEXT, REMEDY), |alert| {
         let title = format!("{} without encryption", alert.id.to_uppercase());
         (title, traffic("Zeek", alert))
@@ -31,6 +26,6 @@ mod tests {
             (alert.peer, alert.is_source) = ("10.8.0.1".into(), true);
         });
         let found = "ct-1 ftp high: FTP without encryption: Zeek saw it in traffic to 10.8.0.1";
-        check(&RULE, [ftp], &[found]);
+        check(Rule::ClearTextService, [ftp], &[found]);
     }
 }

@@ -4,14 +4,10 @@
 use collector_api::fact;
 
 use super::evidence::{detection, observed};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "default-name",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut detections = Vec::new();
     for (row, it) in observed(input) {
         let names = [
@@ -121,6 +117,6 @@ mod tests {
             "ct-1 hl7-application low: a default name is in use: \
                 its HL7 application is Sending App",
         ];
-        check(&RULE, [default, own], &expected);
+        check(Rule::DefaultName, [default, own], &expected);
     }
 }

@@ -3,14 +3,10 @@
 use std::collections::HashMap;
 
 use super::evidence::{detection, is_recent, observed};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "duplicate-name",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let titled = || {
         observed(input)
             .filter(|(_, it)| !it.ae_title.is_empty() && is_recent(input, it.last_seen_ms))
@@ -47,7 +43,6 @@ const REMEDY: &str = "If one device is enrolled twice, retire one entry with `wa
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn devices_in_use_with_one_title_or_hardware_number_name_each_other() {
@@ -68,6 +63,6 @@ mod tests {
             "ct-2 ae-title low: devices share a name: ct-1 has the AE title CT too",
             "mon-1 eui64 medium: devices share a name: mon-2 states its hardware number too",
         ];
-        check(&RULE, rows, &expected);
+        check(Rule::DuplicateName, rows, &expected);
     }
 }

@@ -3,8 +3,9 @@
 use collector_api::v1;
 use inventory::{Peer, Row};
 
-use crate::evaluation::rule::{Detection, Input, Severity};
+use crate::evaluation::rule::{Detection, Input};
 use crate::limits::UNUSED_MS;
+use crate::severity::Severity;
 
 /// What a rule says of one row, before it has a subject of its own and a time.
 pub(super) fn detection<'a>(

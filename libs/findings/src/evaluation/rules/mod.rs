@@ -25,63 +25,46 @@ mod unused_route;
 mod weak_tls;
 mod zeek_notice;
 
-use super::rule::Rule;
+use super::rule::{Detection, Input, Rule};
 
-pub(super) const RULES: &[Rule] = &[
-    advisory::RULE,
-    archive_gap::RULE,
-    certificate::RULE,
-    clear_password::RULE,
-    clear_text_service::RULE,
-    default_name::RULE,
-    duplicate_name::RULE,
-    not_enrolled::RULE,
-    past_ward::RULE,
-    plaintext::RULE,
-    refused_identity::RULE,
-    rejected::RULE,
-    risky_port::RULE,
-    scan_vulnerability::RULE,
-    silent::RULE,
-    suricata_alert::RULE,
-    unused_port::RULE,
-    unused_route::RULE,
-    weak_tls::RULE,
-    zeek_notice::RULE,
-];
-
-/// The rules that read what nmap has found.
-pub const OF_NMAP: &[&str] = &[
-    risky_port::RULE.name,
-    scan_vulnerability::RULE.name,
-    unused_port::RULE.name,
-];
-
-/// The rules that read what Zeek has logged.
-pub const OF_ZEEK: &[&str] = &[
-    clear_text_service::RULE.name,
-    past_ward::RULE.name,
-    unused_port::RULE.name,
-    zeek_notice::RULE.name,
-];
-
-/// The rules that read Suricata's alerts.
-pub const OF_SURICATA: &[&str] = &[suricata_alert::RULE.name];
+pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
+    match rule {
+        Rule::Advisory => advisory::detect(input),
+        // Among the detections of `Rule::Advisory`.
+        Rule::Question => Vec::new(),
+        Rule::ArchiveGap => archive_gap::detect(input),
+        Rule::Certificate => certificate::detect(input),
+        Rule::ClearPassword => clear_password::detect(input),
+        Rule::ClearTextService => clear_text_service::detect(input),
+        Rule::DefaultName => default_name::detect(input),
+        Rule::DuplicateName => duplicate_name::detect(input),
+        Rule::NotEnrolled => not_enrolled::detect(input),
+        Rule::PastWard => past_ward::detect(input),
+        Rule::Plaintext => plaintext::detect(input),
+        Rule::RefusedIdentity => refused_identity::detect(input),
+        Rule::Rejected => rejected::detect(input),
+        Rule::RiskyPort => risky_port::detect(input),
+        Rule::ScanVulnerability => scan_vulnerability::detect(input),
+        Rule::Silent => silent::detect(input),
+        Rule::SuricataAlert => suricata_alert::detect(input),
+        Rule::UnusedPort => unused_port::detect(input),
+        Rule::UnusedRoute => unused_route::detect(input),
+        Rule::WeakTls => weak_tls::detect(input),
+        Rule::ZeekNotice => zeek_notice::detect(input),
+    }
+}
 
 #[cfg(test)]
 mod tests {
     use super::testing::*;
-    use super::*;
 
     #[test]
     fn the_manual_describes_each_rule() {
         let manual = include_str!("../../../../../docs/devices/findings.md");
-        for rule in RULES.iter().filter(|it| it.name != advisory::RULE.name) {
-            assert!(
-                manual.contains(&format!("| `{}`", rule.name)),
-                "{}",
-                rule.name
-            );
+        for rule in Rule::ALL {
+            let is_of_advisory = [Rule::Advisory, Rule::Question].contains(&rule);
+            let is_described = manual.contains(&format!("| `{}`", rule.as_str()));
+            assert!(is_of_advisory || is_described, "{rule:?}");
         }
     }
 
@@ -108,10 +91,10 @@ mod tests {
         };
         let began = sys::clock::monotonic();
         let mut subjects = std::collections::BTreeMap::new();
-        for rule in RULES {
+        for rule in Rule::ALL {
             for line in detect_in(rule, &snapshot) {
                 let subject = line.split(' ').nth(1).unwrap().to_owned();
-                *subjects.entry((rule.name, subject)).or_insert(0) += 1;
+                *subjects.entry((rule.as_str(), subject)).or_insert(0) += 1;
             }
         }
         println!("all rules on 10 000 devices: {:?}", began.elapsed());

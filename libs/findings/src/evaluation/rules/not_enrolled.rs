@@ -6,15 +6,11 @@ use std::collections::HashSet;
 use inventory::Row;
 
 use super::evidence::{detection, is_recent, port, recent_peers};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
 use crate::limits::MEDICAL_PORTS;
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "not-enrolled",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let routes = input.devices().flat_map(|row| &row.routes);
     let peers = input.devices().flat_map(|row| &row.peers);
     let seen = peers.filter_map(|it| Some(&*it.conversation.as_ref()?.server));
@@ -88,6 +84,6 @@ mod tests {
             "?refused  low: a host is not enrolled: it was refused at 10.7.0.1:4000",
             "?viewer  low: a host is not enrolled: it listens on tcp/104",
         ];
-        check(&RULE, rows, &expected);
+        check(Rule::NotEnrolled, rows, &expected);
     }
 }

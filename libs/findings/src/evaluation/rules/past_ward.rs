@@ -5,15 +5,11 @@ use std::net::SocketAddr;
 use inventory::{Peer, Row};
 
 use super::evidence::{detection, recent_peers};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
 use crate::host::{is_network_service, port_class};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "past-ward",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut detections = Vec::new();
     for row in input.devices().filter(|row| !row.hosts.is_empty()) {
         let peers = recent_peers(input, row).into_iter();
@@ -58,7 +54,6 @@ const REMEDY: &str = "If the device needs the connection, add a route with `ward
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn direct_traffic_is_grouped_by_service_or_port_without_that_of_the_network_itself() {
@@ -77,6 +72,6 @@ mod tests {
             "ct-1 tcp/443 medium: a device talks past Ward: TCP to 192.0.2.7:443",
             "ct-1 udp/other low: a device talks past Ward: UDP to 192.0.2.8:40000",
         ];
-        check(&RULE, [row], &expected);
+        check(Rule::PastWard, [row], &expected);
     }
 }

@@ -1,14 +1,10 @@
 //! A device whose latest flow went past the tunnel, by an order for plain text.
 
 use super::evidence::{conversations, detection, direction};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "plaintext",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let all = conversations(input).into_iter();
     let plain = all.filter(|(_, _, conversation)| conversation.plaintext_fallback);
     let plain = plain.map(|(row, peer, _)| {
@@ -32,17 +28,16 @@ const REMEDY: &str = "Bring a core gateway back, and end the order with `ward de
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn a_flow_in_plain_text_counts_until_the_next_one_uses_the_tunnel() {
         let found = "ct-1 pacs high: traffic goes past the tunnel: \
             its latest connection to pacs was in plain text";
         check(
-            &RULE,
+            Rule::Plaintext,
             [talking(|it| it.plaintext_fallback = true)],
             &[found],
         );
-        check(&RULE, [talking(|_| {})], &[]);
+        check(Rule::Plaintext, [talking(|_| {})], &[]);
     }
 }

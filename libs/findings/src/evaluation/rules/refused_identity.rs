@@ -1,15 +1,10 @@
 //! Somebody calls with a key that was revoked or replaced.
 
 use super::evidence::detection;
-use crate::evaluation::refused::RULE_NAME;
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: RULE_NAME,
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let detections = input.refused.iter().map(|refused| {
         let title = format!("{}: a revoked or replaced key is in use", refused.row.id);
         Detection {

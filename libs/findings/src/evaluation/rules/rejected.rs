@@ -3,14 +3,10 @@
 use inventory::MOST_CRITICAL;
 
 use super::evidence::{conversations, detection, direction};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "rejected",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let all = conversations(input).into_iter();
     let rejected = all.filter_map(|(row, peer, conversation)| {
         let answers = conversation
@@ -43,7 +39,6 @@ const REMEDY: &str = "Read the reason in the server's log, and correct the serve
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn rejections_count_until_the_server_accepts_again() {
@@ -55,7 +50,7 @@ mod tests {
         };
         let found = "ct-1 pacs medium: a server rejects a device's messages: \
             messages to pacs are rejected: HL7 AR";
-        check(&RULE, row(true), &[found]);
-        check(&RULE, row(false), &[]);
+        check(Rule::Rejected, row(true), &[found]);
+        check(Rule::Rejected, row(false), &[]);
     }
 }

@@ -3,14 +3,10 @@
 use collector_api::v1::ScannedPort;
 
 use super::evidence::{detection, hosts};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "risky-port",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let ports =
         hosts(input).flat_map(|(row, it)| it.scanned_ports.iter().map(move |port| (row, port)));
     let risky = ports.filter_map(|(row, port)| {
@@ -78,7 +74,6 @@ const REMEDY: &str = "Switch the service off if the vendor permits it; otherwise
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn a_port_counts_by_what_answers_there_or_else_by_its_number() {
@@ -95,7 +90,7 @@ mod tests {
             "ct-1 telnet high: Telnet is open: nmap found tcp/2323 open",
         ];
         check(
-            &RULE,
+            Rule::RiskyPort,
             [imported(|it| it.scanned_ports = ports.into())],
             &expected,
         );

@@ -3,14 +3,10 @@
 use inventory::{MOST_CRITICAL, State};
 
 use super::evidence::{date, detection, observed};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "silent",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     // An outage of its gateway, or a restart of the collector, does not resolve it.
     let silent = observed(input).filter(|(row, seen)| {
         seen.reported_silent_since_ms != 0
@@ -48,13 +44,13 @@ mod tests {
             [row]
         };
         let found = "ct-1  medium: a device is silent: it last sent on 1970-04-10";
-        check(&RULE, silent(State::Silent, ""), &[found]);
+        check(Rule::Silent, silent(State::Silent, ""), &[found]);
         check(
-            &RULE,
+            Rule::Silent,
             silent(State::Active, MOST_CRITICAL),
             &[&found.replace("medium", "high")],
         );
-        check(&RULE, silent(State::Absent, ""), &[]);
-        check(&RULE, [device("ct-1", |_| {})], &[]);
+        check(Rule::Silent, silent(State::Absent, ""), &[]);
+        check(Rule::Silent, [device("ct-1", |_| {})], &[]);
     }
 }

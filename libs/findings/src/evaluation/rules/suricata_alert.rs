@@ -3,14 +3,9 @@
 use collector_api::alert;
 
 use super::evidence::{of_alerts, traffic};
-use crate::evaluation::rule::{Detection, Input, Rule};
+use crate::evaluation::rule::{Detection, Input};
 
-pub(super) const RULE: Rule = Rule {
-    name: "suricata-alert",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     of_alerts(input, (alert::SIGNATURE, REMEDY), |alert| {
         let title = if alert.title.is_empty() {
             format!("signature {}", alert.id)
@@ -40,7 +35,7 @@ mod tests {
             "ct-1 1:8 high: signature 1:8: Suricata saw it",
         ];
         check(
-            &RULE,
+            Rule::SuricataAlert,
             [rdp, alerted(alert::SIGNATURE, "1:8", |_| {})],
             &expected,
         );

@@ -3,7 +3,8 @@
 pub(super) use collector_api::v1;
 pub(super) use inventory::{Peer, Row, Snapshot, State};
 
-use crate::evaluation::rule::{Input, Rule};
+use crate::evaluation::rule::Input;
+pub(super) use crate::evaluation::rule::Rule;
 pub(super) use crate::evaluation::testing::{device, direct};
 use crate::limits::DAY_MS;
 
@@ -14,7 +15,7 @@ pub(super) fn day(number: u64) -> u64 {
 }
 
 /// Each detection as `row subject severity: title: why`.
-pub(super) fn detect_in(rule: &Rule, snapshot: &Snapshot) -> Vec<String> {
+pub(super) fn detect_in(rule: Rule, snapshot: &Snapshot) -> Vec<String> {
     let input = Input {
         snapshot,
         catalog: &Default::default(),
@@ -25,7 +26,7 @@ pub(super) fn detect_in(rule: &Rule, snapshot: &Snapshot) -> Vec<String> {
         hosts: &Default::default(),
         now_ms: day(TODAY),
     };
-    let lines = (rule.detect)(&input).into_iter().map(|found| {
+    let lines = super::detect(rule, &input).into_iter().map(|found| {
         assert!(found.remedy.ends_with('.'), "{}", found.remedy);
         let (id, severity) = (&found.row.id, found.severity.as_str());
         format!(
@@ -37,7 +38,7 @@ pub(super) fn detect_in(rule: &Rule, snapshot: &Snapshot) -> Vec<String> {
 }
 
 #[track_caller]
-pub(super) fn check(rule: &Rule, rows: impl Into<Vec<Row>>, expected: &[&str]) {
+pub(super) fn check(rule: Rule, rows: impl Into<Vec<Row>>, expected: &[&str]) {
     let mut snapshot = Snapshot {
         rows: rows.into(),
         ..Snapshot::default()

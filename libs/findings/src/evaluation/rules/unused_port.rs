@@ -1,15 +1,11 @@
 //! A port that a scan found open, and that carried no data in 30 days of Zeek's logs.
 
 use super::evidence::{date, detection, hosts};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
 use crate::limits::UNUSED_MS;
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "unused-port",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut detections = Vec::new();
     for (row, host) in hosts(input) {
         // Of UDP, a log does not say which end is the server.
@@ -36,7 +32,6 @@ const REMEDY: &str = "Ask the vendor whether the service can be switched off; ot
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn a_port_is_unused_only_where_a_log_covers_thirty_days() {
@@ -48,8 +43,8 @@ mod tests {
         };
         let found =
             "ct-1 tcp/80 low: an open port is unused: no traffic to tcp/80 since 1970-03-12";
-        check(&RULE, logged(70, TODAY), &[found]);
-        check(&RULE, logged(71, TODAY), &[]);
-        check(&RULE, logged(0, 0), &[]);
+        check(Rule::UnusedPort, logged(70, TODAY), &[found]);
+        check(Rule::UnusedPort, logged(71, TODAY), &[]);
+        check(Rule::UnusedPort, logged(0, 0), &[]);
     }
 }

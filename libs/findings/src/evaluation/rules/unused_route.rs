@@ -6,15 +6,11 @@ use collector_api::v1::Reporter;
 use inventory::{Row, RowRoute, State};
 
 use super::evidence::{date, detection};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
 use crate::limits::UNUSED_MS;
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "unused-route",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let gateways = input.snapshot.gateways.iter();
     let reporters = gateways.filter_map(|it| Some((&*it.gateway.id, it.reporter.as_ref()?)));
     let reporters: HashMap<_, _> = reporters.collect();
@@ -72,7 +68,7 @@ mod tests {
             gateways: vec![edge],
             ..Snapshot::default()
         };
-        detect_in(&RULE, &snapshot)
+        detect_in(Rule::UnusedRoute, &snapshot)
     }
 
     #[test]

@@ -1,14 +1,10 @@
 //! A device and its server that agree on TLS before 1.2 (RFC 8996), or on none on a `tls` route.
 
 use super::evidence::{conversations, detection, direction};
-use crate::evaluation::rule::{Detection, Input, Rule, Severity};
+use crate::evaluation::rule::{Detection, Input};
+use crate::severity::Severity;
 
-pub(super) const RULE: Rule = Rule {
-    name: "weak-tls",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let all = conversations(input).into_iter();
     let weak = all.filter_map(|(row, peer, conversation)| {
         let sides = [&conversation.device_tls, &conversation.server_tls];
@@ -35,7 +31,6 @@ const REMEDY: &str = "Enable TLS 1.2 or 1.3 on the device and on its server, and
 #[cfg(test)]
 mod tests {
     use super::super::testing::*;
-    use super::*;
 
     #[test]
     fn versions_before_1_2_are_weak_and_none_is_only_on_a_tls_route() {
@@ -46,21 +41,21 @@ mod tests {
             })]
         };
         check(
-            &RULE,
+            Rule::WeakTls,
             with("tls", "TLS 1.1"),
             &["ct-1 pacs medium: TLS is weak: TLS 1.1 to pacs"],
         );
         check(
-            &RULE,
+            Rule::WeakTls,
             with("tls", "SSL 3"),
             &["ct-1 pacs high: TLS is weak: SSL 3 to pacs"],
         );
         check(
-            &RULE,
+            Rule::WeakTls,
             with("tls", "none"),
             &["ct-1 pacs high: TLS is weak: no TLS to pacs"],
         );
-        check(&RULE, with("tls", "TLS 1.2"), &[]);
-        check(&RULE, with("dicom", "none"), &[]);
+        check(Rule::WeakTls, with("tls", "TLS 1.2"), &[]);
+        check(Rule::WeakTls, with("dicom", "none"), &[]);
     }
 }

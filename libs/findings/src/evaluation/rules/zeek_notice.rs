@@ -3,14 +3,9 @@
 use collector_api::alert;
 
 use super::evidence::{of_alerts, traffic};
-use crate::evaluation::rule::{Detection, Input, Rule};
+use crate::evaluation::rule::{Detection, Input};
 
-pub(super) const RULE: Rule = Rule {
-    name: "zeek-notice",
-    detect,
-};
-
-fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     of_alerts(input, (alert::NOTICE, REMEDY), |alert| {
         (alert.id.clone(), traffic("Zeek", alert))
     })
@@ -28,7 +23,7 @@ mod tests {
     fn a_notice_is_named_by_its_type() {
         let scan = alerted(alert::NOTICE, "Scan::Port_Scan", |_| {});
         check(
-            &RULE,
+            Rule::ZeekNotice,
             [scan],
             &["ct-1 Scan::Port_Scan high: Scan::Port_Scan: Zeek saw it"],
         );

@@ -5,7 +5,7 @@ use inventory::{GatewayRow, Row, RowRoute, State};
 
 use crate::evaluation::refused::Refused;
 use crate::evaluation::resolution;
-use crate::evaluation::rules::RULES;
+use crate::evaluation::rule::Rule;
 use crate::evaluation::rules::testing::talking;
 use crate::evaluation::testing::{Site, assert_resolved, assert_unresolved, device};
 use crate::limits::DAY_MS;
@@ -155,18 +155,23 @@ fn the_use_of_a_revoked_key_ends_only_while_the_nodes_answer() {
 
 #[test]
 fn each_rule_says_what_resolves_its_findings() {
-    let others = ["advisory", "not-enrolled", "refused-identity"];
-    for rule in RULES.iter().filter(|rule| !others.contains(&rule.name)) {
+    let others = [
+        Rule::Advisory,
+        Rule::Question,
+        Rule::NotEnrolled,
+        Rule::RefusedIdentity,
+    ];
+    for rule in Rule::ALL.iter().filter(|rule| !others.contains(rule)) {
         let mut site = Site::default();
         let entry = site.register.entries.entry(1).or_default();
-        (entry.finding.number, entry.finding.rule) = (1, rule.name.to_owned());
+        (entry.finding.number, entry.finding.rule) = (1, rule.as_str().to_owned());
         let former = entry.occurrences.entry("ct-1".to_owned()).or_default();
         (former.device_id, former.state) = ("ct-1".to_owned(), "open".to_owned());
         let history = site.history_of(device("ct-1", |_| {}));
         assert!(
             !history.contains(resolution::UNKNOWN_RULE),
             "add {} to `of_device`",
-            rule.name
+            rule.as_str()
         );
     }
 }

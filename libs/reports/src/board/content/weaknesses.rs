@@ -1,5 +1,7 @@
 //! The worst open findings in plain language, and the state of patches.
 
+use findings::{Rating, Severity};
+
 use super::phrases::{
     EXPLOITED, LESSER, SERIOUS, UNRATED, count, devices, excerpt, join, number, sentence,
     short_day, today,
@@ -64,12 +66,12 @@ fn row(report: &Report, it: &Weakness) -> Vec<Text> {
 }
 
 pub(super) fn rating(it: &Weakness) -> (&'static str, Tone) {
-    match &*it.worst {
-        _ if it.is_exploited() => EXPLOITED,
-        "critical" | "high" => SERIOUS,
-        "unrated" => UNRATED,
-        "medium" | "low" => LESSER,
-        _ => ("Not clear whether a warning applies", Tone::Text),
+    match Rating::named(&it.worst) {
+        Rating::Exploited => EXPLOITED,
+        Rating::Of(Severity::Critical | Severity::High) => SERIOUS,
+        Rating::Of(Severity::Unrated) => UNRATED,
+        Rating::Of(Severity::Medium | Severity::Low) => LESSER,
+        Rating::Undecided => ("Not clear whether a warning applies", Tone::Text),
     }
 }
 

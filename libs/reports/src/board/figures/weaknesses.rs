@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use collector_api::finding::{QUESTION, state};
 use collector_api::v1::{Finding, Occurrence};
+use findings::Rating;
+use findings::patch::PatchState;
 use inventory::{MOST_CRITICAL, phrases};
 use serde::Serialize;
 
@@ -59,7 +61,7 @@ impl Weakness {
     }
 
     pub(crate) fn is_exploited(&self) -> bool {
-        self.worst == "KEV"
+        Rating::named(&self.worst) == Rating::Exploited
     }
 
     pub(super) fn new(finding: &Finding, on: &[&Occurrence], now_ms: u64) -> Self {
@@ -92,30 +94,40 @@ impl Weakness {
 impl PatchCounts {
     pub(super) fn new<'a>(on: impl Iterator<Item = &'a Occurrence>, now_ms: u64) -> Self {
         let today = date(now_ms).to_string();
-        let mut ranks = BTreeMap::new();
+        let mut by_device = BTreeMap::new();
         for (id, patch) in on.filter_map(|it| Some((&it.device_id, it.patch.as_ref()?))) {
-            let rank = match &*patch.state {
-                "planned" if !patch.due.is_empty() && patch.due < today => 0,
-                "available" => 1,
-                "forbidden" => 3,
-                "planned" => 4,
-                "mitigated" => 5,
-                _ => 2,
+            let is_overdue = !patch.due.is_empty() && patch.due < today;
+            let progress = match PatchState::of(patch) {
+                PatchState::Planned if is_overdue => Progress::Overdue,
+                PatchState::Available => Progress::Available,
+                PatchState::None => Progress::None,
+                PatchState::Forbidden => Progress::Forbidden,
+                PatchState::Planned => Progress::Planned,
+                PatchState::Mitigated => Progress::Mitigated,
             };
-            let first = ranks.entry(id).or_insert(rank);
-            *first = rank.min(*first);
+            let least = by_device.entry(id).or_insert(progress);
+            *least = progress.min(*least);
         }
-        let count = |rank| ranks.values().filter(|it| **it == rank).count() as u64;
-        let [overdue, available, none, forbidden, planned, mitigated] =
-            [0, 1, 2, 3, 4, 5].map(count);
+        let count = |progress| by_device.values().filter(|it| **it == progress).count() as u64;
         Self {
-            devices: ranks.len() as u64,
-            overdue,
-            available,
-            none,
-            forbidden,
-            planned,
-            mitigated,
+            devices: by_device.len() as u64,
+            overdue: count(Progress::Overdue),
+            available: count(Progress::Available),
+            none: count(Progress::None),
+            forbidden: count(Progress::Forbidden),
+            planned: count(Progress::Planned),
+            mitigated: count(Progress::Mitigated),
         }
     }
+}
+
+/// A device counts under the first of these that one of its patches has.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Progress {
+    Overdue,
+    Available,
+    None,
+    Forbidden,
+    Planned,
+    Mitigated,
 }
