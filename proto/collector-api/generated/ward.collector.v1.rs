@@ -2615,7 +2615,7 @@ pub struct Occurrence {
     /// Its model, as matched.
     #[prost(string, tag = "4")]
     pub model: ::prost::alloc::string::String,
-    /// Its software version; decisions are bound to it.
+    /// `main_version` and `stated_version` as one text for people. Decisions are bound to this text.
     #[prost(string, tag = "5")]
     pub version: ::prost::alloc::string::String,
     /// Its fingerprint, or empty.
@@ -2671,6 +2671,13 @@ pub struct Occurrence {
     /// Not empty if it is no longer detected but not resolved: the evidence that is missing for that.
     #[prost(string, tag = "22")]
     pub missing_evidence: ::prost::alloc::string::String,
+    /// Its declared software version, or else the one that it states; patches are bound to it. Empty
+    /// in what a collector without this field has stored or sent.
+    #[prost(string, tag = "23")]
+    pub main_version: ::prost::alloc::string::String,
+    /// The version that it states, if that is not `main_version`; or empty.
+    #[prost(string, tag = "24")]
+    pub stated_version: ::prost::alloc::string::String,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]

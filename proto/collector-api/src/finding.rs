@@ -7,9 +7,6 @@ pub const ADVISORY: &str = "advisory";
 /// The rule for devices of one model and version that an advisory may affect.
 pub const QUESTION: &str = "advisory-question";
 
-/// In `Occurrence::version`: between the declared version and another that the device states.
-pub const STATED_VERSION: &str = " (the device says ";
-
 /// The severity of a finding whose vulnerability has no readable score.
 pub const UNRATED: &str = "unrated";
 
@@ -68,6 +65,32 @@ impl Finding {
     }
 }
 
+impl Occurrence {
+    /// Sets both versions, and their text.
+    #[must_use]
+    pub fn with_versions(self, main: &str, stated: Option<&str>) -> Self {
+        Self {
+            version: match stated {
+                Some(stated) => format!("{main}{BEFORE_STATED_VERSION}{stated})"),
+                None => main.to_owned(),
+            },
+            main_version: main.to_owned(),
+            stated_version: stated.unwrap_or_default().to_owned(),
+            ..self
+        }
+    }
+
+    /// The version that patches are bound to: a device may state a new one only some time after its
+    /// installation.
+    #[must_use]
+    pub fn patch_version(&self) -> &str {
+        match &*self.main_version {
+            "" => released_main_version(&self.version),
+            main => main,
+        }
+    }
+}
+
 impl FindingAdvisory {
     /// What decisions and patches call it: its id, unless that names another publisher's advisory.
     #[must_use]
@@ -80,6 +103,13 @@ impl FindingAdvisory {
     }
 }
 
+/// The main version in an occurrence or a patch of a release that stored only the text of both.
+#[must_use]
+pub fn released_main_version(text: &str) -> &str {
+    text.split_once(BEFORE_STATED_VERSION)
+        .map_or(text, |(main, _)| main)
+}
+
 /// Reads `F-31`, `f31` or `31`.
 #[must_use]
 pub fn parse_number(text: &str) -> Option<u64> {
@@ -89,3 +119,6 @@ pub fn parse_number(text: &str) -> Option<u64> {
         .map(|it| it.strip_prefix('-').unwrap_or(it));
     digits.unwrap_or(text).parse().ok().filter(|it| *it != 0)
 }
+
+/// Stored decisions and the subjects of questions contain it, so it never changes.
+const BEFORE_STATED_VERSION: &str = " (the device says ";

@@ -136,7 +136,7 @@ impl Patch {
         let entry = |it: &Occurrence| PatchEntry {
             advisory: finding.decision_subject().to_owned(),
             device: it.device_id.clone(),
-            version: it.version.clone(),
+            version: it.patch_version().to_owned(),
             state: self.state,
             due: self.due.clone(),
             work_order: self.work_order.trim().to_owned(),

@@ -2,7 +2,6 @@
 
 use advisories::Product;
 use collector_api::fact;
-use collector_api::finding::STATED_VERSION;
 use collector_api::v1::Occurrence;
 use common::networks::parse_network;
 use inventory::{Class, Field, Row};
@@ -71,15 +70,12 @@ pub(super) fn is_named(row: &Row) -> bool {
 pub(super) fn occurrence(row: &Row) -> Occurrence {
     let (vendor, model) = make(row, row.class.as_ref());
     let macs = [row.observed_value(Field::Mac), row.declared.get(Field::Mac)];
+    let (main, stated) = versions(row);
     Occurrence {
         device_id: row.id.clone(),
         enrolled_ms: row.enrolled_ms,
         vendor: vendor.to_owned(),
         model: model.to_owned(),
-        version: match versions(row) {
-            (first, None) => first.to_owned(),
-            (first, Some(stated)) => format!("{first}{STATED_VERSION}{stated})"),
-        },
         fingerprint: row.fingerprint().to_owned(),
         criticality: row.criticality.clone(),
         address: address(row).unwrap_or_default(),
@@ -88,7 +84,7 @@ pub(super) fn occurrence(row: &Row) -> Occurrence {
             .find_map(fact::normal_mac)
             .unwrap_or_default(),
         location: row.declared.get(Field::Location).to_owned(),
-        ..Occurrence::default()
+        ..Occurrence::default().with_versions(main, stated)
     }
 }
 

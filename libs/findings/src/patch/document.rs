@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use collector_api::finding::STATED_VERSION;
+use collector_api::finding::released_main_version;
 use collector_api::v1::{Occurrence, PatchStatus};
 use common::document::DocumentKind;
 use common::error::Error;
@@ -90,7 +90,7 @@ impl Patches {
                     author: stored.author.clone(),
                     written_ms: stored.written_ms,
                 };
-                let version = declared_version(&entry.version);
+                let version = normal_version(released_main_version(&entry.version));
                 latest.insert((entry.advisory, entry.device, version), status);
             }
         }
@@ -100,17 +100,12 @@ impl Patches {
     /// What people have recorded for this device and its version.
     #[must_use]
     pub fn status(&self, advisory: &str, on: &Occurrence) -> Option<&PatchStatus> {
-        let version = declared_version(&on.version);
+        let version = normal_version(on.patch_version());
         let found = self
             .0
             .get(&(advisory.to_owned(), on.device_id.clone(), version));
         found.filter(|it| it.written_ms >= on.enrolled_ms)
     }
-}
-
-/// Without the version that the device states, which may follow an installation only later.
-fn declared_version(version: &str) -> String {
-    normal_version(version.split(STATED_VERSION).next().unwrap_or(version))
 }
 
 impl PatchState {
@@ -136,6 +131,44 @@ impl PatchState {
             Self::Forbidden => "forbidden",
             Self::Planned => "planned",
             Self::Mitigated => "mitigated",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use inventory::Stored;
+
+    use super::*;
+
+    const BOTH: &str = "2.1 (the device says 9.0)";
+
+    fn planned(version: &str) -> Patches {
+        let entry = serde_json::json!({"advisory": "A", "device": "", "version": version, "state": "planned"});
+        let entries = vec![serde_json::from_value(entry).unwrap()];
+        let stored = Stored {
+            value: PatchDocument { entries },
+            revision: 1,
+            written_ms: 1,
+            author: String::new(),
+        };
+        let name = String::new();
+        Patches::new(vec![Named { name, stored }])
+    }
+
+    #[test]
+    fn a_patch_is_bound_to_the_main_version_also_in_what_a_release_has_stored() {
+        let current = Occurrence::default().with_versions("2.1", Some("9.0"));
+        assert_eq!((&*current.version, &*current.stated_version), (BOTH, "9.0"));
+        let released = Occurrence {
+            version: BOTH.to_owned(),
+            ..Occurrence::default()
+        };
+        for occurrence in [current, released] {
+            for (version, applies) in [("2.1", true), (BOTH, true), ("9.0", false)] {
+                let is_found = planned(version).status("A", &occurrence).is_some();
+                assert_eq!(is_found, applies, "{version}");
+            }
         }
     }
 }

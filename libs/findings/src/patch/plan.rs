@@ -229,7 +229,7 @@ impl<'a> Planner<'a> {
         let Reported::State(state) = Reported::parse(&after.state)? else {
             return Ok(false);
         };
-        let version = installed.map_or(&*item.version, |it| it).to_owned();
+        let version = installed.map_or(&*item.patch_version, |it| it).to_owned();
         self.push(answer.line, item, (state, after), version)
     }
 
