@@ -9,6 +9,8 @@ use encoding_rs::{
     Encoding, SHIFT_JIS, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252,
 };
 
+use crate::error::Error;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Charset {
     Standard(&'static Encoding),
@@ -27,11 +29,11 @@ pub(crate) struct Decoded {
 }
 
 /// Decodes line by line, so that a line from another file garbles no other.
-pub(crate) fn decode(bytes: &[u8], stated: Option<Charset>) -> Result<Decoded, String> {
+pub(crate) fn decode(bytes: &[u8], stated: Option<Charset>) -> Result<Decoded, Error> {
     if let Some(encoding) = utf_16(bytes, stated) {
         let (text, is_damaged) = encoding.decode_with_bom_removal(bytes);
         if is_damaged || text.contains('\0') {
-            return Err(format!("it is not text, or is cut short: {SAVE_AGAIN}"));
+            return Err(Error::NotText);
         }
         let charset = Charset::Standard(encoding);
         return Ok(Decoded {
@@ -43,10 +45,7 @@ pub(crate) fn decode(bytes: &[u8], stated: Option<Charset>) -> Result<Decoded, S
     let bytes = marked.unwrap_or(bytes);
     let lines: Vec<_> = lines(bytes).collect();
     if let Some(index) = lines.iter().position(|line| line.contains(&0)) {
-        return Err(format!(
-            "it is not text (line {} has a NUL byte): {SAVE_AGAIN}",
-            index + 1
-        ));
+        return Err(Error::NulByte { line: index + 1 });
     }
     let is_unicode = marked.is_some() || is_mostly_utf_8(&lines);
     let charset = match stated {
@@ -240,7 +239,6 @@ fn penalty(text: &str) -> usize {
 }
 
 const SAMPLE_LINES_MAX: usize = 2_000;
-const SAVE_AGAIN: &str = "save the sheet as .xlsx, or as CSV in UTF-8";
 const CP437: Charset = Charset::Dos(
     "cp437",
     "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\

@@ -8,6 +8,7 @@ pub mod cell;
 mod charset;
 pub mod conversions;
 mod delimited;
+mod error;
 mod layout;
 mod limits;
 mod markup;
@@ -22,6 +23,7 @@ pub mod write;
 
 pub use account::{Account, Assumed, Column, Entry, Outcome, line_list};
 pub use charset::Charset;
+pub use error::Error;
 pub use layout::Origin;
 pub use limits::FILE_BYTES_MAX;
 pub use row::Row;

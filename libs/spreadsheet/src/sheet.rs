@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use crate::account::{Account, Assumed, Column, Entry, Outcome, line_list};
 use crate::cell::quoted;
 use crate::charset::{self, Charset};
+use crate::error::Error;
 use crate::layout::{self, Layout, Origin};
 use crate::limits::{FILE_BYTES_MAX, TITLE_ROWS_MAX};
 use crate::row::Row;
@@ -46,24 +47,20 @@ enum Score {
 impl Sheet {
     /// Reads CSV or .xlsx. The header is the first row with the most known column names, at least
     /// two, or else in a foreign table that with the most cells. `None` if there is no header.
-    ///
-    /// # Errors
-    ///
-    /// Why nothing of the file can be read, and what to do.
     pub fn read(
         bytes: &[u8],
         options: &Options,
         origin: Origin,
         is_column: &dyn Fn(&str) -> bool,
-    ) -> Result<Option<Self>, String> {
+    ) -> Result<Option<Self>, Error> {
         if bytes.len() as u64 > FILE_BYTES_MAX {
-            return Err("it has more than 16 MiB: split it".to_owned());
+            return Err(Error::TooLarge);
         }
         let finder = Finder { origin, is_column };
         let sheet = if workbook::is_workbook(bytes) {
             finder.in_workbook(bytes, options.sheet.as_deref())?
         } else if options.sheet.is_some() {
-            return Err("it is no workbook: leave out --sheet".to_owned());
+            return Err(Error::NoWorkbook);
         } else {
             finder.in_text(bytes, options.charset)?
         };
@@ -72,25 +69,23 @@ impl Sheet {
                 line,
                 problem: Some(problem),
                 ..
-            }) => Err(format!("the header in line {line}: {problem}")),
+            }) => Err(Error::DamagedHeader {
+                line: *line,
+                problem: problem.clone(),
+            }),
             _ => Ok(sheet),
         }
     }
 
     /// Refuses a table without any row.
-    ///
-    /// # Errors
-    ///
-    /// A sentence that says so.
-    pub fn check_not_empty(&self) -> Result<(), String> {
+    pub fn check_not_empty(&self) -> Result<(), Error> {
         let lines: Vec<_> = self.skipped.iter().map(|entry| entry.line).collect();
-        match (&self.rows[..], &lines[..]) {
-            ([], []) => Err("there is no row below the header".to_owned()),
-            ([], _) => Err(format!(
-                "there is no row below the header, only titles, comments or totals in {}",
-                line_list(&lines)
-            )),
-            _ => Ok(()),
+        if !self.rows.is_empty() {
+            Ok(())
+        } else if lines.is_empty() {
+            Err(Error::NoRows)
+        } else {
+            Err(Error::OnlySkippedRows { lines })
         }
     }
 
@@ -144,7 +139,7 @@ impl Sheet {
 }
 
 impl Finder<'_> {
-    fn in_text(&self, bytes: &[u8], stated: Option<Charset>) -> Result<Option<Sheet>, String> {
+    fn in_text(&self, bytes: &[u8], stated: Option<Charset>) -> Result<Option<Sheet>, Error> {
         let decoded = charset::decode(bytes, stated)?;
         let score = |separator: &char| {
             let top = delimited::Rows::new(&decoded.text, *separator).take(TITLE_ROWS_MAX);
@@ -201,7 +196,7 @@ impl Finder<'_> {
         Ok(sheet)
     }
 
-    fn in_workbook(&self, bytes: &[u8], name: Option<&str>) -> Result<Option<Sheet>, String> {
+    fn in_workbook(&self, bytes: &[u8], name: Option<&str>) -> Result<Option<Sheet>, Error> {
         let mut sheets = workbook::read(bytes)?;
         let Some(index) = self.choose(&sheets, name)? else {
             return Ok(None);
@@ -237,16 +232,17 @@ impl Finder<'_> {
         &self,
         sheets: &[workbook::Worksheet],
         name: Option<&str>,
-    ) -> Result<Option<usize>, String> {
+    ) -> Result<Option<usize>, Error> {
         let names: Vec<_> = sheets.iter().map(|sheet| quoted(&sheet.name)).collect();
         let names = names.join(", ");
         if let Some(name) = name {
             let index = sheets
                 .iter()
                 .position(|sheet| sheet.name.trim().to_lowercase() == name.trim().to_lowercase());
-            return index
-                .map(Some)
-                .ok_or_else(|| format!("it has no sheet {}, only {names}", quoted(name)));
+            return index.map(Some).ok_or_else(|| Error::NoSuchSheet {
+                name: quoted(name),
+                names,
+            });
         }
         let visible = sheets
             .iter()
@@ -266,9 +262,7 @@ impl Finder<'_> {
             _ => false,
         };
         if is_ambiguous {
-            return Err(format!(
-                "several of its sheets ({names}) have a table: import each with --sheet NAME"
-            ));
+            return Err(Error::SeveralTables { names });
         }
         Ok(scores.last().map(|(_, index)| *index))
     }

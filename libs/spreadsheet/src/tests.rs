@@ -5,7 +5,9 @@ use crate::{Account, Charset, Options, Origin, Outcome, Sheet, write};
 
 fn read_with(bytes: &[u8], options: &Options) -> Result<Sheet, String> {
     let is_column = |cell: &str| ["id", "make", "note"].contains(&cell);
-    Sheet::read(bytes, options, Origin::Ward, &is_column)?.ok_or_else(|| "no header".to_owned())
+    Sheet::read(bytes, options, Origin::Ward, &is_column)
+        .map_err(|error| error.to_string())?
+        .ok_or_else(|| "no header".to_owned())
 }
 
 fn read(bytes: impl AsRef<[u8]>) -> Sheet {

@@ -8,6 +8,7 @@ use std::io::{Cursor, Read};
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx};
 
 use crate::cell;
+use crate::error::Error;
 use crate::limits::UNPACKED_BYTES_MAX;
 use crate::markup::Markup;
 use crate::row::Row;
@@ -35,7 +36,7 @@ pub(crate) fn is_workbook(bytes: &[u8]) -> bool {
     bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0")
 }
 
-pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, String> {
+pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, Error> {
     let markup = unpack(bytes)?;
     if markup.has_wrong_index {
         return Err(unreadable("a cell refers to a text that does not exist"));
@@ -65,7 +66,7 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, String> {
 }
 
 /// Unpacks every part, since the stated sizes may be wrong. That also verifies their checksums.
-fn unpack(bytes: &[u8]) -> Result<Markup, String> {
+fn unpack(bytes: &[u8]) -> Result<Markup, Error> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
     let (mut left, mut markup) = (UNPACKED_BYTES_MAX, Markup::default());
     for index in 0..archive.len() {
@@ -76,7 +77,7 @@ fn unpack(bytes: &[u8]) -> Result<Markup, String> {
             .read_to_end(&mut content)
             .map_err(unreadable)? as u64;
         if left == 0 {
-            return Err(TOO_LARGE.to_owned());
+            return Err(Error::WorkbookTooLarge);
         }
         markup.read(&content);
     }
@@ -84,7 +85,7 @@ fn unpack(bytes: &[u8]) -> Result<Markup, String> {
 }
 
 impl Grid {
-    fn read_values(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Result<(), String> {
+    fn read_values(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Result<(), Error> {
         let mut cells = workbook.worksheet_cells_reader(name).map_err(unreadable)?;
         let mut struck_out = BTreeMap::new();
         while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(unreadable)? {
@@ -121,7 +122,7 @@ impl Grid {
     }
 
     /// A program that writes a formula stores no result, or 0. That is not an empty cell.
-    fn mark_uncomputed(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Result<(), String> {
+    fn mark_uncomputed(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Result<(), Error> {
         let mut cells = workbook.worksheet_cells_reader(name).map_err(unreadable)?;
         while let Some(cell) = cells
             .next_cell_with_formula_metadata()
@@ -136,7 +137,7 @@ impl Grid {
     }
 
     /// A cell that spans several rows, such as their department, applies to each.
-    fn fill_merged(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Result<(), String> {
+    fn fill_merged(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Result<(), Error> {
         for area in workbook
             .merge_cells_by_sheet_name(name)
             .map_err(unreadable)?
@@ -155,12 +156,12 @@ impl Grid {
         Ok(())
     }
 
-    fn set(&mut self, (index, column): (u32, u32), text: String) -> Result<&mut Row, String> {
+    fn set(&mut self, (index, column): (u32, u32), text: String) -> Result<&mut Row, Error> {
         let (row, column) = (self.rows.entry(index).or_default(), column as usize);
         let width = row.cells.len().max(column + 1);
         self.bytes += text.len() + (width - row.cells.len()).max(1) * size_of::<String>();
         if self.bytes as u64 > UNPACKED_BYTES_MAX {
-            return Err(TOO_LARGE.to_owned());
+            return Err(Error::WorkbookTooLarge);
         }
         row.line = index as usize + 1;
         row.last_line = row.line;
@@ -256,17 +257,13 @@ fn grouped(plain: &str, format: &str) -> Option<String> {
     Some(shown.trim().to_owned())
 }
 
-fn unreadable(error: impl Display) -> String {
-    format!(
-        "it is a workbook of another format, has a password, or is damaged ({error}): save it as \
-         .xlsx without a password, or as CSV"
-    )
+fn unreadable(cause: impl Display) -> Error {
+    let cause = cause.to_string();
+    Error::UnreadableWorkbook { cause }
 }
 
 /// The end of the year 9999.
 const DAYS_MAX: f64 = 2_958_466.0;
-const TOO_LARGE: &str =
-    "the workbook has more than 256 MiB when it is unpacked: save the sheet as CSV";
 
 #[cfg(test)]
 mod tests {

@@ -94,7 +94,7 @@ pub(crate) fn assess(
     }
     match resemblance::search(content, device, relation, &compared) {
         Ok(searched) => found.or_else(|| absent(Proof::Unrelated(searched))),
-        Err(reason) => Some(question(reason)),
+        Err(resemblance) => Some(question(resemblance.to_string())),
     }
 }
 

@@ -14,44 +14,59 @@ use crate::text::is_among;
 #[derive(Debug)]
 pub(super) struct NoResemblance(Relation);
 
+/// Why the advisory may be about the device. Its text is the reason for a question.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Resemblance {
+    #[error("the advisory has too many names to search for this model")]
+    TooManyNames,
+    #[error("the advisory names such devices, and the inventory has no model")]
+    SuchDevices,
+    #[error("the advisory names {0}, which may be this model")]
+    Name(String),
+    #[error("the advisory names the same version for {0}")]
+    SameVersion(String),
+    #[error("the advisory names {0}, which this device may run")]
+    Software(String),
+    #[error("no entry names this model, but: {0}")]
+    OtherProducts(String),
+    #[error("no entry names this model, but the advisory mentions {0}")]
+    Mention(String),
+}
+
 /// The proof, or else the reason for a question.
 pub(super) fn search(
     content: &Content,
     device: &Device,
     relation: Relation,
     entries: &[Compared<'_>],
-) -> Result<NoResemblance, String> {
+) -> Result<NoResemblance, Resemblance> {
     if relation == Relation::Other {
         return Ok(NoResemblance(relation));
     }
     if content.mentions.is_cut {
-        return Err("the advisory has too many names to search for this model".to_owned());
+        return Err(Resemblance::TooManyNames);
     }
     if device.model.keys(|_| true) == 0
         && relation == Relation::Same
         && is_described(content, device)
     {
-        return Err("the advisory names such devices, and the inventory has no model".to_owned());
+        return Err(Resemblance::SuchDevices);
     }
     if let Some(name) = name_within(content, device, relation, entries) {
-        return Err(format!(
-            "the advisory names {name}, which may be this model"
-        ));
+        return Err(Resemblance::Name(name.to_owned()));
     }
     if relation == Relation::Same && entries.is_empty() {
         if let Some(name) = name_by_version(content, device) {
-            return Err(format!("the advisory names the same version for {name}"));
+            return Err(Resemblance::SameVersion(name.to_owned()));
         } else if let Some(name) = name_in_version(content, device) {
-            return Err(format!(
-                "the advisory names {name}, which this device may run"
-            ));
+            return Err(Resemblance::Software(name.to_owned()));
         }
     }
     if relation == Relation::Same
         && let Some(sentence) = &content.reservations.other_products
         && (!entries.is_empty() || device.model.describes(&split(sentence)))
     {
-        return Err(format!("no entry names this model, but: {sentence}"));
+        return Err(Resemblance::OtherProducts(sentence.clone()));
     }
     search_prose(content, device, relation, entries)
 }
@@ -61,7 +76,7 @@ fn search_prose(
     device: &Device,
     relation: Relation,
     entries: &[Compared<'_>],
-) -> Result<NoResemblance, String> {
+) -> Result<NoResemblance, Resemblance> {
     let model = &device.model;
     let all_keys = model.keys(|_| true);
     // A name such as "cobas" has no capital to mark it.
@@ -104,9 +119,7 @@ fn search_prose(
     }
     // A denial does not outweigh an entry, which may be about the device's computer or module.
     match question.filter(|_| is_listed || !is_denied) {
-        Some(text) => Err(format!(
-            "no entry names this model, but the advisory mentions {text}"
-        )),
+        Some(text) => Err(Resemblance::Mention(text.clone())),
         None => Ok(NoResemblance(relation)),
     }
 }

@@ -1,5 +1,6 @@
 //! A row that comes back from the maintenance system: the names of its columns and of its states.
 
+use common::error::Error;
 use spreadsheet::cell::{half_width, is_placeholder, whole_number};
 
 use super::document::PatchState;
@@ -60,7 +61,7 @@ impl Columns {
     /// # Errors
     ///
     /// Which column is missing.
-    pub fn new(header: &[String]) -> Result<Self, String> {
+    pub fn new(header: &[String]) -> Result<Self, Error> {
         let header: Vec<_> = header.iter().map(|it| normal(it)).collect();
         let positions = NAMES.map(|names| {
             let mut names = names.split(' ');
@@ -68,10 +69,10 @@ impl Columns {
         });
         let is_doubled = |column: &&usize| header[**column + 1..].contains(&header[**column]);
         if let Some(column) = positions.iter().flatten().find(is_doubled) {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "it has two columns `{}`: remove one",
                 header[*column]
-            ));
+            )));
         }
         let [device, asset, _, advisory, reference, version, state, ..] = positions;
         let needed = [
@@ -81,9 +82,9 @@ impl Columns {
             (reference.or(version), "`reference` or `version`"),
         ];
         match needed.iter().find(|(position, _)| position.is_none()) {
-            Some((_, names)) => Err(format!(
+            Some((_, names)) => Err(Error::invalid(format!(
                 "it has no column {names}: retain the columns of `ward patch export`"
-            )),
+            ))),
             None => Ok(Self(positions)),
         }
     }
@@ -167,7 +168,7 @@ impl Reported {
     /// # Errors
     ///
     /// What to write instead.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, Error> {
         let name = normal(text);
         let mut states = STATES.iter();
         let found = states.find(|(_, names)| names.split(' ').any(|it| it == name));
@@ -175,10 +176,10 @@ impl Reported {
         let is_plain = |sign: char| sign.is_alphanumeric() || " _-.!✓✔✅☑\u{fe0f}".contains(sign);
         let found = found.filter(|_| text.chars().all(is_plain));
         found.map(|(state, _)| *state).ok_or_else(|| {
-            format!(
+            Error::invalid(format!(
                 "{text:?} is no state: write available, planned, forbidden, mitigated, installed \
                  or none"
-            )
+            ))
         })
     }
 }
@@ -241,7 +242,7 @@ mod tests {
     #[test]
     fn a_state_that_a_sign_questions_or_denies_is_refused() {
         for text in ["Installed.", "✔ done"] {
-            assert_eq!(Reported::parse(text), Ok(Reported::Installed));
+            assert_eq!(Reported::parse(text).unwrap(), Reported::Installed);
         }
         for text in ["installed?", "☐ installed", "✗ done", "(patched)", "~done"] {
             assert!(Reported::parse(text).is_err(), "{text}");

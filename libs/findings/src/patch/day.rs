@@ -1,5 +1,6 @@
 //! Reads days as people and spreadsheets write them. Only dots imply that the day is first.
 
+use common::error::Error;
 use jiff::civil::{Date, date};
 
 /// What comes first in a date such as `03/04/2027`.
@@ -58,7 +59,7 @@ impl Dates {
     }
 
     /// As [`parse_day`]. A spreadsheet writes the `exported` day back in its own order.
-    pub(super) fn parse(&self, text: &str, exported: &str) -> Result<String, String> {
+    pub(super) fn parse(&self, text: &str, exported: &str) -> Result<String, Error> {
         let is_possible = |order: &DateOrder| self.evident.iter().all(|evident| evident == order);
         let is_implied = |order: &DateOrder| {
             (has_dots(text) && *order == DateOrder::DayFirst)
@@ -82,7 +83,7 @@ impl Dates {
 /// # Errors
 ///
 /// What to write instead.
-pub fn parse_day(text: &str, order: Option<DateOrder>) -> Result<String, String> {
+pub fn parse_day(text: &str, order: Option<DateOrder>) -> Result<String, Error> {
     Dates::new(std::iter::empty(), order).parse(text, "")
 }
 
@@ -90,21 +91,23 @@ fn has_dots(text: &str) -> bool {
     without_time(text).contains('.')
 }
 
-fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, String> {
+fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, Error> {
     let text = spreadsheet::cell::whole_number(text.trim());
     let mut days: Vec<_> = readings(text, order).into_iter().flatten().collect();
     days.retain(|it| (2000..2200).contains(&it.year()));
     days.dedup();
     match days[..] {
         // `27.03.04` is no plan for 2004: its year is first.
-        [day] if day.year() < SHORT_YEAR_MIN && !text.contains(&day.year().to_string()) => {
-            Err(format!("the year of {text:?} is unclear: write YYYY-MM-DD"))
-        }
+        [day] if day.year() < SHORT_YEAR_MIN && !text.contains(&day.year().to_string()) => Err(
+            Error::invalid(format!("the year of {text:?} is unclear: write YYYY-MM-DD")),
+        ),
         [day] => Ok(day.to_string()),
-        [one, other] => Err(format!(
+        [one, other] => Err(Error::invalid(format!(
             "{text:?} may be {one} or {other}: write it so, or import with --date-order"
-        )),
-        _ => Err(format!("{text:?} is no day: write YYYY-MM-DD")),
+        ))),
+        _ => Err(Error::invalid(format!(
+            "{text:?} is no day: write YYYY-MM-DD"
+        ))),
     }
 }
 
@@ -205,18 +208,18 @@ mod tests {
                      14. März 2027|Mar 14, 2027|2027-03-14T00:00:00Z|3/14/2027 12:00:00 AM|\
                      20270314|46460|2027年3月14日|14MAR2027";
         for text in texts.split('|') {
-            assert_eq!(parse_day(text, None).as_deref(), Ok("2027-03-14"), "{text}");
+            assert_eq!(parse_day(text, None).unwrap(), "2027-03-14", "{text}");
         }
     }
 
     #[test]
     fn what_is_ambiguous_or_no_day_is_refused() {
-        let error = parse_day("03/04/2027", None).unwrap_err();
+        let error = parse_day("03/04/2027", None).unwrap_err().to_string();
         assert!(error.contains("2027-04-03 or 2027-03-04"), "{error}");
         let day = parse_day("03/04/2027", Some(DateOrder::MonthFirst));
-        assert_eq!(day.as_deref(), Ok("2027-03-04"));
+        assert_eq!(day.unwrap(), "2027-03-04");
         let day = parse_day("14.03.2027", Some(DateOrder::MonthFirst));
-        assert_eq!(day.as_deref(), Ok("2027-03-14"));
+        assert_eq!(day.unwrap(), "2027-03-14");
         for text in [
             "",
             "27-03-14",

@@ -78,7 +78,7 @@ impl Plan {
         let days = answers.iter().filter_map(|answer| answer.due.as_deref());
         let mut planner = Planner::new(list, Dates::new(days, order));
         // Installations first: the device's other answers apply to its new version.
-        let is_installed = |it: &&Answer| reported(it) == Ok(Some(Reported::Installed));
+        let is_installed = |it: &&Answer| matches!(reported(it), Ok(Some(Reported::Installed)));
         let (installed, others): (Vec<_>, Vec<_>) = answers.iter().partition(is_installed);
         for answer in installed {
             let outcome = planner.install(answer);
@@ -139,40 +139,46 @@ impl<'a> Planner<'a> {
     }
 
     /// `outcome` says whether the answer changes something.
-    fn count(&mut self, answer: &Answer, outcome: Result<bool, String>) {
+    fn count(&mut self, answer: &Answer, outcome: Result<bool, Error>) {
         let line = answer.line;
         match outcome {
             Ok(changes) => self.plan.unchanged += usize::from(!changes),
-            Err(message) => self.plan.refused.push(Problem { line, message }),
+            Err(error) => self.plan.refused.push(Problem {
+                line,
+                message: error.to_string(),
+            }),
         }
     }
 
-    fn install(&mut self, answer: &'a Answer) -> Result<bool, String> {
+    fn install(&mut self, answer: &'a Answer) -> Result<bool, Error> {
         let device = self.device(answer)?;
         let version = answer.new_version.as_deref().map(str::trim);
         let version = version.filter(|it| !it.is_empty());
-        let version = version.ok_or("`installed` needs the new version, in `new_version`")?;
-        check_length("version", version, NAME_BYTES_MAX).map_err(|it| it.to_string())?;
+        let version = version
+            .ok_or_else(|| Error::invalid("`installed` needs the new version, in `new_version`"))?;
+        check_length("version", version, NAME_BYTES_MAX)?;
         if !version_change::is_version(version) {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "{version:?} is no version: write the one that the device shows"
-            ));
+            )));
         }
         if let Some(other) = self.installed.get(device) {
-            let conflict = || format!("another row installs {other:?} on {device}: correct one");
-            return same_version(other, version)
-                .then_some(false)
-                .ok_or_else(conflict);
+            if same_version(other, version) {
+                return Ok(false);
+            }
+            return Err(Error::invalid(format!(
+                "another row installs {other:?} on {device}: correct one"
+            )));
         }
         let before = self.list.devices[device].get(Field::SoftwareVersion);
         let item = self.item(device, answer);
         let is_current = item.is_some_and(|it| is_about(answer, it));
         if same_version(before, version) {
             if is_current {
-                return Err(format!(
+                return Err(Error::invalid(format!(
                     "{device} has {version:?} already: if the fix leaves the version as it is, \
                      record `mitigated` with a note"
-                ));
+                )));
             }
             self.installed.insert(device, version);
             return Ok(false);
@@ -190,7 +196,9 @@ impl<'a> Planner<'a> {
             let checked = version_change::check(known, version)
                 .and_then(|()| version_change::check_form(known, version));
             checked.map_err(|problem| {
-                format!("{problem}: correct it, or record it with `ward patch set`")
+                Error::invalid(format!(
+                    "{problem}: correct it, or record it with `ward patch set`"
+                ))
             })?;
         }
         self.installed.insert(device, version);
@@ -203,11 +211,11 @@ impl<'a> Planner<'a> {
         Ok(true)
     }
 
-    fn change(&mut self, answer: &Answer) -> Result<bool, String> {
+    fn change(&mut self, answer: &Answer) -> Result<bool, Error> {
         let device = self.device(answer)?;
         let state = reported(answer)?;
         if answer.new_version.is_some() {
-            return Err("a new version needs the state `installed`".to_owned());
+            return Err(Error::invalid("a new version needs the state `installed`"));
         }
         let (item, installed) = (self.item(device, answer), self.installed.get(device));
         let current = item.map(|it| it.status.clone()).unwrap_or_default();
@@ -216,8 +224,10 @@ impl<'a> Planner<'a> {
         let exported = answer.reference.as_ref().and_then(|it| it.split_once("-s"));
         let is_untouched = exported.is_some_and(|(_, hash)| hash == typed.hash());
         let Some(item) = item else {
-            let is_moot = is_untouched || installed.is_some();
-            return (is_moot.then_some(false)).ok_or_else(|| not_affected(device, answer));
+            if is_untouched || installed.is_some() {
+                return Ok(false);
+            }
+            return Err(not_affected(device, answer));
         };
         if installed.is_none() && !is_about(answer, item) {
             return Err(version_changed(item));
@@ -239,16 +249,17 @@ impl<'a> Planner<'a> {
         item: &'a WorkItem,
         (state, status): (PatchState, Status),
         version: String,
-    ) -> Result<bool, String> {
-        let checked = check_length("work order", &status.work_order, NAME_BYTES_MAX);
-        let checked = checked.and(check_length("note", &status.note, TEXT_BYTES_MAX));
-        checked.map_err(|error| error.to_string())?;
+    ) -> Result<bool, Error> {
+        check_length("work order", &status.work_order, NAME_BYTES_MAX)?;
+        check_length("note", &status.note, TEXT_BYTES_MAX)?;
         let key = (&*item.advisory, &*item.device);
         if let Some((first, hash)) = self.changed.get(&key) {
-            let conflict = || format!("line {first} has another answer for this: remove one");
-            return (*hash == status.hash())
-                .then_some(false)
-                .ok_or_else(conflict);
+            if *hash == status.hash() {
+                return Ok(false);
+            }
+            return Err(Error::invalid(format!(
+                "line {first} has another answer for this: remove one"
+            )));
         }
         self.changed.insert(key, (line, status.hash()));
         let entry = PatchEntry {
@@ -275,7 +286,7 @@ impl<'a> Planner<'a> {
         answer: &Answer,
         state: Option<Reported>,
         current: &Status,
-    ) -> Result<Status, String> {
+    ) -> Result<Status, Error> {
         let due = answer.due.as_deref().filter(|it| !it.is_empty());
         let due = due.map(|text| self.dates.parse(text, &current.due));
         Ok(Status {
@@ -290,7 +301,7 @@ impl<'a> Planner<'a> {
     }
 
     /// The device of an answer whose identifiers agree.
-    fn device(&self, answer: &Answer) -> Result<&'a str, String> {
+    fn device(&self, answer: &Answer) -> Result<&'a str, Error> {
         let device = self.find_device(answer)?;
         for (field, text) in [
             (Field::AssetNumber, &answer.asset_number),
@@ -301,25 +312,25 @@ impl<'a> Planner<'a> {
                 continue;
             }
             if let Some([other, ..]) = self.by_key.get(&key(field, text)).map(Vec::as_slice) {
-                return Err(format!(
+                return Err(Error::invalid(format!(
                     "{name} {text:?} is that of {other}, not of {device}: correct one"
-                ));
+                )));
             }
             // A reference confirms the device, whatever a spreadsheet has made of its numbers.
             if !own.is_empty() && answer.reference.is_none() && conversions::of_id(text).is_none() {
-                return Err(format!(
+                return Err(Error::invalid(format!(
                     "{device} has the {name} {own:?}, not {text:?}: correct one"
-                ));
+                )));
             }
         }
         Ok(device)
     }
 
-    fn find_device(&self, answer: &Answer) -> Result<&'a str, String> {
+    fn find_device(&self, answer: &Answer) -> Result<&'a str, Error> {
         let (id, asset) = (&answer.device, &answer.asset_number);
         if !id.is_empty() {
             let known = self.list.devices.get_key_value(id).map(|(id, _)| &**id);
-            return known.ok_or_else(|| format!("there is no device {id:?}"));
+            return known.ok_or_else(|| Error::invalid(format!("there is no device {id:?}")));
         }
         match self
             .by_key
@@ -327,9 +338,13 @@ impl<'a> Planner<'a> {
             .map(Vec::as_slice)
         {
             Some(&[only]) => Ok(only),
-            Some(_) => Err(format!("several devices have the asset number {asset:?}")),
-            None if asset.is_empty() => Err("it names no device".to_owned()),
-            None => Err(format!("no device has the asset number {asset:?}")),
+            Some(_) => Err(Error::invalid(format!(
+                "several devices have the asset number {asset:?}"
+            ))),
+            None if asset.is_empty() => Err(Error::invalid("it names no device")),
+            None => Err(Error::invalid(format!(
+                "no device has the asset number {asset:?}"
+            ))),
         }
     }
 
@@ -349,7 +364,7 @@ impl WorkItem {
     }
 }
 
-fn reported(answer: &Answer) -> Result<Option<Reported>, String> {
+fn reported(answer: &Answer) -> Result<Option<Reported>, Error> {
     answer.state.as_deref().map(Reported::parse).transpose()
 }
 
@@ -394,12 +409,16 @@ fn key(field: Field, number: &str) -> (Field, String) {
     )
 }
 
-fn not_affected(device: &str, answer: &Answer) -> String {
+fn not_affected(device: &str, answer: &Answer) -> Error {
     let advisory = &answer.advisory;
-    format!("{advisory:?} does not affect {device} now; see `ward patch list`")
+    Error::invalid(format!(
+        "{advisory:?} does not affect {device} now; see `ward patch list`"
+    ))
 }
 
-fn version_changed(item: &WorkItem) -> String {
+fn version_changed(item: &WorkItem) -> Error {
     let (device, version) = (&item.device, &item.version);
-    format!("the row is not for the version that {device} has now, {version:?}: export it again")
+    Error::invalid(format!(
+        "the row is not for the version that {device} has now, {version:?}: export it again"
+    ))
 }

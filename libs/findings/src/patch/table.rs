@@ -1,5 +1,6 @@
 //! Reads a file of answers, and accounts for its rows.
 
+use common::error::Error;
 use spreadsheet::{Account, Options, Origin, Outcome, Row, Sheet, cell, conversions, line_list};
 
 use super::answer::{Answer, Columns, Reported};
@@ -17,11 +18,14 @@ pub fn read_answers(
     bytes: &[u8],
     options: &Options,
     order: Option<DateOrder>,
-) -> Result<(Plan, Account), String> {
-    let sheet = Sheet::read(bytes, options, Origin::Foreign, &Columns::is_known)?;
-    let sheet = sheet.ok_or("it has no table: import what `ward patch export` has written")?;
+) -> Result<(Plan, Account), Error> {
+    let unreadable = |error: spreadsheet::Error| Error::invalid(error.to_string());
+    let sheet = Sheet::read(bytes, options, Origin::Foreign, &Columns::is_known);
+    let sheet = sheet.map_err(unreadable)?.ok_or_else(|| {
+        Error::invalid("it has no table: import what `ward patch export` has written")
+    })?;
     let columns = Columns::new(&sheet.header.cells)?;
-    sheet.check_not_empty()?;
+    sheet.check_not_empty().map_err(unreadable)?;
     let doubles = columns.doubles(&sheet.header.cells);
     let (mut answers, mut damaged) = (Vec::new(), Vec::new());
     for row in &sheet.rows {

@@ -114,7 +114,7 @@ impl WorkList {
         let header = WorkItem::default().cells().map(|it| it.0.to_owned());
         let rows = self.items.iter();
         let rows = rows.map(|item| item.cells().map(|it| one_line(&it.1)).to_vec());
-        inventory::export::table([header.to_vec()].into_iter().chain(rows))
+        spreadsheet::write::table([header.to_vec()].into_iter().chain(rows))
     }
 }
 

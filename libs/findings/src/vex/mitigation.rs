@@ -6,9 +6,39 @@ use super::evidence::bypasses_tunnel;
 use super::subject::{Subject, time};
 use crate::limits::{DAY_MS, EVIDENCE_DAYS};
 
-/// What Ward does and what it leaves; or why it does not mitigate the vulnerability.
-pub(super) fn mitigation(subject: &Subject, it: &FindingVulnerability) -> Result<String, String> {
-    let effect = effect(it)?;
+/// Why Ward does not mitigate a vulnerability.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NotMitigated {
+    #[error("it is attacked from the device's own network, before the tunnel begins")]
+    AdjacentAttack,
+    #[error("it is not attacked over the network")]
+    LocalAttack,
+    #[error("the advisory does not say from where it is attacked")]
+    UnknownAttack,
+    #[error("its weakness, {0}, is not a lack of encryption or authentication on the network")]
+    OtherWeakness(String),
+    #[error("the advisory names no weakness")]
+    UnknownWeakness,
+    #[error("its traffic to {name} went past the tunnel in plain text ({seen})")]
+    PastTunnel { name: String, seen: String },
+    #[error("its traffic to {name} goes past Ward ({seen})")]
+    PastWard { name: String, seen: String },
+    #[error("the author may not read policies, so an order for plain text cannot be ruled out")]
+    UnknownPolicies,
+    #[error("an order lets its traffic to {0} go past the tunnel in plain text")]
+    PlaintextOrder(String),
+    #[error("no traffic of the device has passed Ward")]
+    NoTraffic,
+    #[error("no traffic of the device has passed Ward in the last {EVIDENCE_DAYS} days")]
+    NoRecentTraffic,
+}
+
+/// What Ward does, and what it leaves.
+pub(super) fn mitigation(
+    subject: &Subject,
+    vulnerability: &FindingVulnerability,
+) -> Result<String, NotMitigated> {
+    let effect = effect(vulnerability)?;
     check_traffic(subject)?;
     Ok(format!(
         "{effect} {} A host that reaches the device or the server without passing a gateway is \
@@ -17,16 +47,13 @@ pub(super) fn mitigation(subject: &Subject, it: &FindingVulnerability) -> Result
     ))
 }
 
-fn effect(vulnerability: &FindingVulnerability) -> Result<&'static str, String> {
+fn effect(vulnerability: &FindingVulnerability) -> Result<&'static str, NotMitigated> {
     let mut metrics = vulnerability.cvss_vector.split(['/', '(', ')']);
-    let problem = match metrics.find_map(|it| it.strip_prefix("AV:")) {
-        Some("N") => None,
-        Some("A") => Some("it is attacked from the device's own network, before the tunnel begins"),
-        Some(_) => Some("it is not attacked over the network"),
-        None => Some("the advisory does not say from where it is attacked"),
-    };
-    if let Some(problem) = problem {
-        return Err(problem.to_owned());
+    match metrics.find_map(|it| it.strip_prefix("AV:")) {
+        Some("N") => {}
+        Some("A") => return Err(NotMitigated::AdjacentAttack),
+        Some(_) => return Err(NotMitigated::LocalAttack),
+        None => return Err(NotMitigated::UnknownAttack),
     }
     let cwe = &vulnerability.cwe;
     match cwe.strip_prefix("CWE-").and_then(|it| it.parse().ok()) {
@@ -40,41 +67,33 @@ fn effect(vulnerability: &FindingVulnerability) -> Result<&'static str, String> 
              device's connections. Ward adds no login to the device, and recognises it by its \
              listener and address.",
         ),
-        Some(_) => Err(format!(
-            "its weakness, {cwe}, is not a lack of encryption or authentication on the network"
-        )),
-        None => Err("the advisory names no weakness".to_owned()),
+        Some(_) => Err(NotMitigated::OtherWeakness(cwe.clone())),
+        None => Err(NotMitigated::UnknownWeakness),
     }
 }
 
 /// Succeeds if all that is known of the device's traffic passes the tunnel, and did so recently.
-fn check_traffic(subject: &Subject) -> Result<(), String> {
+fn check_traffic(subject: &Subject) -> Result<(), NotMitigated> {
     let peers = subject.current_peers();
     if let Some(peer) = peers.clone().find(|it| bypasses_tunnel(it)) {
-        let (name, seen) = (&peer.name, time(peer.last_seen_ms));
+        let (name, seen) = (peer.name.clone(), time(peer.last_seen_ms));
         return Err(match peer.conversation {
-            Some(_) => format!("its traffic to {name} went past the tunnel in plain text ({seen})"),
-            None => format!("its traffic to {name} goes past Ward ({seen})"),
+            Some(_) => NotMitigated::PastTunnel { name, seen },
+            None => NotMitigated::PastWard { name, seen },
         });
     }
     let Some(policies) = &subject.policies else {
-        return Err(
-            "the author may not read policies, so an order for plain text cannot be ruled out"
-                .to_owned(),
-        );
+        return Err(NotMitigated::UnknownPolicies);
     };
     let mut decisions = policies.services.iter();
-    if let Some(it) = decisions.find(|it| !it.plaintext_orders.is_empty()) {
-        let service = &it.service;
-        return Err(format!(
-            "an order lets its traffic to {service} go past the tunnel in plain text"
-        ));
+    if let Some(decision) = decisions.find(|it| !it.plaintext_orders.is_empty()) {
+        return Err(NotMitigated::PlaintextOrder(decision.service.clone()));
     }
     match peers.map(|it| it.last_seen_ms).max() {
-        None => Err("no traffic of the device has passed Ward".to_owned()),
-        Some(ms) if subject.now_ms.saturating_sub(ms) > EVIDENCE_DAYS * DAY_MS => Err(format!(
-            "no traffic of the device has passed Ward in the last {EVIDENCE_DAYS} days"
-        )),
+        None => Err(NotMitigated::NoTraffic),
+        Some(ms) if subject.now_ms.saturating_sub(ms) > EVIDENCE_DAYS * DAY_MS => {
+            Err(NotMitigated::NoRecentTraffic)
+        }
         Some(_) => Ok(()),
     }
 }
@@ -116,7 +135,7 @@ mod tests {
         subject
     }
 
-    fn check(subject: &Subject, cwe: &str, vector: &str) -> Result<String, String> {
+    fn check(subject: &Subject, cwe: &str, vector: &str) -> Result<String, NotMitigated> {
         let vulnerability = FindingVulnerability {
             cwe: cwe.to_owned(),
             cvss_vector: vector.to_owned(),
@@ -151,7 +170,7 @@ mod tests {
             (device(101, &[Some(false), None]), "past Ward"),
             (device(101, &[Some(false), Some(true)]), "plain text"),
         ] {
-            let reason = check(&subject, "CWE-319", NETWORK).unwrap_err();
+            let reason = check(&subject, "CWE-319", NETWORK).unwrap_err().to_string();
             assert!(reason.contains(expected), "{reason}");
         }
     }

@@ -6,7 +6,7 @@ use collector_api::finding::{QUESTION, UNRATED, state};
 use collector_api::v1::{Finding, FindingVulnerability, Occurrence};
 use serde_json::{Value, json};
 
-use super::mitigation::mitigation;
+use super::mitigation::{NotMitigated, mitigation};
 use super::subject::{Subject, time};
 use crate::patch::PatchState;
 
@@ -17,7 +17,7 @@ pub(super) struct Statement<'a> {
     /// The worst of the sources.
     pub(super) status: Status,
     /// With `Affected`: what Ward does, or why it does not mitigate it.
-    pub(super) mitigation: Option<Result<String, String>>,
+    pub(super) mitigation: Option<Result<String, NotMitigated>>,
 }
 
 /// The worst first.

@@ -14,7 +14,8 @@ pub(crate) fn import(site: &Site, bytes: &[u8]) -> Result<(Plan, Account), Strin
         &Options::default(),
         Origin::Foreign,
         &is_known_column,
-    )?;
+    )
+    .map_err(|error| error.to_string())?;
     let sheet = sheet.ok_or("no header")?;
     let mapping = Mapping::propose(&sheet.header.cells).unwrap();
     mapping

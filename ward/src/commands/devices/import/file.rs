@@ -55,11 +55,11 @@ impl DeviceFile {
         };
         let invalid = |problem: &str| Failure::new(Reason::INVALID_ARGUMENT, problem).of(&name);
         let sheet = Sheet::read(&bytes, &read.options(), Origin::Foreign, &is_column);
-        let sheet = sheet.map_err(|problem| invalid(&problem))?;
+        let sheet = sheet.map_err(|error| invalid(&error.to_string()))?;
         let sheet = sheet.ok_or_else(|| invalid("no line names two or more columns"))?;
         sheet
             .check_not_empty()
-            .map_err(|problem| invalid(&problem))?;
+            .map_err(|error| invalid(&error.to_string()))?;
         let mut mapping =
             Mapping::propose(&sheet.header.cells).map_err(|it| invalid(it.message()))?;
         let is_settled = stored.restore(&mut mapping) || mapping.is_literal();

@@ -84,10 +84,11 @@ pub(super) async fn run(
 }
 
 fn table(bytes: &[u8], options: &Options) -> Result<(Columns, Sheet), String> {
-    let sheet = Sheet::read(bytes, options, Origin::Ward, &Columns::is_known)?;
+    let sheet = Sheet::read(bytes, options, Origin::Ward, &Columns::is_known)
+        .map_err(|error| error.to_string())?;
     let mut sheet = sheet.ok_or_else(|| format!("no line names the columns: {HEADER}"))?;
     let columns = Columns::of(&sheet.header)?;
-    sheet.check_not_empty()?;
+    sheet.check_not_empty().map_err(|error| error.to_string())?;
     sheet.skip(inventory::import::disposal);
     if sheet.rows.is_empty() {
         return Err("the status of every row says that its device is disposed".to_owned());
