@@ -6,6 +6,7 @@
 mod account;
 pub mod cell;
 mod charset;
+mod columns;
 pub mod conversions;
 mod delimited;
 mod error;
@@ -23,6 +24,7 @@ pub mod write;
 
 pub use account::{Account, Assumed, Column, Entry, Outcome, line_list};
 pub use charset::Charset;
+pub use columns::{Columns, DoubledColumn};
 pub use error::Error;
 pub use layout::Origin;
 pub use limits::FILE_BYTES_MAX;

@@ -1,7 +1,6 @@
-//! A row that comes back from the maintenance system: the names of its columns and of its states.
+//! A row that comes back from the maintenance system, and the names of its states.
 
 use common::error::Error;
-use spreadsheet::cell::{half_width, is_placeholder, whole_number};
 
 use super::document::PatchState;
 
@@ -44,124 +43,6 @@ pub enum Reported {
     Installed,
 }
 
-/// The positions of the columns of a file.
-#[derive(Debug)]
-pub struct Columns([Option<usize>; NAMES.len()]);
-
-impl Columns {
-    /// Whether a cell names a column that is read.
-    #[must_use]
-    pub fn is_known(cell: &str) -> bool {
-        let cell = normal(cell);
-        NAMES.iter().any(|it| it.split(' ').any(|it| it == cell))
-    }
-
-    /// Finds the columns. Of two with the same meaning, that with the name of the export counts.
-    ///
-    /// # Errors
-    ///
-    /// Which column is missing.
-    pub fn new(header: &[String]) -> Result<Self, Error> {
-        let header: Vec<_> = header.iter().map(|it| normal(it)).collect();
-        let positions = NAMES.map(|names| {
-            let mut names = names.split(' ');
-            names.find_map(|name| header.iter().position(|it| it == name))
-        });
-        let is_doubled = |column: &&usize| header[**column + 1..].contains(&header[**column]);
-        if let Some(column) = positions.iter().flatten().find(is_doubled) {
-            return Err(Error::invalid(format!(
-                "it has two columns `{}`: remove one",
-                header[*column]
-            )));
-        }
-        let [device, asset, _, advisory, reference, version, state, ..] = positions;
-        let needed = [
-            (device.or(asset), "`device` or `asset_number`"),
-            (advisory, "`advisory` or `finding`"),
-            (state, "`state`"),
-            (reference.or(version), "`reference` or `version`"),
-        ];
-        match needed.iter().find(|(position, _)| position.is_none()) {
-            Some((_, names)) => Err(Error::invalid(format!(
-                "it has no column {names}: retain the columns of `ward patch export`"
-            ))),
-            None => Ok(Self(positions)),
-        }
-    }
-
-    /// As what a column is read.
-    pub(super) fn field(&self, column: usize) -> Option<&'static str> {
-        let index = self
-            .0
-            .iter()
-            .position(|position| *position == Some(column))?;
-        FIELDS.split(' ').nth(index)
-    }
-
-    /// Each column of an answer that is read, with each further column of the same meaning.
-    pub(super) fn doubles(&self, header: &[String]) -> Vec<(usize, usize)> {
-        let double = |(column, cell): (usize, &String)| {
-            let cell = normal(cell);
-            let mut answered = NAMES.iter().zip(self.0).skip(IDENTIFYING_COLUMNS);
-            let (_, read) =
-                answered.find(|(names, _)| names.split(' ').any(|name| name == cell))?;
-            Some((read.filter(|read| *read != column)?, column))
-        };
-        header.iter().enumerate().filter_map(double).collect()
-    }
-
-    /// The column of the state.
-    pub(super) fn state(&self) -> Option<usize> {
-        self.0[IDENTIFYING_COLUMNS]
-    }
-
-    /// The column of the new version.
-    pub(super) fn new_version(&self) -> Option<usize> {
-        let [.., column] = self.0;
-        column
-    }
-
-    /// Reads a row. An empty cell erases nothing.
-    #[must_use]
-    pub fn answer(&self, line: usize, cells: &[String]) -> Answer {
-        let cells = self
-            .0
-            .map(|at| Some(cells.get(at?).cloned().unwrap_or_default()));
-        let [
-            device,
-            asset,
-            serial,
-            advisory,
-            reference,
-            version,
-            answered @ ..,
-        ] = cells;
-        let given = |cell: Option<String>| cell.filter(|it| !it.is_empty());
-        let [state, due, work_order, note, new_version] = answered.map(given);
-        let id = |cell: String| whole_number(&half_width(&cell)).to_owned();
-        let value = |cell: Option<String>| {
-            cell.filter(|text| !is_placeholder(text))
-                .as_deref()
-                .map(half_width)
-        };
-        Answer {
-            line,
-            device: device.map(id).unwrap_or_default().to_lowercase(),
-            asset_number: asset.map(id).unwrap_or_default(),
-            serial: serial.map(id).unwrap_or_default(),
-            advisory: advisory.unwrap_or_default(),
-            reference: given(reference),
-            version,
-            state,
-            due: value(due),
-            work_order: work_order.map(id),
-            note,
-            new_version: value(new_version),
-            allows_any_version: false,
-        }
-    }
-}
-
 impl Reported {
     /// Reads the name of a state, or a usual other name for it.
     ///
@@ -184,31 +65,11 @@ impl Reported {
     }
 }
 
-fn normal(name: &str) -> String {
+/// The name of a state or a column, in lower case and without signs.
+pub(super) fn normal(name: &str) -> String {
     let letters = name.chars().filter(|it| it.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()
 }
-
-/// So many fields say what a row is about; the others are the answer.
-const IDENTIFYING_COLUMNS: usize = 6;
-const FIELDS: &str =
-    "device asset_number serial advisory reference version state due work_order note new_version";
-
-/// In the order of the fields of [`Answer`]; the better name first.
-const NAMES: [&str; 11] = [
-    "device deviceid gerät",
-    "assetnumber asset assetno assetid assettag controlnumber controlno equipmentnumber \
-     equipmentno inventarnummer inventarnr",
-    "serial serialnumber serialno sn seriennummer",
-    "advisory advisoryid finding",
-    "reference wardreference",
-    "version softwareversion currentversion",
-    "state patchstate patchstatus status answer",
-    "due duedate planned planneddate scheduled scheduleddate targetdate termin",
-    "workorder workordernumber workorderno wo wonumber ticket auftrag auftragsnummer",
-    "note notes comment comments remark remarks bemerkung",
-    "newversion installedversion versioninstalled neueversion",
-];
 
 /// Not `closed` or `cancelled`: they do not say what was done.
 const STATES: [(Reported, &str); 6] = [

@@ -4,13 +4,14 @@
 //! [`Plan`] says what they change.
 
 mod answer;
+mod columns;
 mod day;
 mod document;
 mod plan;
 mod table;
 mod work_list;
 
-pub use answer::{Answer, Columns, Reported};
+pub use answer::{Answer, Reported};
 pub use day::{DateOrder, parse_day};
 pub use document::{PatchDocument, PatchEntry, PatchState, Patches, record};
 pub use plan::{Change, Installation, Plan, Problem};

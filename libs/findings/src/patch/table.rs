@@ -1,9 +1,12 @@
 //! Reads a file of answers, and accounts for its rows.
 
 use common::error::Error;
-use spreadsheet::{Account, Options, Origin, Outcome, Row, Sheet, cell, conversions, line_list};
+use spreadsheet::{
+    Account, Columns, Options, Origin, Outcome, Row, Sheet, cell, conversions, line_list,
+};
 
-use super::answer::{Answer, Columns, Reported};
+use super::answer::{Answer, Reported};
+use super::columns::{self, Field};
 use super::day::{DateOrder, Dates};
 use super::plan::{Plan, Problem};
 use super::work_list::WorkList;
@@ -20,16 +23,16 @@ pub fn read_answers(
     order: Option<DateOrder>,
 ) -> Result<(Plan, Account), Error> {
     let unreadable = |error: spreadsheet::Error| Error::invalid(error.to_string());
-    let sheet = Sheet::read(bytes, options, Origin::Foreign, &Columns::is_known);
+    let sheet = Sheet::read(bytes, options, Origin::Foreign, &columns::is_known);
     let sheet = sheet.map_err(unreadable)?.ok_or_else(|| {
         Error::invalid("it has no table: import what `ward patch export` has written")
     })?;
-    let columns = Columns::new(&sheet.header.cells)?;
+    let columns = columns::find(&sheet.header)?;
     sheet.check_not_empty().map_err(unreadable)?;
-    let doubles = columns.doubles(&sheet.header.cells);
+    let doubles = columns::doubles(&columns, &sheet.header);
     let (mut answers, mut damaged) = (Vec::new(), Vec::new());
     for row in &sheet.rows {
-        let (line, answer) = (row.line, columns.answer(row.line, &row.cells));
+        let (line, answer) = (row.line, columns::answer(&columns, row));
         let mut conflicts = doubles
             .iter()
             .filter_map(|pair| conflict(&sheet.header, &columns, row, *pair));
@@ -49,13 +52,13 @@ pub fn read_answers(
         .refused
         .iter()
         .map(|problem| Outcome::Refused.at(problem.line, &problem.message));
-    let field_of = |column| columns.field(column).map(str::to_owned);
+    let field_of = |column| columns.field(column).map(|it| it.as_str().to_owned());
     let mut account = sheet.account(taken.chain(refused), field_of);
     let days = answers.iter().filter_map(|answer| answer.due.as_deref());
     account.assumed.date_order = Dates::new(days, order).assumed().map(DateOrder::as_str);
     account.assumed.notes.extend(
         columns
-            .new_version()
+            .position(Field::NewVersion)
             .and_then(|column| sheet.note_on_versions(column)),
     );
     let notes = doubles
@@ -73,22 +76,19 @@ fn differs(row: &Row, (read, ignored): (usize, usize)) -> bool {
 /// Refuses two states or two new versions. A `Status` such as `Open` is the work order's.
 fn conflict(
     header: &Row,
-    columns: &Columns,
+    columns: &Columns<Field>,
     row: &Row,
     (read, ignored): (usize, usize),
 ) -> Option<String> {
     let state = |column| Reported::parse(row.cell(column)).ok();
-    let is_other_state =
-        columns.state() == Some(read) && state(ignored).is_some() && state(ignored) != state(read);
-    let is_other_version = columns.new_version() == Some(read) && differs(row, (read, ignored));
+    let is_other_state = columns.field(read) == Some(Field::State)
+        && state(ignored).is_some()
+        && state(ignored) != state(read);
+    let is_other_version =
+        columns.field(read) == Some(Field::NewVersion) && differs(row, (read, ignored));
     (is_other_state || is_other_version).then(|| {
-        let [one, other] = [read, ignored].map(|column| {
-            format!(
-                "{} is {}",
-                header.cell(column),
-                cell::quoted(row.cell(column))
-            )
-        });
+        let describe = |at| format!("{} is {}", header.cell(at), cell::quoted(row.cell(at)));
+        let (one, other) = (describe(read), describe(ignored));
         format!("{one}, but {other}: remove one of these columns")
     })
 }
