@@ -7,7 +7,7 @@ use inventory::import::{Outcome, Plan, PlannedRow};
 use inventory::phrases::{self, counted};
 use inventory::{Field, Row, Snapshot, State};
 
-use super::{Finding, History, Kind, Report};
+use super::{Difference, History, Kind, Report};
 use crate::limits::{FIRST_REPORT_MS, REPORT_RECENT_MS};
 
 /// The events that say that others are missing.
@@ -18,7 +18,7 @@ pub(super) const LOSSES: [&str; 4] = [
     event::DETAIL_DELETED,
 ];
 
-/// Fills the findings and caveats of a report that has its period.
+/// Fills the differences and caveats of a report that has its period.
 pub(super) fn find(
     report: &mut Report,
     snapshot: &Snapshot,
@@ -39,7 +39,7 @@ pub(super) fn find(
             .min(report.to_ms.saturating_sub(REPORT_RECENT_MS)),
         is_first: report.previous.is_empty(),
     };
-    let mut findings = Vec::new();
+    let mut differences = Vec::new();
     for row in &snapshot.rows {
         let mut found = period.of_row(row);
         if row.is_in_service() {
@@ -53,20 +53,20 @@ pub(super) fn find(
             let detail = skipped.map_or("enrolled, and not in the file", |listed| &listed.note);
             found.push((Kind::Unknown, detail.to_owned()));
         }
-        findings.extend(found.into_iter().map(|(kind, detail)| Finding {
+        differences.extend(found.into_iter().map(|(kind, detail)| Difference {
             kind,
             id: row.id.clone(),
             what: joined([&row.what, &row.place]),
             detail,
         }));
     }
-    findings.extend(
+    differences.extend(
         listed
             .filter(|it| it.outcome == Outcome::New)
             .map(only_listed),
     );
-    findings.sort();
-    report.findings = findings;
+    differences.sort();
+    report.differences = differences;
     report.caveats = caveats(report, snapshot, history, plan);
 }
 
@@ -160,7 +160,7 @@ impl Period {
     }
 }
 
-/// One finding for each fact or service that has changed, from its first value to its last.
+/// One difference for each fact or service that has changed, from its first value to its last.
 fn changes(events: &[&v1::Event], row: &Row) -> Vec<(Kind, String)> {
     let mut groups: BTreeMap<_, Vec<&v1::Event>> = BTreeMap::new();
     for event in events
@@ -175,7 +175,7 @@ fn changes(events: &[&v1::Event], row: &Row) -> Vec<(Kind, String)> {
         let key = (kind, prefix, &event.subject);
         groups.entry(key).or_default().push(event);
     }
-    let findings = groups.into_iter().filter_map(|((kind, prefix, _), all)| {
+    let differences = groups.into_iter().filter_map(|((kind, prefix, _), all)| {
         let (first, last) = (all.first()?, all.last()?);
         let (before, after, day) = (&first.before, &last.after, date(last.time_ms));
         let often = match all.len() {
@@ -184,7 +184,7 @@ fn changes(events: &[&v1::Event], row: &Row) -> Vec<(Kind, String)> {
         };
         Some((kind, format!("{prefix}{before} → {after} on {day}{often}")))
     });
-    findings.collect()
+    differences.collect()
 }
 
 /// Where the version that a device states is not the declared or the listed one.
@@ -202,13 +202,13 @@ fn versions(row: &Row, listed: Option<&PlannedRow>) -> Vec<(Kind, String)> {
     all.map(|it| (Kind::ChangedVersion, detail(it))).collect()
 }
 
-fn only_listed(row: &PlannedRow) -> Finding {
+fn only_listed(row: &PlannedRow) -> Difference {
     let value = |field| {
         let found = row.changes.iter().find(|change| change.field == field);
         found.map_or("", |change| &change.after)
     };
     let make = phrases::make(value(Field::Vendor), value(Field::Model));
-    Finding {
+    Difference {
         kind: Kind::Missing,
         id: row.device.clone(),
         what: joined([&make, value(Field::Location)]),

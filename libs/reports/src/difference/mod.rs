@@ -1,6 +1,6 @@
 //! The difference report: what is missing, unknown or changed since the last signed one.
 //!
-//! A report has only its findings, and no copy of the device list: the changes come from the
+//! A report has only its differences, and no copy of the device list: the changes come from the
 //! collector's events. So a quiet month at 10 000 devices is a small document.
 
 mod differences;
@@ -37,14 +37,15 @@ pub struct Report {
     /// How many devices are in service.
     pub devices: usize,
     pub comment: String,
-    /// Why findings may be missing; sentences for people.
+    /// Why differences may be missing; sentences for people.
     pub caveats: Vec<String>,
     /// By kind, then id.
-    pub findings: Vec<Finding>,
+    #[serde(rename = "findings")]
+    pub differences: Vec<Difference>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Finding {
+pub struct Difference {
     pub kind: Kind,
     pub id: String,
     /// What and where that is.
@@ -142,9 +143,9 @@ impl Report {
         report
     }
 
-    /// The findings of a section.
-    pub fn of(&self, kind: Kind) -> impl Iterator<Item = &Finding> {
-        self.findings.iter().filter(move |it| it.kind == kind)
+    /// The differences of a section.
+    pub fn of(&self, kind: Kind) -> impl Iterator<Item = &Difference> {
+        self.differences.iter().filter(move |it| it.kind == kind)
     }
 }
 

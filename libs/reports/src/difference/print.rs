@@ -4,9 +4,10 @@ use inventory::export::time;
 use sys::talk::visible_value;
 
 use super::{Kind, Report, SignedReport};
+use crate::document::{Block, Column, Document, Section, Table, Text};
 
 impl Report {
-    /// The lines above the findings, each with its label.
+    /// The lines above the differences, each with its label.
     #[must_use]
     pub fn heading(&self, signed: Option<&SignedReport>) -> Vec<(&'static str, String)> {
         let previous = if self.previous.is_empty() {
@@ -40,49 +41,51 @@ impl Report {
         lines
     }
 
-    /// A page of HTML without scripts or links.
+    /// The page to print and sign.
     #[must_use]
-    pub fn html(&self, signed: Option<&SignedReport>) -> String {
-        let name = escape(&self.name);
-        let mut page = format!("{HEAD}<title>Device report {name}</title>\n");
-        page += "<h1>Device report</h1>\n<table>\n";
-        for (label, value) in self.heading(signed) {
-            page += &format!("<tr><th scope=row>{label}<td>{}\n", escape(&value));
+    pub fn document(&self, signed: Option<&SignedReport>) -> Document {
+        let fields = self.heading(signed).into_iter();
+        let fields = fields.map(|(label, value)| (label, visible(&value)));
+        let untitled = |block| section(String::new(), vec![block]);
+        let mut sections = vec![untitled(Block::Fields(fields.collect()))];
+        sections.extend(Kind::ALL.map(|kind| self.section(kind)));
+        sections.push(untitled(Block::Signature("Date, name and signature")));
+        Document {
+            title: "Device report".to_owned(),
+            full_title: format!("Device report {}", visible(&self.name)),
+            sections,
+            ..Document::default()
         }
-        page += "</table>\n";
-        for kind in Kind::ALL {
-            let rows = self.of(kind).map(|it| {
-                let cells = [&it.id, &it.what, &it.detail].map(|cell| escape(cell));
-                format!("<tr><td>{}\n", cells.join("<td>"))
-            });
-            let rows: Vec<_> = rows.collect();
-            page += &format!("<h2>{} ({})</h2>\n", kind.title(), rows.len());
-            if !rows.is_empty() {
-                page += "<table>\n<thead><tr><th>Device<th>What it is<th>Finding\n<tbody>\n";
-                page += &(rows.concat() + "</table>\n");
-            }
-        }
-        page + "<p class=signature>Date, name and signature</p>\n</html>\n"
+    }
+
+    fn section(&self, kind: Kind) -> Section {
+        let cell = |text| Text::plain(visible(text));
+        let rows = self
+            .of(kind)
+            .map(|it| vec![cell(&it.id), cell(&it.what), cell(&it.detail)]);
+        let rows: Vec<_> = rows.collect();
+        let title = format!("{} ({})", kind.title(), rows.len());
+        let columns = COLUMNS.to_vec();
+        let table = (!rows.is_empty()).then_some(Block::Table(Table { columns, rows }));
+        section(title, Vec::from_iter(table))
     }
 }
 
-fn escape(text: &str) -> String {
-    let text = visible_value(text).replace('&', "&amp;");
-    text.replace('<', "&lt;").replace('>', "&gt;")
+fn section(title: String, blocks: Vec<Block>) -> Section {
+    Section {
+        title,
+        period: String::new(),
+        blocks,
+    }
 }
 
-const HEAD: &str = r#"<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<style>
-body { font: 10pt/1.4 sans-serif; max-width: 60em; margin: 2em auto; }
-table { border-collapse: collapse; width: 100%; table-layout: fixed; }
-th, td { text-align: left; vertical-align: top; padding: .2em .8em .2em 0; }
-th, td { border-bottom: 1px solid #ccc; overflow-wrap: anywhere; }
-th:first-child { width: 12em; }
-tr { break-inside: avoid; }
-h2 { break-after: avoid; }
-.signature { margin-top: 5em; width: 25em; border-top: 1px solid; }
-</style>
-"#;
+/// Devices choose some of the texts, and a document has no control characters.
+fn visible(text: &str) -> String {
+    visible_value(text).to_string()
+}
+
+const COLUMNS: [Column; 3] = [
+    Column::new("Device", 22),
+    Column::new("What it is", 39),
+    Column::new("Finding", 39),
+];

@@ -13,21 +13,30 @@ impl Document {
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
              <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
              <title>{}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{}</h1>\n\
-             <p class=\"subtitle\">{}</p>\n<p class=\"summary\">{}</p>\n{sections}</main>\n\
-             <footer>{}</footer>\n</body>\n</html>\n",
-            escape(&self.full_title()),
+             {}{}{sections}</main>\n{}</body>\n</html>\n",
+            escape(&self.full_title),
             escape(&self.title),
-            escape(&self.subtitle),
-            text(&self.summary),
-            escape(&self.footer),
+            optional("<p class=\"subtitle\">", &escape(&self.subtitle), "</p>"),
+            optional("<p class=\"summary\">", &text(&self.summary), "</p>"),
+            optional("<footer>", &escape(&self.footer), "</footer>"),
         )
+    }
+}
+
+/// An element, unless it has no content.
+fn optional(start: &str, content: &str, end: &str) -> String {
+    if content.is_empty() {
+        String::new()
+    } else {
+        format!("{start}{content}{end}\n")
     }
 }
 
 fn section(section: &Section) -> String {
     let blocks: String = section.blocks.iter().map(block).collect();
-    let (title, period) = (escape(&section.title), escape(&section.period));
-    format!("<section>\n<h2>{title} <small>{period}</small></h2>\n{blocks}</section>\n")
+    let end = format!(" <small>{}</small></h2>", escape(&section.period));
+    let heading = optional("<h2>", &escape(&section.title), &end);
+    format!("<section>\n{heading}{blocks}</section>\n")
 }
 
 fn block(block: &Block) -> String {
@@ -41,6 +50,8 @@ fn block(block: &Block) -> String {
         Block::Bullets(items) => list("ul", items),
         Block::Table(it) => table(it),
         Block::Drawing(it) => drawing(it),
+        Block::Fields(it) => fields(it),
+        Block::Signature(it) => format!("<p class=\"signature\">{}</p>\n", escape(it)),
     }
 }
 
@@ -55,8 +66,12 @@ fn text(text: &Text) -> String {
 
 fn table(table: &Table) -> String {
     let class = |is_number| if is_number { " class=\"number\"" } else { "" };
-    let head = table.columns.iter().map(|it| {
-        let (class, percent, title) = (class(it.is_number), it.percent, escape(it.title));
+    let head = table.columns.iter().map(|column| {
+        let (class, percent, title) = (
+            class(column.is_number),
+            column.percent,
+            escape(column.title),
+        );
         format!("<th scope=\"col\"{class} style=\"width:{percent}%\">{title}</th>")
     });
     let rows = table.rows.iter().map(|row| {
@@ -67,6 +82,14 @@ fn table(table: &Table) -> String {
     });
     let (head, rows) = (head.collect::<String>(), rows.collect::<String>());
     format!("<table>\n<thead><tr>{head}</tr></thead>\n<tbody>\n{rows}</tbody>\n</table>\n")
+}
+
+fn fields(fields: &[(&str, String)]) -> String {
+    let rows = fields.iter().map(|(label, value)| {
+        let (label, value) = (escape(label), escape(value));
+        format!("<tr><th scope=\"row\">{label}</th><td>{value}</td></tr>\n")
+    });
+    format!("<table>\n{}</table>\n", rows.collect::<String>())
 }
 
 fn drawing(drawing: &Drawing) -> String {

@@ -3,10 +3,13 @@
 use serde::Serialize;
 
 /// What HTML, PDF and the console show. Its texts are plain text without control characters.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub struct Document {
     pub(crate) title: String,
-    /// Whose it is, and of which period.
+    /// The title of a window or a file.
+    #[serde(skip)]
+    pub(crate) full_title: String,
+    /// Whose it is, and of which period. Like the summary and the footer, it may be empty.
     pub(crate) subtitle: String,
     pub(crate) summary: Text,
     pub(crate) sections: Vec<Section>,
@@ -16,6 +19,7 @@ pub struct Document {
 
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Section {
+    /// Without one it has no heading.
     pub(crate) title: String,
     /// The time that it describes; may be empty.
     pub(crate) period: String,
@@ -30,6 +34,10 @@ pub(crate) enum Block {
     Bullets(Vec<Text>),
     Table(Table),
     Drawing(Drawing),
+    /// Values, each with its label.
+    Fields(Vec<(&'static str, String)>),
+    /// A line to sign on, and what to write there.
+    Signature(&'static str),
 }
 
 /// An emphasised beginning and the rest; either may be empty. In a cell each has its own lines.
@@ -114,11 +122,6 @@ impl Document {
     pub fn summary(&self) -> String {
         format!("{} {}", self.summary.strong, self.summary.rest)
     }
-
-    /// The title of a window or a file.
-    pub(crate) fn full_title(&self) -> String {
-        format!("{}: {}", self.title, self.subtitle)
-    }
 }
 
 impl Text {
@@ -132,6 +135,10 @@ impl Text {
 
     pub(crate) fn plain(rest: impl Into<String>) -> Self {
         Self::new("", rest)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.strong.is_empty() && self.rest.is_empty()
     }
 
     pub(crate) fn with_tone(self, tone: Tone) -> Self {

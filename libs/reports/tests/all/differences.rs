@@ -1,4 +1,4 @@
-//! The findings of a difference report, and its signature.
+//! The content of a difference report, and its signature.
 
 use collector_api::{event, v1};
 use common::reason::Reason;
@@ -45,8 +45,8 @@ fn plan(site: &Site, lines: &[&str]) -> Plan {
 }
 
 fn section(report: &Report, kind: Kind) -> Vec<String> {
-    let findings = report.of(kind);
-    findings
+    let differences = report.of(kind);
+    differences
         .map(|it| format!("{}: {}", it.id, it.detail))
         .collect()
 }
@@ -61,7 +61,7 @@ fn a_report_has_what_differs_since_the_previous_one_and_nothing_else() {
     }
     let quiet = Report::new(&site.snapshot(), &History::default(), Some(&previous), None);
     assert!(
-        quiet.findings.is_empty() && quiet.caveats.is_empty(),
+        quiet.differences.is_empty() && quiet.caveats.is_empty(),
         "{quiet:?}"
     );
 
@@ -97,7 +97,7 @@ fn a_report_has_what_differs_since_the_previous_one_and_nothing_else() {
         (report.caveats.len(), &report.previous_sha256),
         (1, &previous.sha256)
     );
-    let page = report.html(None);
+    let page = report.document(None).html();
     assert!(
         page.contains("&lt;b&gt;") && !page.contains("<b>"),
         "{page}"
@@ -175,4 +175,16 @@ fn a_change_that_arrives_after_the_report_of_its_period_is_in_the_next_one() {
         (changed.concat(), report.last_event_id),
         ("late: 1 → 2 on 2026-12-11".into(), 8)
     );
+}
+
+#[test]
+fn the_signed_text_has_its_released_form() {
+    let json = concat!(
+        r#"{"name":"n","from_ms":1,"to_ms":2,"previous":"","previous_sha256":"","#,
+        r#""last_event_id":3,"against":"","devices":4,"comment":"","caveats":[],"#,
+        r#""findings":[{"kind":"changed_peer","id":"a","what":"b","detail":"c"}]}"#
+    );
+    let identity = Authority::new("ward.local").identity(Role::Operator, "alice");
+    let signed = SignedReport::sign(serde_json::from_str(json).unwrap(), &identity).unwrap();
+    assert_eq!(signed.document, format!("ward device report v1\n{json}"));
 }

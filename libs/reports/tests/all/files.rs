@@ -4,6 +4,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use reports::Document;
+use reports::difference::{Difference, Kind, Report};
 use testkit::skip;
 
 use crate::hospital::{Hospital, finding, occurrence};
@@ -121,4 +122,37 @@ fn an_empty_hospital_has_a_report_that_claims_nothing() {
     );
     let info = poppler("pdfinfo -", &document);
     assert!(info.is_none_or(|it| it.contains("Pages: 1")));
+}
+
+#[test]
+fn the_difference_report_says_the_same_in_both_forms() {
+    let report = Report {
+        name: "2031-03-01".to_owned(),
+        differences: vec![Difference {
+            kind: Kind::Missing,
+            id: "ct-1".to_owned(),
+            what: HOSTILE.to_owned(),
+            detail: "never seen".to_owned(),
+        }],
+        ..Report::default()
+    };
+    let document = report.document(None);
+    let html = document.html();
+    assert!(html.contains("<title>Device report 2031-03-01</title>"));
+    assert!(!html.contains("<script") && !html.contains(['\u{1b}', '\u{202e}']));
+    assert!(!html.contains("<footer>") && !html.contains("class=\"summary\""));
+    for text in [html]
+        .into_iter()
+        .chain(poppler("pdftotext -raw - -", &document))
+    {
+        for expected in [
+            "nobody",
+            "Missing (1)",
+            "never seen",
+            "Unknown (0)",
+            "Date, name and signature",
+        ] {
+            assert!(text.contains(expected), "{expected}: {text}");
+        }
+    }
 }

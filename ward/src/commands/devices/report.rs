@@ -69,7 +69,7 @@ pub(super) async fn run(
     }
     let show = |report: &Report, signed: Option<&SignedReport>, account: Option<Account>| {
         if arguments.html {
-            return output::stored(&report.html(signed));
+            return output::stored(&report.document(signed).html());
         }
         print(
             format,
@@ -186,7 +186,7 @@ fn list(format: Format, stored: &StoredReports) -> Result<(), Failure> {
         Entry {
             name,
             signed_by: signed.map(|it| &*it.signed_by),
-            findings: signed.map(|it| it.report.findings.len()),
+            findings: signed.map(|it| it.report.differences.len()),
             valid: problem.is_empty(),
             problem,
         }

@@ -32,12 +32,13 @@ impl Report {
             Some(decisions::section(self)),
             Some(scope::section(self)),
         ];
+        let title = "Cyber security of medical devices".to_owned();
+        let month = self.month.format("%B %Y");
+        let subtitle = format!("Report to {board} for {month}{so_far}");
         Document {
-            title: "Cyber security of medical devices".to_owned(),
-            subtitle: format!(
-                "Report to {board} for {}{so_far}",
-                self.month.format("%B %Y")
-            ),
+            full_title: format!("{title}: {subtitle}"),
+            title,
+            subtitle,
             summary: summary::conclusion(self),
             sections: sections.into_iter().flatten().collect(),
             footer: format!(

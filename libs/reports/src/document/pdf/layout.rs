@@ -21,7 +21,7 @@ pub(super) struct Strip {
 pub(super) fn pages(document: &Document, width: f32, height: f32) -> Vec<Strip> {
     let mut strips = top(document, width);
     for section in &document.sections {
-        strips.push(heading(section, width));
+        strips.extend((!section.title.is_empty()).then(|| heading(section, width)));
         strips.extend(section.blocks.iter().flat_map(|it| block(it, width)));
     }
     let (mut pages, mut page) = (Vec::new(), Strip::default());
@@ -74,6 +74,13 @@ fn top(document: &Document, width: f32) -> Vec<Strip> {
         lines.push(text, is_bold, tone);
         Strip::new(0.0).with_lines(lines, 0.0, 0.0)
     };
+    let mut strips = vec![
+        line(&document.title, 21.0, true, Tone::Text),
+        line(&document.subtitle, 11.5, false, Tone::Muted),
+    ];
+    if document.summary.is_empty() {
+        return strips;
+    }
     let lines = Lines::paragraph(&document.summary, width - 26.0, 10.5);
     let height = lines.height() + 18.0;
     let summary = Strip {
@@ -84,11 +91,8 @@ fn top(document: &Document, width: f32) -> Vec<Strip> {
         height,
         ..Strip::new(10.0)
     };
-    vec![
-        line(&document.title, 21.0, true, Tone::Text),
-        line(&document.subtitle, 11.5, false, Tone::Muted),
-        summary.with_lines(lines, 14.0, 8.5),
-    ]
+    strips.push(summary.with_lines(lines, 14.0, 8.5));
+    strips
 }
 
 fn heading(section: &Section, width: f32) -> Strip {
@@ -130,7 +134,19 @@ fn block(block: &Block, width: f32) -> Vec<Strip> {
             height: drawing.height,
             ..Strip::new(6.0)
         }],
+        Block::Fields(fields) => fields.iter().map(|it| field(it, width)).collect(),
+        Block::Signature(caption) => {
+            let lines = Lines::paragraph(&Text::plain(*caption), width, TEXT_SIZE);
+            let rule = Strip::new(48.0).with_rule(0.0, width / 2.0, Tone::Text);
+            vec![rule.with_lines(lines, 0.0, 3.0)]
+        }
     }
+}
+
+fn field((label, value): &(&str, String), width: f32) -> Strip {
+    let label = Text::new(*label, "").with_tone(Tone::Muted);
+    let columns = [Column::new("", 25), Column::new("", 75)];
+    row(&columns, &[label, Text::plain(value)], width)
 }
 
 fn table(table: &Table, width: f32) -> Vec<Strip> {

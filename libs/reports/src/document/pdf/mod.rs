@@ -22,8 +22,7 @@ impl Document {
         root.pages(tree).lang(TextStr("en"));
         root.viewer_preferences().display_doc_title(true);
         root.finish();
-        let title = self.full_title();
-        (pdf.document_info(info).title(TextStr(&title))).producer(TextStr("Ward"));
+        (pdf.document_info(info).title(TextStr(&self.full_title))).producer(TextStr("Ward"));
         let kids = ids.iter().map(|(page, _)| *page);
         pdf.pages(tree).kids(kids).count(ids.len() as i32);
         for (id, name) in [(regular, REGULAR), (bold, BOLD)] {
