@@ -127,13 +127,15 @@ pub(super) async fn import(
     list: &WorkList,
     arguments: &ImportArguments,
 ) -> Result<(), Failure> {
+    let invalid =
+        |problem| Failure::new(Reason::INVALID_ARGUMENT, problem).of(arguments.file.display());
     let (bytes, options) = (table_file::read(&arguments.file)?, arguments.read.options());
     let order = arguments.date_order.map(|order| match order {
         Order::Dmy => DateOrder::DayFirst,
         Order::Mdy => DateOrder::MonthFirst,
     });
-    let (plan, account) = read_answers(list, &bytes, &options, order)
-        .map_err(|error| Failure::from(error).of(arguments.file.display()))?;
+    let (plan, account) =
+        read_answers(list, &bytes, &options, order).map_err(|error| invalid(error.to_string()))?;
     let (plan, dry_run) = (&plan, arguments.dry_run);
     if !dry_run {
         let stored = Box::pin(plan.store(client)).await;
