@@ -53,7 +53,7 @@ vectors:
 
 # The suites of Project Wycheproof, with their counts.
 wycheproof:
-    cargo test -q -p envelope -p kms-server --lib wycheproof -- --nocapture
+    cargo test -q -p envelope -p kms-server -p kms-server-seal --lib wycheproof -- --nocapture
 
 # The hybrid key exchange between gateways (feature `pq`) against aws-lc's (needs a C compiler).
 interop:

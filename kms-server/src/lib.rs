@@ -4,12 +4,10 @@
 //! existing one, [`run`] serves until it
 //! is stopped. A request passes `listener` (TLS), `api::middleware` (limits, identity), its handler
 //! in `api`, then `crypto` or `raft`, and `audit` before the response.
-
-#[cfg(all(feature = "rehearse-upgrade", not(debug_assertions)))]
-compile_error!("rehearse-upgrade is for a test alone: no other build opens what it writes");
+//!
+//! [`state`], [`raft`], [`policy`], [`seal`] and [`audit`] are crates of their own, in `crates/`.
 
 mod api;
-pub mod audit;
 pub mod backup;
 pub mod ca;
 pub mod config;
@@ -19,16 +17,16 @@ mod limits;
 mod listener;
 pub mod nearest;
 pub mod node;
-pub mod policy;
 mod quota;
-pub mod raft;
-pub mod seal;
-pub mod state;
 #[cfg(test)]
 mod stored;
-mod time;
 
 pub use config::{Config, ConfigError};
+pub use kms_server_audit as audit;
+pub use kms_server_policy as policy;
+pub use kms_server_raft as raft;
+pub use kms_server_seal as seal;
+pub use kms_server_state as state;
 pub use node::{
     InitOptions, Initialized, Joined, NodeError, Operator, RestoreOptions, Restored, init, join,
     restore, run, run_until,

@@ -1,6 +1,7 @@
 //! The request that a second operator is asked to approve.
 
 use common::reason::Reason;
+use common::time::rfc3339;
 use envelope::approval::{approval_id, request_sha256};
 use net::identity::SpiffeId;
 use prost::Message;
@@ -12,7 +13,6 @@ use crate::policy::{Action, RequestAttributes, Resource};
 use crate::raft::Applied;
 use crate::state::commands::{Command, RequestApproval};
 use crate::state::{ApprovalId, ApprovalRecord, Outcome, RecordPath, Role};
-use crate::time::rfc3339;
 
 /// A request for a change. Its write options only identify repetitions, and are not approved.
 pub(crate) trait ApprovableRequest: Message {

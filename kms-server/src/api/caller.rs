@@ -15,27 +15,3 @@ pub(crate) struct Caller {
     /// Whether its certificate has expired; then it can only be renewed.
     pub(crate) expired: bool,
 }
-
-impl From<net::identity::Role> for Role {
-    fn from(role: net::identity::Role) -> Self {
-        match role {
-            net::identity::Role::Node => Self::Node,
-            net::identity::Role::Gateway => Self::Gateway,
-            net::identity::Role::Device => Self::Device,
-            net::identity::Role::App => Self::App,
-            net::identity::Role::Operator => Self::Operator,
-        }
-    }
-}
-
-impl From<Role> for net::identity::Role {
-    fn from(role: Role) -> Self {
-        match role {
-            Role::Node => Self::Node,
-            Role::Gateway => Self::Gateway,
-            Role::Device => Self::Device,
-            Role::App => Self::App,
-            Role::Operator => Self::Operator,
-        }
-    }
-}

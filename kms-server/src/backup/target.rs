@@ -186,7 +186,7 @@ impl Target {
         let dir = match &self.0 {
             Location::Folder(dir) => dir,
             Location::Store(store, path) => {
-                let before = crate::time::rfc3339(before_ms).unwrap_or_default();
+                let before = common::time::rfc3339(before_ms).unwrap_or_default();
                 return store.abort_uploads(path, &before).map(drop);
             }
         };

@@ -18,19 +18,19 @@ const RESERVED: &[Reserved] = &[
     },
     Reserved {
         names: &["sled"],
-        homes: &["kms-server/src/raft/"],
+        homes: &["kms-server/crates/raft/"],
         why: "sled stays behind the state store, so that it can be replaced",
     },
     Reserved {
         names: &["raft_engine"],
-        homes: &["kms-server/src/raft/"],
+        homes: &["kms-server/crates/raft/"],
         why: "the log engine stays behind openraft's storage trait",
     },
     Reserved {
         names: &["openraft"],
         // `stored` holds what openraft writes to its released bytes.
         homes: &[
-            "kms-server/src/raft/",
+            "kms-server/crates/raft/",
             "kms-server/src/stored/",
             "tools/openraft-rt/",
         ],
@@ -89,7 +89,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("libs/advisories/src/", &[]),
     // Each encryption begins with a new salt.
     ("libs/envelope/src/", &["ring::rand"]),
-    ("kms-server/src/state/", &[]),
+    ("kms-server/crates/state/src/", &[]),
     ("libs/protocols/src/", &[]),
 ];
 
@@ -211,7 +211,7 @@ mod tests {
             1
         );
         assert_eq!(
-            check_one("kms-server/src/raft/store/mod.rs", "sled::open(p)"),
+            check_one("kms-server/crates/raft/src/store/mod.rs", "sled::open(p)"),
             0
         );
         assert_eq!(check_one("kms-server/src/api/a.rs", "sled::open(p)"), 1);
@@ -240,7 +240,7 @@ mod tests {
 
     #[test]
     fn pure_folders_only_compute() {
-        let state = "kms-server/src/state/a.rs";
+        let state = "kms-server/crates/state/src/a.rs";
         for line in [
             "use tokio::sync::mpsc;",
             "use std::net::TcpStream;",
@@ -272,8 +272,8 @@ mod tests {
         assert_eq!(check_one("kms-server/tests/a/main.rs", wire), 0);
         assert!(check_one("ward/src/a.rs", wire) > 0);
         let raft = "use openraft::LogId;";
-        assert_eq!(check_one("kms-server/src/raft/a.rs", raft), 0);
-        assert_eq!(check_one("kms-server/src/state/a.rs", raft), 1);
+        assert_eq!(check_one("kms-server/crates/raft/src/a.rs", raft), 0);
+        assert_eq!(check_one("kms-server/crates/state/src/a.rs", raft), 1);
         let store = "use object_store::path::Path;";
         assert_eq!(check_one("libs/archive/src/reader/s3/mod.rs", store), 0);
         assert_eq!(check_one("libs/archive/src/writer/mod.rs", store), 1);

@@ -11,8 +11,7 @@ use crate::api::request::{RequestContext, finish_revocation, record_text};
 use crate::api::{convert, forward};
 use crate::policy::{Action, Resource};
 use crate::state::commands::{AdoptOrders, Command, EndedGateway, OrderContainment};
-use crate::state::is_id;
-use crate::state::names::is_case_id;
+use crate::state::{is_case_id, is_id};
 
 pub(crate) async fn report(
     call: &RequestContext,

@@ -16,6 +16,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
 use axum::routing::get;
 use common::status::Status;
+use common::time::rfc3339;
 use net::page_server::LimitedListener;
 use tokio::net::TcpListener;
 
@@ -25,7 +26,6 @@ use crate::api::context::NodeContext;
 use crate::api::health::has_quorum;
 use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
 use crate::raft::ReplicaRole;
-use crate::time::rfc3339;
 
 #[derive(Clone)]
 pub(crate) struct Ops {

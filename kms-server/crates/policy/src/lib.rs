@@ -1,0 +1,44 @@
+//! Authorization by Cedar policies: deny by default, with a proof of each permission.
+//!
+//! The API builds a [`Request`], asks the [`Engine`], and gets an [`Authorized`] that the crypto
+//! engine demands before it touches a key, or a [`Denied`] that names what decided. This module
+//! uses neither the network nor Raft; the policies of the replicated state are passed in as text.
+
+mod action;
+mod built_in;
+mod cache;
+mod capacity;
+mod complexity;
+mod decision;
+mod engine;
+mod entities;
+mod error;
+mod file;
+mod flows;
+mod format;
+mod identities;
+mod names;
+mod privileges;
+mod relevance;
+mod request;
+mod schema;
+mod secret_reads;
+mod set;
+#[cfg(test)]
+mod tests;
+mod unreadable;
+
+pub use action::Action;
+pub use built_in::built_in_text;
+pub use capacity::check_capacity;
+pub use decision::{Authorized, DenialReason, Denied};
+pub use engine::Engine;
+pub use error::PolicyError;
+pub use file::PolicyText;
+pub use names::Named;
+pub use request::{
+    DeviceRef, GatewayRole, Principal, PrincipalKind, Request, RequestAttributes,
+    RequestEnvironment, Resource,
+};
+pub use schema::SCHEMA;
+pub use set::PolicySet;

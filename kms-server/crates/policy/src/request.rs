@@ -1,0 +1,184 @@
+//! The request to the engine: principal, action, resource, and encryption context. The API builds
+//! it from the verified certificate and the memory index.
+
+use envelope::context::EncryptionContext;
+use kms_server_state::{Labels, OperatorRoles};
+
+use super::Action;
+
+/// A request to the [`Engine`](super::Engine).
+#[derive(Clone, Copy)]
+pub struct Request<'a> {
+    pub principal: &'a Principal,
+    pub action: Action,
+    pub resource: Resource<'a>,
+    pub facts: RequestAttributes<'a>,
+    pub circumstances: RequestEnvironment,
+}
+
+/// What policies see that does not depend on the request.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RequestEnvironment {
+    /// The deciding node's clock, milliseconds since 1970-01-01 UTC.
+    pub now_ms: u64,
+    /// Whether a second operator approved this very request. Only changes can be approved.
+    pub approved: bool,
+}
+
+/// An identity, from the certificate and the state.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Principal {
+    pub kind: PrincipalKind,
+    /// Its id within its kind.
+    pub id: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum PrincipalKind {
+    /// A member of the cluster.
+    Node,
+    /// A gateway; the role is known once it has announced itself.
+    Gateway(Option<GatewayRole>),
+    Device,
+    App,
+    /// An operator, with their roles.
+    Operator(OperatorRoles),
+}
+
+/// Which half of the pair a gateway is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum GatewayRole {
+    /// Beside the devices.
+    Edge,
+    /// Beside the services.
+    Core,
+}
+
+impl GatewayRole {
+    /// As policies and the wire write it.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Edge => "edge",
+            Self::Core => "core",
+        }
+    }
+
+    #[must_use]
+    pub fn parse(name: &str) -> Option<Self> {
+        match name {
+            "edge" => Some(Self::Edge),
+            "core" => Some(Self::Core),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Resource<'a> {
+    /// What is neither a key nor a device.
+    Cluster,
+    /// A key that exists or is to be made.
+    Key {
+        name: &'a str,
+        /// Its device, for `device/<id>`.
+        device: Option<DeviceRef<'a>>,
+        labels: Option<&'a Labels>,
+    },
+    /// A device that exists or is to be enrolled.
+    Device(DeviceRef<'a>),
+}
+
+impl<'a> Resource<'a> {
+    /// A key of which only the name counts: it does not exist yet, or the rest does not matter.
+    #[must_use]
+    pub const fn key(name: &'a str) -> Self {
+        Self::Key {
+            name,
+            device: None,
+            labels: None,
+        }
+    }
+
+    /// How the proof and the audit record name it.
+    #[must_use]
+    pub fn name(&self) -> &'a str {
+        match self {
+            Self::Cluster => "cluster",
+            Self::Key { name, .. } => name,
+            Self::Device(device) => device.id,
+        }
+    }
+}
+
+/// What policies see of a device.
+#[derive(Clone, Copy, Debug)]
+pub struct DeviceRef<'a> {
+    pub id: &'a str,
+    /// The edge gateway that acts on its behalf; `None` means any.
+    pub gateway: Option<&'a str>,
+}
+
+/// What else policies see of a request.
+#[derive(Clone, Copy)]
+pub enum RequestAttributes<'a> {
+    None,
+    /// A use of a key.
+    Use {
+        /// The caller's whole encryption context.
+        encryption: &'a EncryptionContext,
+        /// How many data keys are asked for; 1 elsewhere.
+        count: u32,
+    },
+    Invite {
+        /// The role of the identity invited.
+        role: &'a str,
+    },
+    /// A read or write of documents.
+    Document {
+        kind: &'a str,
+    },
+    /// A reading or change of a secret.
+    Secret {
+        name: &'a str,
+        /// Why it is read; none for a change.
+        reason: Option<&'a str>,
+    },
+    /// A reading of an archive.
+    Read {
+        /// What for, or empty.
+        purpose: &'a str,
+        /// Why, or empty.
+        reason: &'a str,
+        /// Whether a replay is sent without TLS.
+        plaintext: bool,
+    },
+}
+
+impl RequestAttributes<'_> {
+    /// A reading of which nothing was declared.
+    pub const UNDECLARED_READ: Self = Self::Read {
+        purpose: "",
+        reason: "",
+        plaintext: false,
+    };
+
+    /// How many data keys are asked for; 1 elsewhere.
+    #[must_use]
+    pub fn count(&self) -> u32 {
+        match self {
+            Self::Use { count, .. } => *count,
+            Self::None
+            | Self::Invite { .. }
+            | Self::Document { .. }
+            | Self::Secret { .. }
+            | Self::Read { .. } => 1,
+        }
+    }
+}
+
+/// The application that a key belongs to by its name, `app/<id>/…`.
+pub(super) fn app_of_key(name: &str) -> Option<&str> {
+    let (id, rest) = name.strip_prefix("app/")?.split_once('/')?;
+    (!id.is_empty() && !rest.is_empty()).then_some(id)
+}

@@ -1,0 +1,110 @@
+//! Whether this node may campaign in elections. Only this file sets that in Raft.
+//!
+//! Three things prevent it: a log that lost its end (`vote_restriction`), a node that is about to
+//! stop, and a sealed node. A sealed node votes, but leads only if it must: after three election
+//! timeouts without a leader, perhaps no other node holds the newest log. It then commits nothing
+//! but its blank entry, and transfers leadership (docs/adr/0011).
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use super::limits::{SEALED_ELECTION_TIMEOUT, SEALED_INTERVAL};
+use crate::RaftHandle;
+
+/// Whether this node may campaign, and why not.
+#[derive(Clone, Debug)]
+pub(super) struct Candidacy {
+    raft: RaftHandle,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Debug)]
+struct State {
+    /// The log may lack something acknowledged.
+    torn: bool,
+    sealed: bool,
+    /// The node is about to stop.
+    stopping: bool,
+    /// When a leader last sent something, or the node started.
+    leader_contact: Instant,
+}
+
+impl State {
+    fn may_campaign(&self) -> bool {
+        !self.torn
+            && !self.stopping
+            && (!self.sealed || self.leader_contact.elapsed() >= SEALED_ELECTION_TIMEOUT)
+    }
+}
+
+impl Candidacy {
+    pub(super) fn new(raft: RaftHandle, sealed: bool) -> Self {
+        let state = State {
+            torn: false,
+            sealed,
+            stopping: false,
+            leader_contact: sys::clock::monotonic(),
+        };
+        let candidacy = Self {
+            raft,
+            state: Arc::new(Mutex::new(state)),
+        };
+        candidacy.change(|_| {});
+        candidacy
+    }
+
+    /// Sets whether the log may lack something.
+    pub(super) fn set_torn(&self, torn: bool) {
+        self.change(|state| state.torn = torn);
+    }
+
+    /// Sets whether the node lacks the root key.
+    pub(super) fn set_sealed(&self, sealed: bool) {
+        self.change(|state| state.sealed = sealed);
+    }
+
+    /// Whether the node lacks the root key.
+    pub(super) fn is_sealed(&self) -> bool {
+        self.state().sealed
+    }
+
+    /// Notes that the node is about to stop.
+    pub(super) fn set_stopping(&self) {
+        self.change(|state| state.stopping = true);
+    }
+
+    /// Whether the node is about to stop.
+    pub(super) fn is_stopping(&self) -> bool {
+        self.state().stopping
+    }
+
+    /// Notes that a leader sent something.
+    pub(super) fn note_leader_contact(&self) {
+        self.change(|state| state.leader_contact = sys::clock::monotonic());
+    }
+
+    /// How long ago a leader last sent something.
+    pub(super) fn time_without_leader(&self) -> Duration {
+        self.state().leader_contact.elapsed()
+    }
+
+    /// Lets a sealed node campaign after long enough without a leader. Runs until it is aborted.
+    pub(super) async fn run(self) {
+        loop {
+            tokio::time::sleep(SEALED_INTERVAL).await;
+            self.change(|_| {});
+        }
+    }
+
+    fn change(&self, change: impl FnOnce(&mut State)) {
+        let mut state = self.state();
+        change(&mut state);
+        // Under the lock, so that Raft gets the newest value last.
+        self.raft.runtime_config().elect(state.may_campaign());
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        // Each change is of one field.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,108 @@
+//! Which records have changed recently, for the increments of backups. Every node with a target has
+//! it, so that a new leader continues the backup of the former one.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use kms_server_state::{RecordId, Write};
+
+use crate::limits::JOURNAL_RECORDS_MAX;
+
+/// Records nothing until it is started.
+#[derive(Debug, Default)]
+pub(crate) struct Journal(Mutex<Option<Changed>>);
+
+#[derive(Debug)]
+struct Changed {
+    /// Every change after this index is in `records`.
+    since: u64,
+    /// The index of each record's last change.
+    records: BTreeMap<RecordId, u64>,
+}
+
+impl Journal {
+    /// Records every change after `index`, which is the applied one.
+    pub(crate) fn start(&self, index: u64) {
+        self.changed().get_or_insert(Changed {
+            since: index,
+            records: BTreeMap::new(),
+        });
+    }
+
+    /// Notes what an entry writes. A full journal begins again, and the next backup is a full one.
+    pub(crate) fn note(&self, writes: &[Write], log_index: u64) {
+        let mut changed = self.changed();
+        let Some(changed) = changed.as_mut() else {
+            return;
+        };
+        let ids = writes
+            .iter()
+            .map(|(id, _)| id)
+            .filter(|id| id.is_backed_up());
+        changed
+            .records
+            .extend(ids.map(|id| (id.clone(), log_index)));
+        if changed.records.len() > JOURNAL_RECORDS_MAX {
+            changed.records.clear();
+            changed.since = log_index;
+        }
+    }
+
+    /// Forgets the changes up to `index`.
+    pub(crate) fn forget_through(&self, index: u64) {
+        if let Some(changed) = self.changed().as_mut().filter(|it| it.since < index) {
+            changed.records.retain(|_, at| *at > index);
+            changed.since = index;
+        }
+    }
+
+    /// The records that changed after `index`; none if the journal does not reach back so far.
+    pub(crate) fn after(&self, index: u64) -> Option<Vec<RecordId>> {
+        let changed = self.changed();
+        let changed = changed.as_ref().filter(|changed| changed.since <= index)?;
+        let later = changed.records.iter().filter(|(_, at)| **at > index);
+        Some(later.map(|(id, _)| id.clone()).collect())
+    }
+
+    /// Whether a record is known to be as it was at `index`.
+    pub(crate) fn is_unchanged_after(&self, id: &RecordId, index: u64) -> bool {
+        self.changed().as_ref().is_some_and(|changed| {
+            changed.since <= index && changed.records.get(id).is_none_or(|at| *at <= index)
+        })
+    }
+
+    fn changed(&self) -> MutexGuard<'_, Option<Changed>> {
+        // An id too many only makes an increment larger.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn device(number: usize) -> Write {
+        (RecordId::Device(number.to_string()), None)
+    }
+
+    #[test]
+    fn it_answers_only_for_indexes_that_it_reaches_back_to() {
+        let journal = Journal::default();
+        journal.note(&[device(0)], 5);
+        assert_eq!(journal.after(5), None);
+        journal.start(5);
+        journal.note(&[device(1), (RecordId::Token([0; 16]), None)], 6);
+        journal.note(&[device(2)], 7);
+        assert_eq!(journal.after(4), None);
+        assert_eq!(journal.after(5), Some(vec![device(1).0, device(2).0]));
+        let is_unchanged = |number, index| journal.is_unchanged_after(&device(number).0, index);
+        assert!(is_unchanged(0, 5) && is_unchanged(1, 6));
+        assert!(!is_unchanged(0, 4) && !is_unchanged(1, 5));
+        journal.forget_through(6);
+        assert_eq!(journal.after(5), None);
+        assert_eq!(journal.after(6), Some(vec![device(2).0]));
+        let many: Vec<_> = (0..=JOURNAL_RECORDS_MAX).map(device).collect();
+        journal.note(&many, 8);
+        assert_eq!((journal.after(7), journal.after(8)), (None, Some(vec![])));
+    }
+}

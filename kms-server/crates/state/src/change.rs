@@ -1,0 +1,33 @@
+//! What changed, sent to caches and watchers as this node applies it.
+
+use envelope::id::KeyId;
+
+use crate::Role;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    /// The log index that made it.
+    pub index: u64,
+    pub event: Event,
+}
+
+/// What changed; the index already holds it when this arrives.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// A key's state or versions.
+    Key(KeyId),
+    /// A device: its record or its containment.
+    Device(String),
+    Policy,
+    Gateway(String),
+    /// An identity: joined, renewed or revoked.
+    Identity(Role, String),
+    /// A gateway acknowledged the containment of this device.
+    Acknowledged(String),
+    /// A gateway was revoked, or can no longer forward.
+    FormerGateway(String),
+    /// A route or a service.
+    Routes,
+    /// Everything may have: a snapshot was installed.
+    Everything,
+}

@@ -1,0 +1,281 @@
+//! What may be written to the log: a table of all commands, and a file for each noun. A new command
+//! is a row at the end of the table, and a struct with its `apply` in the file of its noun.
+//!
+//! The leader decides everything that is random, secret or depends on a clock before: a command has
+//! finished ciphertext. `apply` is deterministic and total: it reads the [`Index`], returns an
+//! [`Outcome`] or a [`Refusal`], and never fails.
+//!
+//! [`Index`]: crate::Index
+//! [`Outcome`]: crate::Outcome
+//! [`Refusal`]: crate::Refusal
+
+pub mod approvals;
+mod archives;
+mod audit;
+mod backups;
+mod cluster;
+mod containment;
+mod destructions;
+mod device_lifecycle;
+mod devices;
+mod documents;
+mod gateways;
+mod identities;
+pub(crate) mod imports;
+mod incarnations;
+mod invitations;
+mod key_names;
+mod key_ring;
+mod keys;
+mod orders;
+pub(crate) mod policies;
+mod quotas;
+mod revision;
+mod roles;
+mod routes;
+mod sealed;
+mod secrets;
+#[macro_use]
+mod table;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+#[cfg(test)]
+mod tests;
+mod time;
+mod urgency;
+
+pub use approvals::{ApproveRequest, Approved, RejectRequest, RequestApproval};
+pub use archives::{
+    AnchorArchive, CancelRewrap, ReportArchive, ReportedKey, ReportedRewrap, StartRewrap,
+};
+pub use archives::{REPORT_KEYS_MAX, REPORT_RANGES_MAX};
+pub use audit::{AnchorAudit, AuditHead};
+pub use backups::ChangeBackups;
+#[cfg(feature = "rehearse-upgrade")]
+pub use cluster::Rehearsal;
+pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode};
+pub use containment::SERVICES_MAX;
+pub use containment::{
+    AcknowledgeContainment, OrderContainment, SetOfflineAllowance, SettleContainment,
+};
+pub use destructions::{
+    AdvanceDestruction, DestructionStep, KeyUse, RecordKeyUses, ScheduleDestruction,
+};
+pub use device_lifecycle::{RetireDevice, UpdateDevice};
+pub use devices::{EnrollDevice, MoveDevice, ReenrollDevice};
+pub use documents::WriteDocument;
+pub use gateways::{AnnounceGateway, ForgetGateway, RevokeGateway};
+pub use identities::TokenClaim;
+pub use identities::{ConsumeJoinToken, CreateJoinToken, NodeJoin, RecordCertificate};
+pub use imports::{CreateImport, ImportKey};
+pub use invitations::{InviteOperator, RevokeIdentity};
+pub use key_names::{DeleteAlias, PutAlias, SetKeyLabels};
+pub use key_names::{check_delete, check_put};
+pub use key_ring::{AdvanceRotation, ChangeKeyRing, Rewrapped, SetManualSeal, StagedTerm};
+pub use keys::{
+    CreateKey, CreateTypedKey, RotateKey, RotateSigningKey, SetKeyMinimum, SetKeyRotation,
+    SetKeyState, SetVersionState,
+};
+pub use orders::{AdoptOrders, EndedGateway};
+pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
+pub use quotas::{DeleteQuota, PutQuota};
+pub use roles::SetOperatorRoles;
+pub use routes::{ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes};
+pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
+use table::{none, urgent, waits};
+pub use time::SetTimeBack;
+
+// A row: number in the log and name in logs and metrics, command, format of the state that brought
+// it, whether it waits for space on a full disk, and the revision of what it changes. No row may
+// move or be removed: logs have their order.
+commands! {
+    0 genesis: Genesis(Box<Genesis>), 5, waits, none;
+    /// Makes a key with its first version.
+    1 create_key: CreateKey(CreateKey), 5, waits, |it, index| revision::key_named(index, &it.name);
+    /// Makes a new primary version.
+    2 rotate_key: RotateKey(RotateKey), 5, waits, |it, index| revision::key(index, &it.key_id);
+    /// Enables or disables a key.
+    3 set_key_state: SetKeyState(SetKeyState), 5, urgent,
+        |it, index| revision::key(index, &it.key_id);
+    /// Enrols a device with its key.
+    4 enroll_device: EnrollDevice(EnrollDevice), 5, waits,
+        |it, index| u64::from(index.device(&it.device_id).is_some());
+    /// Stores the hash of a join token.
+    5 create_join_token: CreateJoinToken(CreateJoinToken), 5, waits,
+        |it, index| revision::identity(index, it.role, &it.id);
+    /// Turns a join token into an identity.
+    6 consume_join_token: ConsumeJoinToken(ConsumeJoinToken), 5, waits, none;
+    /// Records the public key of a certificate before it is handed out.
+    7 record_certificate: RecordCertificate(RecordCertificate), 5, urgency::is_certificate, none;
+    /// Records where a gateway is.
+    8 announce_gateway: AnnounceGateway(AnnounceGateway), 5, waits, none;
+    /// Writes or replaces a policy.
+    9 put_policy: PutPolicy(PutPolicy), 5, waits, |it, index| index.policy_revision(&it.policy_id);
+    /// Orders how far a device is contained.
+    10 order_containment: OrderContainment(OrderContainment), 5, urgent,
+        |it, index| revision::order(index, &it.device_id);
+    /// Sets a device's offline allowance.
+    11 set_offline_allowance: SetOfflineAllowance(SetOfflineAllowance), 5, urgent,
+        |it, index| revision::order(index, &it.device_id);
+    /// Records that a gateway executed an order.
+    12 acknowledge_containment: AcknowledgeContainment(AcknowledgeContainment), 5, urgent, none;
+    /// Records that an order waits for no gateway.
+    13 settle_containment: SettleContainment(SettleContainment), 5, urgent, none;
+    14 revoke_gateway: RevokeGateway(RevokeGateway), 5, urgent, none;
+    /// Deletes the record of a revoked gateway.
+    15 forget_gateway: ForgetGateway(ForgetGateway), 5, urgent, none;
+    /// Records the heads of audit logs.
+    16 anchor_audit: AnchorAudit(AnchorAudit), 5, waits, none;
+    /// Removes a node from the cluster permanently.
+    17 remove_node: RemoveNode(RemoveNode), 5, urgent, none;
+    /// Raises the version of everything stored.
+    18 raise_format: RaiseFormat(RaiseFormat), 5, waits, none;
+    /// Makes a key of another type than AES-256-GCM.
+    19 create_typed_key: CreateTypedKey(CreateTypedKey), 5, waits,
+        |it, index| revision::key_named(index, &it.key.name);
+    /// Makes a new primary version of a key that signs.
+    20 rotate_signing_key: RotateSigningKey(RotateSigningKey), 5, waits,
+        |it, index| revision::key(index, &it.rotation.key_id);
+    /// Enables or disables one version of a key.
+    21 set_version_state: SetVersionState(SetVersionState), 5, urgent,
+        |it, index| revision::key(index, &it.key_id);
+    /// Sets the lowest versions of a key that may be used.
+    22 set_key_minimum: SetKeyMinimum(SetKeyMinimum), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Sets and removes labels of a key.
+    23 set_key_labels: SetKeyLabels(SetKeyLabels), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Makes an alias or moves it.
+    24 put_alias: PutAlias(PutAlias), 5, waits, |it, index| revision::alias(index, &it.name);
+    25 delete_alias: DeleteAlias(DeleteAlias), 5, waits,
+        |it, index| revision::alias(index, &it.name);
+    /// Gives a key a rotation period, or takes it away.
+    26 set_key_rotation: SetKeyRotation(SetKeyRotation), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Stores a key pair for one import.
+    27 create_import: CreateImport(Box<CreateImport>), 5, waits,
+        |it, index| revision::key_named(index, &it.name);
+    /// Makes a key of material from outside the cluster.
+    28 import_key: ImportKey(Box<ImportKey>), 5, waits,
+        |it, index| revision::key_named(index, &it.key.key.name);
+    29 put_quota: PutQuota(PutQuota), 5, waits, |it, index| revision::quota(index, it.role, &it.id);
+    30 delete_quota: DeleteQuota(DeleteQuota), 5, waits,
+        |it, index| revision::quota(index, it.role, &it.id);
+    /// Stores a request that waits for a second operator.
+    31 request_approval: RequestApproval(Box<RequestApproval>), 5, |it| urgency::is_request(it),
+        none;
+    /// Approves a request of another operator.
+    32 approve_request: ApproveRequest(ApproveRequest), 5, urgent, none;
+    /// Ends a request that waits for a second operator.
+    33 reject_request: RejectRequest(RejectRequest), 5, urgent, none;
+    /// Executes what a second operator approved; the row of that command counts.
+    34 approved: Approved(Approved), 5, waits, none;
+    /// Writes or replaces a policy that expires.
+    35 put_ending_policy: PutEndingPolicy(PutEndingPolicy), 5, waits,
+        |it, index| index.policy_revision(&it.put.policy_id);
+    // Urgent, for it may be an order for plain text that ends.
+    36 delete_policy: DeletePolicy(DeletePolicy), 5, urgent,
+        |it, index| index.policy_revision(&it.policy_id);
+    /// Starts a job that moves archived data keys to newer versions.
+    37 start_rewrap: StartRewrap(StartRewrap), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    38 cancel_rewrap: CancelRewrap(CancelRewrap), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Records what the archive of a gateway holds.
+    39 report_archive: ReportArchive(Box<ReportArchive>), 5, waits, none;
+    /// Records how far the ledger of an archive goes.
+    40 anchor_archive: AnchorArchive(AnchorArchive), 5, waits, none;
+    /// Assigns a device to another gateway.
+    41 move_device: MoveDevice(MoveDevice), 6, waits,
+        |it, index| revision::device(index, &it.device_id);
+    /// Enrols a revoked device again.
+    42 enroll_device_anew: ReenrollDevice(Box<ReenrollDevice>), 6, waits,
+        |it, index| revision::device(index, &it.device_id);
+    /// Changes the seals, and may stage a term under a new root key.
+    43 change_key_ring: ChangeKeyRing(Box<ChangeKeyRing>), 7, waits, none;
+    /// Takes the next step of a rotation of terms.
+    44 advance_rotation: AdvanceRotation(AdvanceRotation), 7, waits, none;
+    /// Seals the cluster by hand, or undoes that.
+    45 set_manual_seal: SetManualSeal(SetManualSeal), 7, urgent, none;
+    /// Changes the list of backups.
+    46 change_backups: ChangeBackups(ChangeBackups), 7, waits, none;
+    /// Disables a key or version, and schedules its destruction.
+    47 schedule_destruction: ScheduleDestruction(ScheduleDestruction), 7, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Cancels, executes or certifies a destruction.
+    48 advance_destruction: AdvanceDestruction(AdvanceDestruction), 7, |it| it.is_cancellation(),
+        |it, index| revision::key(index, &it.key_id);
+    /// Records when key versions were last used.
+    49 record_key_uses: RecordKeyUses(RecordKeyUses), 7, waits, none;
+    /// Adopts what a gateway knows from a former generation.
+    50 adopt_orders: AdoptOrders(AdoptOrders), 7, urgent, none;
+    /// Stores and removes routes and services.
+    51 change_routes: ChangeRoutes(Box<ChangeRoutes>), 8, waits,
+        |it, index| it.entries_revision(index);
+    /// Records what a gateway has made of its routes.
+    52 report_routes: ReportRoutes(Box<ReportRoutes>), 8, waits, none;
+    /// Replaces the inventory of a device.
+    53 update_device: UpdateDevice(UpdateDevice), 8, waits,
+        |it, index| revision::device(index, &it.device_id);
+    /// Revokes a device and removes its routes.
+    54 retire_device: RetireDevice(RetireDevice), 8, waits,
+        |it, index| revision::order(index, &it.device_id);
+    /// Stores the hash of a join token for an operator with roles.
+    55 invite_operator: InviteOperator(InviteOperator), 8, waits,
+        |it, index| revision::identity(index, it.token.role, &it.token.id);
+    /// Replaces the roles of an operator.
+    56 set_operator_roles: SetOperatorRoles(SetOperatorRoles), 8, waits, none;
+    /// Revokes an operator or an application.
+    57 revoke_identity: RevokeIdentity(RevokeIdentity), 8, urgent, none;
+    /// Writes or deletes a document.
+    58 write_document: WriteDocument(WriteDocument), 9, waits,
+        |it, index| index.document(&it.key).map_or(0, |document| document.revision);
+    /// Adds a version to a secret.
+    59 put_secret: PutSecret(Box<PutSecret>), 10, waits,
+        |it, index| index.secret_revision(&it.name);
+    /// Changes the version in use of a secret, or its owner.
+    60 update_secret: UpdateSecret(UpdateSecret), 10, waits,
+        |it, index| index.secret_revision(&it.name);
+    /// Deletes a secret or one of its versions.
+    61 delete_secret: DeleteSecret(DeleteSecret), 10, waits,
+        |it, index| index.secret_revision(&it.name);
+    /// Sets the state's time back to that of the voters' clocks.
+    62 set_time_back: SetTimeBack(SetTimeBack), 11, urgent, none;
+    /// Records what a gateway has made of its routes, and what is still under way.
+    63 report_route_progress: ReportRouteProgress(Box<ReportRouteProgress>), 11, waits, none;
+    /// Has gateways end the flows that use former versions of routes and services.
+    64 end_outdated_flows: EndOutdatedFlows(EndOutdatedFlows), 11, waits, none;
+    /// Changes nothing; no other build can read it.
+    #[cfg(feature = "rehearse-upgrade")]
+    65 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+}
+
+impl Command {
+    /// Whether a backup is incomplete without it. The others record progress that is reported
+    /// again after a restore, or what no backup has.
+    pub(crate) fn needs_backup(&self) -> bool {
+        !matches!(
+            self.effective(),
+            Self::CreateJoinToken(_)
+                | Self::InviteOperator(_)
+                | Self::ReportRoutes(_)
+                | Self::ReportRouteProgress(_)
+                | Self::EndOutdatedFlows(_)
+                | Self::RecordCertificate(_)
+                | Self::AnnounceGateway(_)
+                | Self::AcknowledgeContainment(_)
+                | Self::SettleContainment(_)
+                | Self::ForgetGateway(_)
+                | Self::AnchorAudit(_)
+                | Self::CreateImport(_)
+                | Self::RequestApproval(_)
+                | Self::ApproveRequest(_)
+                | Self::RejectRequest(_)
+                | Self::ReportArchive(_)
+                | Self::AnchorArchive(_)
+                | Self::AdvanceRotation(_)
+                | Self::ChangeBackups(_)
+                | Self::RecordKeyUses(_)
+        )
+    }
+}

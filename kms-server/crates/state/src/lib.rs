@@ -1,0 +1,100 @@
+//! The applied state: records, the memory index that reads are served from, and its store on disk.
+
+#[cfg(all(feature = "rehearse-upgrade", not(debug_assertions)))]
+compile_error!("rehearse-upgrade is for a test alone: no other build opens what it writes");
+
+mod apply;
+mod change;
+pub mod commands;
+mod context;
+mod index;
+pub mod limits;
+mod names;
+mod proposal;
+mod record_path;
+mod records;
+mod refusal;
+pub mod restore;
+mod wire;
+mod writes;
+
+pub use apply::{ApplyEffect, apply, check_format};
+pub use change::{Change, Event};
+pub use context::Precondition;
+pub use index::Index;
+pub use names::{
+    ALIAS_PREFIX, LABELS_MAX, is_alias, is_case_id, is_id, is_key_name, is_label, is_service,
+};
+pub use proposal::{Idempotency, Proposal};
+pub use record_path::RecordPath;
+pub use record_path::sealed_type;
+pub use records::approvals::{APPROVAL_TTL_MS, ApprovalId, ApprovalRecord, Approver, Operators};
+pub use records::archives::{
+    ARCHIVES_MAX, AnchoredArchive, AnchoredArchives, ArchiveReport, CensusRange, KeyCensus,
+    REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress, RewrapRecord, RewrapState,
+};
+pub use records::audit::{Anchor, AuditAnchors, AuditKey};
+pub use records::backups::{BackupId, BackupPoint, BackupRecord, VersionFloor};
+pub use records::cluster::{ClusterRecord, Counters, SealWrap};
+pub use records::containment::{
+    ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, RevokedGateway,
+};
+pub use records::destructions::{
+    DESTRUCTION_WAIT_MAX_S, DESTRUCTION_WAIT_MIN_S, Deletion, DestructionRecord,
+};
+pub use records::documents::{DocumentKey, DocumentRecord};
+pub use records::id::{Addresses, GatewayRole, NodeId, Role};
+pub use records::idempotency::{IdempotencyRecord, RETENTION_MS as IDEMPOTENCY_RETENTION_MS};
+pub use records::identities::{
+    Consumption, DeviceRecord, DeviceState, GatewayRecord, IdentityKey, IdentityRecord,
+    IdentityState, NodeRecord, SpkiHash, TokenRecord,
+};
+pub use records::imports::{IMPORT_TTL_MAX_MS, ImportId, ImportRecord};
+pub use records::incarnations::{HeldKey, IncarnationRecord};
+pub use records::key_ring::{
+    DepartedNode, FIRST_ERASABLE_TERM, KeyRingRecord, ManualSeal, PendingSeal, RootWrap, SealKind,
+    SealRecord,
+};
+pub use records::keys::{
+    AliasRecord, EARLY_DIVISOR, KeyRecord, KeyRotation, KeyState, KeyTraits, KeyType, KeyUsage,
+    Labels, PERIOD_MAX_S, PERIOD_MIN_S, VersionRecord,
+};
+pub use records::outcome::Outcome;
+pub use records::policies::{POLICY_TTL_MAX_MS, PolicyRecord};
+pub use records::quotas::{QuotaClass, QuotaLimit, QuotaRecord};
+pub use records::roles::OperatorRoles;
+pub use records::routes::{
+    EntryRecord, ReportedError, RouteKey, RouteProgressRecord, RouteReportRecord,
+};
+pub use records::sealed::Sealed;
+pub use records::secrets::{SecretRecord, SecretVersion};
+pub use records::{Record, RecordId};
+pub use refusal::Refusal;
+pub use writes::{Write, Writes};
+
+/// The newest version of everything stored that this program knows: records, log entries,
+/// snapshots.
+pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
+
+const NEWEST: u32 = 12;
+/// The version that brought seals, backups and destruction.
+pub const FORMAT_BACKUPS: u32 = 7;
+
+/// The version that brought routes and roles.
+pub const FORMAT_ROUTES: u32 = 8;
+
+/// The version that brought the progress of changes of routes.
+pub const FORMAT_ROUTE_PROGRESS: u32 = 11;
+
+/// The version from which the time can be set back.
+pub const FORMAT_TIME: u32 = 11;
+
+/// The version that every program knows: that of the first release.
+pub const FORMAT_FIRST: u32 = 5;
+
+/// A build that rehearses an upgrade knows one version more (`ward/tests/processes/upgrade.rs`).
+const REHEARSED: u32 = if cfg!(feature = "rehearse-upgrade") {
+    1
+} else {
+    0
+};

@@ -1,0 +1,355 @@
+//! The one list of what the state holds: every record and the id it is found by.
+//!
+//! The memory index is a map from [`RecordId`] to [`Record`]; sled and snapshots hold the same
+//! pairs. New variants go to the end: their numbers are stored.
+
+pub(crate) mod approvals;
+pub(crate) mod archives;
+pub(crate) mod audit;
+pub(crate) mod backups;
+pub(crate) mod cluster;
+pub(crate) mod containment;
+pub(crate) mod destructions;
+pub(crate) mod documents;
+pub(crate) mod id;
+pub(crate) mod idempotency;
+pub(crate) mod identities;
+pub(crate) mod imports;
+pub(crate) mod incarnations;
+pub(crate) mod key_ring;
+pub(crate) mod keys;
+pub(crate) mod outcome;
+pub(crate) mod policies;
+pub(crate) mod quotas;
+pub(crate) mod roles;
+pub(crate) mod routes;
+pub(crate) mod sealed;
+pub(crate) mod secrets;
+
+use envelope::id::KeyId;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    AliasRecord, AnchoredArchives, ApprovalId, ApprovalRecord, ArchiveReport, AuditAnchors,
+    BackupId, BackupRecord, ClusterRecord, ContainmentRecord, Counters, DepartedNode,
+    DestructionRecord, DeviceRecord, DocumentKey, DocumentRecord, EntryRecord, GatewayRecord,
+    HeldKey, IdempotencyRecord, IdentityRecord, ImportId, ImportRecord, IncarnationRecord,
+    KeyCensus, KeyRecord, KeyRingRecord, KeyRotation, KeyTraits, Labels, ManualSeal, NodeId,
+    NodeRecord, OperatorRoles, Operators, PolicyRecord, QuotaRecord, RevokedGateway,
+    RewrapProgress, RewrapRecord, Role, RouteKey, RouteReportRecord, Sealed, SecretRecord,
+    TokenRecord, VersionFloor, VersionRecord,
+};
+
+/// Where a record is found. The order of the variants is the order of a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum RecordId {
+    Counters,
+    Cluster,
+    Key(#[serde(with = "super::wire::id16")] KeyId),
+    /// One version of a key.
+    KeyVersion(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// A key's id by its name.
+    KeyName(String),
+    Device(String),
+    Identity(Role, String),
+    Node(NodeId),
+    /// A join token, by the first 16 bytes of SHA-256 of its secret.
+    Token([u8; 16]),
+    Gateway(String),
+    Policy(String),
+    /// An answer kept for repetitions, by SHA-256 of caller and idempotency key.
+    Idempotency([u8; 32]),
+    /// When such an answer may be forgotten.
+    IdempotencyExpiry(u64, [u8; 32]),
+    /// How far a device is contained.
+    Containment(String),
+    /// What a gateway has acknowledged of a device's containment: device, gateway.
+    Acknowledgement(String, String),
+    /// A gateway that is no longer accepted and may still forward.
+    FormerGateway(String),
+    /// What is known of a node's audit log.
+    AuditTrail(NodeId),
+    /// What a key has beside its record; none of one that has nothing special.
+    KeyTraits(#[serde(with = "super::wire::id16")] KeyId),
+    /// The public key of a version that signs.
+    PublicKey(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// The labels of a key; none of one that has none.
+    KeyLabels(#[serde(with = "super::wire::id16")] KeyId),
+    /// An alias, by its whole name.
+    Alias(String),
+    /// That a key has this alias.
+    KeyAlias(#[serde(with = "super::wire::id16")] KeyId, String),
+    /// How often a key is rotated; none of one that has no period.
+    KeyRotation(#[serde(with = "super::wire::id16")] KeyId),
+    /// When such a key is to be rotated next; none while it is disabled.
+    RotationDue(u64, #[serde(with = "super::wire::id16")] KeyId),
+    Import(ImportId),
+    /// When such an import expires.
+    ImportExpiry(u64, ImportId),
+    /// That a key was imported.
+    KeyOrigin(#[serde(with = "super::wire::id16")] KeyId),
+    /// That material of this fingerprint was imported.
+    ImportedMaterial([u8; 32]),
+    /// The quota of an identity; with an empty id, of a role.
+    Quota(Role, String),
+    /// A request that waits for a second operator, or was approved.
+    Approval(ApprovalId),
+    /// When such a request expires.
+    ApprovalExpiry(u64, ApprovalId),
+    /// Who made a join token for an operator, by the token's id.
+    TokenMakers([u8; 16]),
+    Inviters(Role, String),
+    /// When a policy ends by itself; none of one that does not.
+    PolicyEnd(String),
+    /// The same, by the time.
+    PolicyEnding(u64, String),
+    /// That there was a policy of this name.
+    DeletedPolicy(String),
+    /// The last job of a key that rewraps.
+    Rewrap(#[serde(with = "super::wire::id16")] KeyId),
+    /// That such a job runs.
+    RunningRewrap(#[serde(with = "super::wire::id16")] KeyId),
+    /// How far a gateway is with it: key, gateway.
+    RewrapProgress(#[serde(with = "super::wire::id16")] KeyId, String),
+    /// How well the archive of a gateway is known.
+    ArchiveReport(String),
+    /// What the archive of a gateway holds under a key: key, gateway.
+    KeyCensus(#[serde(with = "super::wire::id16")] KeyId, String),
+    /// How far the ledgers of a gateway's archives were followed.
+    AnchoredArchives(String),
+    /// In which incarnation an identity is; none of one that is in its first.
+    Incarnation(Role, String),
+    /// The keys that gateways have for a device.
+    HeldKeys(String),
+    /// The seals and terms; none while they are as the cluster began.
+    KeyRing,
+    /// That the cluster is sealed by hand.
+    ManualSeal,
+    /// A node that was removed or lost.
+    DepartedNode(NodeId),
+    /// How many changes there were that a backup must have.
+    Changes,
+    Backup(BackupId),
+    /// The destruction of a version; with version 0, of a whole key.
+    Destruction(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// When the material of such a destruction is deleted.
+    DestructionDue(u64, #[serde(with = "super::wire::id16")] KeyId, u32),
+    /// That its material is deleted and it has no certificate yet.
+    UncertifiedDestruction(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// When a version was last used.
+    LastUse(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// That a gateway has not reported its orders since the restore.
+    AwaitedOrders(String),
+    /// The revision of all routes and services.
+    RoutesRevision,
+    /// A route or a service.
+    RouteEntry(RouteKey),
+    /// What a gateway has made of its routes and services.
+    RouteReport(String),
+    /// The roles of an operator; none of an administrator who was never given any.
+    OperatorRoles(String),
+    /// The roles that a join token gives, by the token's id.
+    TokenRoles([u8; 16]),
+    Document(DocumentKey),
+    /// The size of all documents.
+    DocumentBytes,
+    /// A secret without its values.
+    Secret(String),
+    /// The value of one version of a secret.
+    SecretValue(String, u32),
+    /// The size of all secrets.
+    SecretBytes,
+    /// The latest date of a document or enrolment, while it is after the state's time.
+    LatestDate,
+    /// Above which number new versions count; none before a restore.
+    VersionFloor,
+    /// What of its routes is still under way at a gateway.
+    RouteProgress(String),
+    /// The latest orders to end outdated flows.
+    FlowEndOrders,
+    /// The containment orders of a device before its present one.
+    FormerOrders(String),
+}
+
+/// What is found there. What is large and not one of millions is boxed: each record has the size of
+/// the largest.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Record {
+    Counters(Counters),
+    Cluster(Box<ClusterRecord>),
+    Key(KeyRecord),
+    /// One version of a key.
+    KeyVersion(VersionRecord),
+    /// A key's id by its name.
+    KeyName(#[serde(with = "super::wire::id16")] KeyId),
+    Device(Box<DeviceRecord>),
+    Identity(IdentityRecord),
+    Node(Box<NodeRecord>),
+    Token(Box<TokenRecord>),
+    Gateway(GatewayRecord),
+    Policy(PolicyRecord),
+    /// An answer kept for repetitions.
+    Idempotency(IdempotencyRecord),
+    IdempotencyExpiry,
+    /// How far a device is contained.
+    Containment(Box<ContainmentRecord>),
+    /// The newest epoch that a gateway has acknowledged.
+    Acknowledgement(u64),
+    /// A gateway that is no longer accepted and may still forward.
+    FormerGateway(RevokedGateway),
+    /// What is known of a node's audit log.
+    AuditTrail(AuditAnchors),
+    /// What a key has beside its record.
+    KeyTraits(KeyTraits),
+    /// A SubjectPublicKeyInfo in DER.
+    PublicKey(#[serde(with = "serde_bytes")] Vec<u8>),
+    /// The labels of a key.
+    KeyLabels(Labels),
+    Alias(AliasRecord),
+    KeyAlias,
+    /// How often a key is rotated.
+    KeyRotation(KeyRotation),
+    RotationDue,
+    Import(Box<ImportRecord>),
+    ImportExpiry,
+    /// Nothing but its id: there is one other origin, and no record of it.
+    KeyOrigin,
+    /// Which key it became.
+    ImportedMaterial(#[serde(with = "super::wire::id16")] KeyId),
+    /// The quota of an identity or a role.
+    Quota(QuotaRecord),
+    /// A request that waits for a second operator, or was approved.
+    Approval(Box<ApprovalRecord>),
+    ApprovalExpiry,
+    TokenMakers(Operators),
+    Inviters(Operators),
+    /// By the state's clock.
+    PolicyEnd(u64),
+    PolicyEnding,
+    /// The last revision.
+    DeletedPolicy(u64),
+    /// The last job of a key that rewraps.
+    Rewrap(Box<RewrapRecord>),
+    RunningRewrap,
+    /// How far a gateway is with it.
+    RewrapProgress(Box<RewrapProgress>),
+    /// How well the archive of a gateway is known.
+    ArchiveReport(Box<ArchiveReport>),
+    /// What the archive of a gateway holds under a key.
+    KeyCensus(Box<KeyCensus>),
+    /// How far the ledgers of a gateway's archives were followed.
+    AnchoredArchives(Box<AnchoredArchives>),
+    /// In which incarnation an identity is.
+    Incarnation(IncarnationRecord),
+    /// The keys that gateways have for a device, newest last.
+    HeldKeys(Vec<HeldKey>),
+    KeyRing(Box<KeyRingRecord>),
+    /// Who sealed the cluster by hand.
+    ManualSeal(ManualSeal),
+    /// A node that was removed or lost.
+    DepartedNode(DepartedNode),
+    Changes(u64),
+    Backup(Box<BackupRecord>),
+    Destruction(Box<DestructionRecord>),
+    DestructionDue,
+    UncertifiedDestruction,
+    /// Milliseconds since 1970-01-01 UTC.
+    LastUse(u64),
+    AwaitedOrders,
+    RoutesRevision(u64),
+    /// A route or a service.
+    RouteEntry(Box<EntryRecord>),
+    /// What a gateway has made of its routes and services.
+    RouteReport(Box<RouteReportRecord>),
+    /// The roles of an operator, or of a join token.
+    OperatorRoles(OperatorRoles),
+    Document(Box<DocumentRecord>),
+    /// The size of all documents.
+    DocumentBytes(u64),
+    /// A secret without its values.
+    Secret(Box<SecretRecord>),
+    /// The value of one version of a secret.
+    SecretValue(Sealed),
+    /// The size of all secrets.
+    SecretBytes(u64),
+    /// Milliseconds since 1970-01-01 UTC.
+    LatestDate(u64),
+    /// Above which number new versions count.
+    VersionFloor(VersionFloor),
+    /// What of its routes is still under way at a gateway.
+    RouteProgress(Box<routes::RouteProgressRecord>),
+    /// Entries, each with the revision of its order; the oldest first.
+    FlowEndOrders(Vec<(RouteKey, u64)>),
+    /// Containment orders and releases, the oldest first.
+    FormerOrders(Vec<ContainmentRecord>),
+}
+
+impl RecordId {
+    /// Whether backups have this record. Tokens, approvals, imports, stored answers and reports on
+    /// routes are valid for a short time and in one generation only.
+    pub fn is_backed_up(&self) -> bool {
+        !matches!(
+            self,
+            Self::Idempotency(_)
+                | Self::IdempotencyExpiry(..)
+                | Self::Token(_)
+                | Self::TokenMakers(_)
+                | Self::TokenRoles(_)
+                | Self::RouteReport(_)
+                | Self::RouteProgress(_)
+                | Self::FlowEndOrders
+                | Self::Import(_)
+                | Self::ImportExpiry(..)
+                | Self::Approval(_)
+                | Self::ApprovalExpiry(..)
+        )
+    }
+}
+
+/// The field of a record that is sealed under a term, by reference or by mutable reference.
+macro_rules! sealed_field {
+    ($record:expr, $($borrow:tt)+) => {
+        match $record {
+            Record::Cluster(cluster) => Some($($borrow)+ cluster.ca_key),
+            Record::KeyVersion(version) => Some($($borrow)+ version.sealed),
+            Record::Device(device) => Some($($borrow)+ device.sealed),
+            Record::Policy(policy) => Some($($borrow)+ policy.sealed),
+            Record::Import(import) => Some($($borrow)+ import.sealed),
+            Record::Approval(approval) => Some($($borrow)+ approval.sealed),
+            Record::Document(document) => Some($($borrow)+ document.sealed),
+            Record::SecretValue(sealed) => Some(sealed),
+            // No wildcard: a new kind of sealed record that rotations miss would be lost.
+            Record::Counters(_) | Record::Key(_) | Record::KeyName(_) | Record::Identity(_)
+            | Record::Node(_) | Record::Token(_) | Record::Gateway(_) | Record::Idempotency(_)
+            | Record::IdempotencyExpiry | Record::Containment(_) | Record::Acknowledgement(_)
+            | Record::FormerGateway(_) | Record::AuditTrail(_) | Record::KeyTraits(_)
+            | Record::PublicKey(_) | Record::KeyLabels(_) | Record::Alias(_) | Record::KeyAlias
+            | Record::KeyRotation(_) | Record::RotationDue | Record::ImportExpiry
+            | Record::KeyOrigin | Record::ImportedMaterial(_) | Record::Quota(_)
+            | Record::ApprovalExpiry | Record::TokenMakers(_) | Record::Inviters(_)
+            | Record::PolicyEnd(_) | Record::PolicyEnding | Record::DeletedPolicy(_)
+            | Record::Rewrap(_) | Record::RunningRewrap | Record::RewrapProgress(_)
+            | Record::ArchiveReport(_) | Record::KeyCensus(_) | Record::AnchoredArchives(_)
+            | Record::Incarnation(_) | Record::HeldKeys(_) | Record::KeyRing(_)
+            | Record::ManualSeal(_) | Record::DepartedNode(_) | Record::Changes(_)
+            | Record::Backup(_) | Record::Destruction(_) | Record::DestructionDue
+            | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
+            | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
+            | Record::RouteProgress(_) | Record::FlowEndOrders(_) | Record::FormerOrders(_)
+            | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
+            | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
+        }
+    };
+}
+
+impl Record {
+    /// What it has that is sealed under a term; none for a destroyed version.
+    pub fn sealed(&self) -> Option<&Sealed> {
+        sealed_field!(self, &).filter(|sealed| !sealed.is_destroyed())
+    }
+
+    /// The same field, to replace it.
+    pub(crate) fn sealed_mut(&mut self) -> Option<&mut Sealed> {
+        sealed_field!(self, &mut)
+    }
+}

@@ -1,0 +1,205 @@
+//! Turns the state of a backup into the first state of a new generation.
+
+use common::dates::{is_future, is_set};
+
+use crate::commands::{Command, FirstIdentity, SetTimeBack};
+use crate::{
+    BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
+    IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Role,
+    VersionFloor, apply,
+};
+
+/// What the new generation has that the backup had not.
+pub struct NewGeneration {
+    pub node: NodeRecord,
+    /// That node's identity, and an operator's.
+    pub identities: Vec<FirstIdentity>,
+    /// The backup's, perhaps with one more seal.
+    pub key_ring: KeyRingRecord,
+    /// The backups that were found, the restored one among them.
+    pub backups: Vec<BackupRecord>,
+    /// By how much its number is above that of the backup's generation.
+    pub generations_after: u32,
+    /// Milliseconds since 1970-01-01 UTC.
+    pub now_ms: u64,
+}
+
+impl NewGeneration {
+    /// Changes the state of a backup.
+    pub fn apply(mut self, index: &mut Index) {
+        let mut counters = index.counters();
+        counters.time_ms = counters.time_ms.max(self.now_ms);
+        counters.identity_epoch += 1;
+        counters.next_node_id = self.node.node_id.0 + 1;
+        remove_nodes(index, &self.key_ring);
+        postpone_destructions(index, counters.time_ms);
+        await_orders(index);
+        skip_lost_versions(index, self.generations_after);
+        if let Some(mut cluster) = index.cluster().cloned() {
+            cluster.format_version = FORMAT_VERSION;
+            index.put(RecordId::Cluster, Some(Record::Cluster(Box::new(cluster))));
+        }
+        // The restore is a change that no backup has, and increments must not follow the old one.
+        let changes = self.backups.iter().map(|backup| backup.through.changes);
+        let changes = changes.fold(index.changes(), u64::max) + 1;
+        // A newer backup has the same keys under terms that this generation will number again.
+        for backup in &mut self.backups {
+            backup.oldest_term = backup.oldest_term.min(self.key_ring.oldest_term);
+        }
+        self.key_ring.revision += 1;
+        self.key_ring.erased_by.clear();
+        // Gateways may know revisions that the backup lacks; none of them is given again.
+        let routes_revision = (index.routes_revision() + 1).max(self.now_ms);
+        // Whoever restores is an administrator, whatever that id was before.
+        for identity in self
+            .identities
+            .iter()
+            .filter(|it| it.role == Role::Operator)
+        {
+            index.put(RecordId::OperatorRoles(identity.id.clone()), None);
+        }
+        let mut put = |id, record| drop(index.put(id, Some(record)));
+        put(RecordId::Counters, Record::Counters(counters));
+        put(RecordId::Changes, Record::Changes(changes));
+        put(
+            RecordId::RoutesRevision,
+            Record::RoutesRevision(routes_revision),
+        );
+        put(RecordId::KeyRing, Record::KeyRing(Box::new(self.key_ring)));
+        put(
+            RecordId::Node(self.node.node_id),
+            Record::Node(Box::new(self.node)),
+        );
+        for identity in &self.identities {
+            let id = RecordId::Identity(identity.role, identity.id.clone());
+            put(id, Record::Identity(identity.to_record()));
+        }
+        for backup in self.backups {
+            put(
+                RecordId::Backup(backup.backup_id),
+                Record::Backup(Box::new(backup)),
+            );
+        }
+        set_time_back(index, self.now_ms);
+    }
+}
+
+/// Corrects the time of a backup that is from the future, before the first request is dated by it.
+fn set_time_back(index: &mut Index, now_ms: u64) {
+    let counters = index.counters();
+    if is_set(now_ms) && is_future(counters.time_ms, now_ms) {
+        let command = Command::SetTimeBack(SetTimeBack {
+            to_ms: now_ms,
+            policy_epoch: counters.policy_epoch,
+            measured: false,
+        });
+        let effect = apply(index, 0, &Proposal::internal(now_ms, command));
+        index.put_all(effect.writes.into_vec());
+    }
+}
+
+/// Removes all nodes, as `RemoveNode` does.
+fn remove_nodes(index: &mut Index, ring: &KeyRingRecord) {
+    let nodes: Vec<_> = index.nodes().map(|node| node.node_id).collect();
+    for node_id in nodes {
+        let id = node_id.to_string();
+        let identity = IdentityRecord {
+            role: Role::Node,
+            id: id.clone(),
+            state: IdentityState::Revoked,
+            keys: Vec::new(),
+        };
+        let departed = DepartedNode::new(node_id, ring);
+        index.put_all(vec![
+            (RecordId::Node(node_id), None),
+            (
+                RecordId::Identity(Role::Node, id),
+                Some(Record::Identity(identity)),
+            ),
+            (
+                RecordId::DepartedNode(node_id),
+                Some(Record::DepartedNode(departed)),
+            ),
+        ]);
+    }
+}
+
+/// Gives every waiting destruction at least the shortest waiting period again: its cancellation may
+/// be among the writes that were lost.
+fn postpone_destructions(index: &mut Index, now_ms: u64) {
+    let earliest_ms = now_ms.saturating_add(u64::from(DESTRUCTION_WAIT_MIN_S) * 1_000);
+    let waiting = index.destructions().filter(|it| it.deletion.is_none());
+    let early: Vec<_> = waiting
+        .filter(|it| it.due_ms < earliest_ms)
+        .cloned()
+        .collect();
+    for mut destruction in early {
+        let (key_id, version) = (destruction.key_id, destruction.version);
+        let due = |due_ms| RecordId::DestructionDue(due_ms, key_id, version);
+        index.put(due(destruction.due_ms), None);
+        index.put(due(earliest_ms), Some(Record::DestructionDue));
+        destruction.due_ms = earliest_ms;
+        let record = Record::Destruction(Box::new(destruction));
+        index.put(RecordId::Destruction(key_id, version), Some(record));
+    }
+}
+
+/// Lets each accepted gateway report its orders once.
+fn await_orders(index: &mut Index) {
+    let gateways = index.identities(Role::Gateway);
+    let accepted = gateways.filter(|gateway| gateway.state == IdentityState::Active);
+    let awaited = accepted.map(|gateway| RecordId::AwaitedOrders(gateway.id.clone()));
+    let writes = awaited
+        .map(|id| (id, Some(Record::AwaitedOrders)))
+        .collect();
+    index.put_all(writes);
+}
+
+/// Lets versions of keys and secrets continue above every number that may have been lost.
+fn skip_lost_versions(index: &mut Index, generations_after: u32) {
+    let mut floor = index.version_floor();
+    for (_, record) in index.range_after(None) {
+        if let Record::Key(key) = record {
+            floor.version = floor.version.max(key.primary);
+            floor.newest_key_ms = floor.newest_key_ms.max(key.created_ms);
+        } else if let Record::Secret(secret) = record {
+            floor.version = floor.version.max(secret.last_version);
+        }
+    }
+    let version = floor_above(floor.version, generations_after);
+    let floor = Record::VersionFloor(VersionFloor { version, ..floor });
+    index.put(RecordId::VersionFloor, Some(floor));
+}
+
+/// A round number at least half a step above `highest`, and one step more for each generation in
+/// between, which may have been restored from the same backup.
+fn floor_above(highest: u32, generations_after: u32) -> u32 {
+    let steps = highest.saturating_add(VERSIONS_STEP / 2) / VERSIONS_STEP;
+    let steps = steps + generations_after.min(GENERATIONS_COUNTED_MAX);
+    steps.saturating_mul(VERSIONS_STEP)
+}
+
+/// Half of it is 200 days of rotations at the shortest period.
+const VERSIONS_STEP: u32 = 10_000;
+/// A very high `--generation` must not use up the numbers.
+const GENERATIONS_COUNTED_MAX: u32 = 10_000;
+
+#[cfg(test)]
+mod tests {
+    use super::floor_above;
+
+    #[test]
+    fn each_restore_skips_the_numbers_of_all_generations_before_it() {
+        for (highest, generations_after, floor) in [
+            (0, 1, 10_000),
+            (3, 1, 10_000),
+            (3, 2, 20_000),
+            (9_999, 1, 20_000),
+            (10_000, 1, 20_000),
+            (10_002, 1, 20_000),
+            (3, u32::MAX, 100_000_000),
+        ] {
+            assert_eq!(floor_above(highest, generations_after), floor, "{highest}");
+        }
+    }
+}
