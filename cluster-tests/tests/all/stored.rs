@@ -9,11 +9,11 @@ use std::process::{Command, Output};
 use std::sync::Arc;
 
 use archive::reader::{Archive, Filter, S3Store, Store};
-use archive::testing::{Answers, S3Server};
 use cluster_tests::peers::sink::sink_server;
 use cluster_tests::process::wait;
 use cluster_tests::stack::{Plan, Stack};
 use envelope::segment::segment_name;
+use s3::testing::{Answers, S3Server};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 

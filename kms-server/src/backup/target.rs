@@ -13,7 +13,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use archive::reader::{S3Store, S3Upload, Store, StoreSettings};
+use s3::{S3Store, S3Upload, StoreSettings};
 use sys::durable::SyncingWriter;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -331,11 +331,11 @@ struct Download<'a> {
 
 impl<'a> Download<'a> {
     fn begin(store: &'a S3Store, name: String) -> io::Result<Self> {
-        let (file_bytes, first) = match store.read(&name, 0..FIRST_RANGE_BYTES as u64) {
-            Ok(part) => (part.file_bytes, part.bytes),
+        let (first, file_bytes) = match store.read_range(&name, 0..FIRST_RANGE_BYTES as u64) {
+            Ok(read) => read,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error),
             // A store refuses every range of an empty file.
-            Err(_) if store.length(&name).is_ok_and(|bytes| bytes == 0) => (0, Vec::new()),
+            Err(_) if store.length(&name).is_ok_and(|bytes| bytes == 0) => (Vec::new(), 0),
             Err(error) => return Err(error),
         };
         Ok(Self {
@@ -353,13 +353,13 @@ impl Read for Download<'_> {
         let is_consumed = self.part.position() == self.part.get_ref().len() as u64;
         if is_consumed && self.offset < self.file_bytes {
             let end = self.offset + (4 * self.offset).min(RANGE_BYTES_MAX);
-            let part = self.store.read(&self.name, self.offset..end)?;
-            if part.file_bytes != self.file_bytes || part.bytes.is_empty() {
+            let (bytes, file_bytes) = self.store.read_range(&self.name, self.offset..end)?;
+            if file_bytes != self.file_bytes || bytes.is_empty() {
                 let message = format!("{}/{} changed while it was read", self.store, self.name);
                 return Err(io::Error::other(message));
             }
-            self.offset += part.bytes.len() as u64;
-            self.part = io::Cursor::new(part.bytes);
+            self.offset += bytes.len() as u64;
+            self.part = io::Cursor::new(bytes);
         }
         self.part.read(buffer)
     }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use archive::reader::StoreSettings;
+use s3::StoreSettings;
 use serde::{Deserialize, Serialize};
 
 use super::ConfigError;

@@ -12,7 +12,5 @@ pub mod maintenance;
 pub mod reader;
 #[cfg(feature = "writer")]
 pub mod tap;
-#[cfg(all(feature = "s3", any(test, feature = "testing")))]
-pub mod testing;
 #[cfg(feature = "writer")]
 pub mod writer;

@@ -27,8 +27,8 @@ const FILES: [(&str, &[&str]); 3] = [
         "node.toml",
         &[
             "kms-server/src/config/file.rs",
-            "kms-server/src/seal/pkcs11/settings.rs",
-            "libs/archive/src/reader/s3/settings.rs",
+            "kms-server/crates/seal/src/pkcs11/settings.rs",
+            "libs/s3/src/settings.rs",
         ],
     ),
     ("gateway.toml", &["gateway-proxy/src/config/file.rs"]),

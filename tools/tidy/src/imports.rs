@@ -49,12 +49,8 @@ const RESERVED: &[Reserved] = &[
     },
     Reserved {
         names: &["object_store", "reqwest"],
-        homes: &[
-            "libs/archive/src/reader/s3/",
-            "collector/src/feeds/",
-            "web-console/src/oidc/",
-        ],
-        why: "stores are read and written through `archive::reader::S3Store`",
+        homes: &["libs/s3/", "collector/src/feeds/", "web-console/src/oidc/"],
+        why: "stores are read and written through `s3::S3Store`",
     },
     Reserved {
         names: &["rusqlite"],
@@ -275,7 +271,7 @@ mod tests {
         assert_eq!(check_one("kms-server/crates/raft/src/a.rs", raft), 0);
         assert_eq!(check_one("kms-server/crates/state/src/a.rs", raft), 1);
         let store = "use object_store::path::Path;";
-        assert_eq!(check_one("libs/archive/src/reader/s3/mod.rs", store), 0);
+        assert_eq!(check_one("libs/s3/src/lib.rs", store), 0);
         assert_eq!(check_one("libs/archive/src/writer/mod.rs", store), 1);
     }
 }

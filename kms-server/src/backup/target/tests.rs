@@ -2,7 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use archive::testing::{Answers, S3Server};
+use s3::testing::{Answers, S3Server};
 
 use super::*;
 

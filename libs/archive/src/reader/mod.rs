@@ -26,8 +26,6 @@ mod opener;
 mod query;
 mod range;
 mod reorder;
-#[cfg(feature = "s3")]
-mod s3;
 mod scan;
 mod segment_reader;
 mod side_cars;

@@ -32,3 +32,15 @@ pub struct Part {
     /// How long the whole file is.
     pub file_bytes: u64,
 }
+
+#[cfg(feature = "s3")]
+impl Store for s3::S3Store {
+    fn names(&self, suffix: &str) -> io::Result<Vec<String>> {
+        self.names_ending_in(suffix)
+    }
+
+    fn read(&self, name: &str, range: Range<u64>) -> io::Result<Part> {
+        let (bytes, file_bytes) = self.read_range(name, range)?;
+        Ok(Part { bytes, file_bytes })
+    }
+}

@@ -21,7 +21,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// Information and worse from Ward, warnings from what it is made of.
 pub const FILTER: &str = "warn,ward=info,kms_server=info,kms_client=info,gateway_proxy=info,\
                           collector=info,web_console=info,archive=info,protocols=info,\
-                          common=info,net=info,sys=info";
+                          common=info,net=info,s3=info,sys=info";
 
 /// Never logged, whatever the filter is: it quotes what a caller sent.
 const QUOTING: &str = "tonic::transport::service::grpc_timeout=off";

@@ -5,10 +5,10 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 
 use protocols::protocol::Protocol;
+use s3::testing::{Answers, S3Server};
 
 use super::*;
 use crate::reader::S3Store;
-use crate::testing::{Answers, S3Server};
 use crate::writer::tests::fixture::message;
 
 /// The upload job with the server's prefix `core-1`.

@@ -221,10 +221,10 @@ fn listing(status: StatusCode, answer: String) -> Result<VersionListing> {
 fn versions(answer: &str, key: &str) -> Vec<Version> {
     let of = |tag, is_mark| {
         let found = elements(answer, tag).filter(move |it| text(it, "Key") == Some(key));
-        found.map(move |it| Version {
-            id: text(it, "VersionId").unwrap_or(NO_VERSION).to_owned(),
+        found.map(move |element| Version {
+            id: text(element, "VersionId").unwrap_or(NO_VERSION).to_owned(),
             is_mark,
-            is_newest: text(it, "IsLatest") == Some("true"),
+            is_newest: text(element, "IsLatest") == Some("true"),
         })
     };
     of("Version", false)

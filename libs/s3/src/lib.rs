@@ -1,10 +1,13 @@
-//! An archive in a store that speaks S3: Amazon's, or one of your own.
+//! Files in a store that speaks S3, Amazon's or one of your own: archives and backups.
 //!
 //! Its calls wait for the answer, as those of a disk do; requests run on a thread of the store's
 //! own, so that it can be used from within a runtime too.
+#![warn(missing_docs)]
 
 mod error;
 mod settings;
+#[cfg(feature = "testing")]
+pub mod testing;
 mod upload;
 mod versions;
 mod write;
@@ -30,8 +33,6 @@ use tokio::runtime::{Builder, Handle, Runtime};
 pub use upload::S3Upload;
 use versions::Bucket;
 pub use write::Trial;
-
-use super::store::{Part, Store};
 
 /// The file in an archive's folder that names the store of its older segments, in TOML; no secret
 /// is in it.
@@ -108,6 +109,46 @@ impl S3Store {
         let folders = listed.common_prefixes.iter().map(|key| (key, true));
         let named = |(key, is_folder): (&Key, bool)| Some((key.filename()?.to_owned(), is_folder));
         Ok(files.chain(folders).filter_map(named).collect())
+    }
+
+    /// The names directly below the prefix that end in `suffix`, in no order.
+    ///
+    /// # Errors
+    ///
+    /// The store does not answer.
+    pub fn names_ending_in(&self, suffix: &str) -> io::Result<Vec<String>> {
+        let (prefix, suffix) = (Key::from(self.prefix.as_str()), suffix.to_owned());
+        let of_prefix = format!("{prefix}/");
+        self.request("", |client| async move {
+            let named = client.list(Some(&prefix)).try_filter_map(|object| {
+                // What lies deeper is another archive's.
+                let name = object.location.as_ref().strip_prefix(&of_prefix);
+                let name = name.filter(|name| !name.contains('/') && name.ends_with(&suffix));
+                std::future::ready(Ok(name.map(str::to_owned)))
+            });
+            named.try_collect().await
+        })
+    }
+
+    /// Reads the bytes `range` of a file, fewer where it ends before. Returns them with the length
+    /// of the whole file.
+    ///
+    /// # Errors
+    ///
+    /// `NotFound` where there is no such file.
+    pub fn read_range(&self, name: &str, range: Range<u64>) -> io::Result<(Vec<u8>, u64)> {
+        let key = self.key(name);
+        self.request(name, |client| async move {
+            let range = Some(GetRange::Bounded(range));
+            let options = GetOptions {
+                range,
+                ..GetOptions::default()
+            };
+            let found = client.get_opts(&key, options).await?;
+            let file_bytes = found.meta.size;
+            let bytes = found.bytes().await?.into();
+            Ok((bytes, file_bytes))
+        })
     }
 
     /// The length of a file.
@@ -245,37 +286,6 @@ impl S3Store {
         self.connection
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Store for S3Store {
-    fn names(&self, suffix: &str) -> io::Result<Vec<String>> {
-        let (prefix, suffix) = (Key::from(self.prefix.as_str()), suffix.to_owned());
-        let of_prefix = format!("{prefix}/");
-        self.request("", |client| async move {
-            let named = client.list(Some(&prefix)).try_filter_map(|object| {
-                // What lies deeper is another archive's.
-                let name = object.location.as_ref().strip_prefix(&of_prefix);
-                let name = name.filter(|name| !name.contains('/') && name.ends_with(&suffix));
-                std::future::ready(Ok(name.map(str::to_owned)))
-            });
-            named.try_collect().await
-        })
-    }
-
-    fn read(&self, name: &str, range: Range<u64>) -> io::Result<Part> {
-        let key = self.key(name);
-        self.request(name, |client| async move {
-            let range = Some(GetRange::Bounded(range));
-            let options = GetOptions {
-                range,
-                ..GetOptions::default()
-            };
-            let found = client.get_opts(&key, options).await?;
-            let file_bytes = found.meta.size;
-            let bytes = found.bytes().await?.into();
-            Ok(Part { bytes, file_bytes })
-        })
     }
 }
 

@@ -11,7 +11,6 @@ use object_store::{ObjectStore, ObjectStoreExt, PutMode, PutMultipartOptions, Pu
 
 use super::S3Store;
 use super::versions::Removed;
-use crate::reader::store::Store;
 
 /// What is sent of a file at once, and held in memory: the least that a store takes as a part.
 pub(super) const PART_BYTES: u64 = 5 * 1024 * 1024;
@@ -179,15 +178,20 @@ impl S3Store {
             // One may be left of a try that was ended.
             hidden(self.remove(TRIAL))?;
             self.create(TRIAL, b"ward".to_vec())?;
-            self.read(TRIAL, 0..1)?;
-            self.names(TRIAL)?;
+            self.read_range(TRIAL, 0..1)?;
+            self.names_ending_in(TRIAL)?;
             let is_versioned = hidden(self.remove(TRIAL))?;
             Ok(Trial {
                 replaces: self.replaces()?,
                 keeps_versions: is_versioned,
             })
         };
-        tried().map_err(|error| crate::reader::location::unreadable(TRIAL.as_ref(), error))
+        // Every error of a request has a sentence of its own.
+        tried().map_err(|error: io::Error| {
+            error.downcast().unwrap_or_else(|error| {
+                Error::new(Reason::Storage, format!("cannot read {TRIAL}: {error}"))
+            })
+        })
     }
 
     /// Tries whether the store replaces a file that [`create`](Self::create) must not replace:

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use testkit::skip;
 
-use crate::reader::{S3Store, StoreSettings};
+use crate::{S3Store, StoreSettings};
 
 /// Its bucket. There are two more: with `-versions` behind the name one that has versions, and with
 /// `-locked` one that lets none of them be removed.
@@ -29,6 +29,7 @@ pub struct S3Server {
 /// What it does to requests.
 #[derive(Clone, Copy, Debug)]
 pub enum Answers {
+    /// It serves them.
     Well,
     /// It refuses all of them, as a store that is overloaded.
     Unavailable,
