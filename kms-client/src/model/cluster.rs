@@ -20,7 +20,8 @@ use super::{
 };
 
 /// What a node does in the cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum NodeRole {
     /// The elected node that puts all writes in order.
     Leader,
@@ -38,18 +39,13 @@ impl NodeRole {
     /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Leader => "leader",
-            Self::Follower => "follower",
-            Self::Learner => "learner",
-            Self::Candidate => "candidate",
-            Self::Unreachable => "unreachable",
-        }
+        self.into()
     }
 }
 
 /// A problem of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum NodeProblem {
     /// It did not answer the node that served the call.
     Unreachable,
@@ -79,19 +75,7 @@ impl NodeProblem {
     /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Unreachable => "unreachable",
-            Self::Silent => "silent",
-            Self::Behind => "behind",
-            Self::Sealed => "sealed",
-            Self::AuditUnavailable => "audit_unavailable",
-            Self::StorageFull => "storage_full",
-            Self::ClockBehind => "clock_behind",
-            Self::LogTorn => "log_torn",
-            Self::Stopping => "stopping",
-            Self::Leaving => "leaving",
-            Self::Other => "other",
-        }
+        self.into()
     }
 }
 

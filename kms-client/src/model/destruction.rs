@@ -8,8 +8,9 @@ use ward_proto::admin::v1 as admin;
 use super::{id_from_wire, malformed_answer, nodes_from_wire, time_from_wire};
 
 /// How far material is destroyed. Each stage includes those before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[non_exhaustive]
+#[strum(serialize_all = "snake_case")]
 pub enum DestructionStage {
     /// It is disabled; the destruction can be cancelled.
     Scheduled,
@@ -27,13 +28,7 @@ impl DestructionStage {
     /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Scheduled => "scheduled",
-            Self::MaterialDeleted => "material_deleted",
-            Self::TermRetired => "term_retired",
-            Self::LogPurged => "log_purged",
-            Self::BackupsExpired => "backups_expired",
-        }
+        self.into()
     }
 }
 

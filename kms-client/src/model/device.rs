@@ -156,7 +156,10 @@ fn inventory_from_wire(inventory: v1::Inventory) -> Inventory {
 }
 
 /// How far a device is contained.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case")]
 pub enum ContainLevel {
     /// The device is not contained.
     #[default]
@@ -175,13 +178,7 @@ impl ContainLevel {
     /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::None => "none",
-            Self::Observe => "observe",
-            Self::Restrict => "restrict",
-            Self::Isolate => "isolate",
-            Self::Revoke => "revoke",
-        }
+        self.into()
     }
 }
 

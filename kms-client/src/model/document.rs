@@ -72,7 +72,7 @@ pub struct Absence {
 }
 
 /// What a peer asks of the collector; an action of the policies.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[non_exhaustive]
 pub enum CollectorAction {
     /// To store a gateway's events.
@@ -87,10 +87,6 @@ impl CollectorAction {
     /// Returns the action's name in policies, such as `ReportEvents`.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::ReportEvents => "ReportEvents",
-            Self::ReadObservations => "ReadObservations",
-            Self::ImportObservations => "ImportObservations",
-        }
+        self.into()
     }
 }

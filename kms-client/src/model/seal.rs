@@ -8,8 +8,9 @@ use zeroize::Zeroizing;
 use super::{malformed_answer, nodes_from_wire, time_from_wire};
 
 /// Where a seal's secret is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[non_exhaustive]
+#[strum(serialize_all = "snake_case")]
 pub enum SealKind {
     /// In a file on each node.
     File,
@@ -25,12 +26,7 @@ impl SealKind {
     /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::File => "file",
-            Self::Shares => "shares",
-            Self::Pkcs11 => "pkcs11",
-            Self::Other => "other",
-        }
+        self.into()
     }
 }
 
@@ -98,8 +94,9 @@ pub struct ProvedSeal {
 }
 
 /// The step that a rotation of the key ring is at.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[non_exhaustive]
+#[strum(serialize_all = "snake_case")]
 pub enum RotationStage {
     /// Nodes fetch the erase key of the new term.
     Distributing,
@@ -115,12 +112,7 @@ impl RotationStage {
     /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Distributing => "distributing",
-            Self::Rewrapping => "rewrapping",
-            Self::Erasing => "erasing",
-            Self::Other => "other",
-        }
+        self.into()
     }
 }
 

@@ -7,8 +7,9 @@ use crate::error::Error;
 use crate::reason::Reason;
 
 /// What a document is about. Policies see it as `context.kind`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[non_exhaustive]
+#[strum(serialize_all = "snake_case")]
 pub enum DocumentKind {
     /// What all devices with one fingerprint are; named by the fingerprint.
     Class,
@@ -47,17 +48,7 @@ impl DocumentKind {
     /// Its name in requests and policies.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Class => "class",
-            Self::Device => "device",
-            Self::Absence => "absence",
-            Self::Mapping => "mapping",
-            Self::Report => "report",
-            Self::Collector => "collector",
-            Self::Decision => "decision",
-            Self::Patch => "patch",
-            Self::Clock => "clock",
-        }
+        self.into()
     }
 }
 

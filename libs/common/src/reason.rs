@@ -56,7 +56,8 @@ impl FromStr for IdentityRefusal {
 }
 
 /// Why something was refused or failed. Stable: names are added, never changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Reason {
     /// No such key.
     KeyNotFound,
@@ -215,57 +216,7 @@ impl Reason {
     /// The name in gRPC metadata and in JSON.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::KeyNotFound => "KEY_NOT_FOUND",
-            Self::KeyDisabled => "KEY_DISABLED",
-            Self::VersionDisabled => "VERSION_DISABLED",
-            Self::VersionTooOld => "VERSION_TOO_OLD",
-            Self::AliasNotFound => "ALIAS_NOT_FOUND",
-            Self::ImportInvalid => "IMPORT_INVALID",
-            Self::MaterialKnown => "MATERIAL_KNOWN",
-            Self::KeyUsage => "KEY_USAGE",
-            Self::NameTaken => "NAME_TAKEN",
-            Self::IdExists => "ID_EXISTS",
-            Self::DeviceNotFound => "DEVICE_NOT_FOUND",
-            Self::DeviceExists => "DEVICE_EXISTS",
-            Self::DeviceRevoked => "DEVICE_REVOKED",
-            Self::GatewayNotFound => "GATEWAY_NOT_FOUND",
-            Self::Conflict => "CONFLICT",
-            Self::InvalidArgument => "INVALID_ARGUMENT",
-            Self::OpenFailed => "OPEN_FAILED",
-            Self::VerifyFailed => "VERIFY_FAILED",
-            Self::Denied => "DENIED",
-            Self::ApprovalRequired => "APPROVAL_REQUIRED",
-            Self::ApprovalNotFound => "APPROVAL_NOT_FOUND",
-            Self::Unauthenticated => "UNAUTHENTICATED",
-            Self::CertificateExpired => "CERTIFICATE_EXPIRED",
-            Self::CertificateForeign => "CERTIFICATE_FOREIGN",
-            Self::TokenInvalid => "TOKEN_INVALID",
-            Self::Sealed => "SEALED",
-            Self::NotLeader => "NOT_LEADER",
-            Self::NoLeader => "NO_LEADER",
-            Self::NoQuorum => "NO_QUORUM",
-            Self::NotLinearizable => "NOT_LINEARIZABLE",
-            Self::EpochMoved => "EPOCH_MOVED",
-            Self::Overloaded => "OVERLOADED",
-            Self::Quota => "QUOTA",
-            Self::Deadline => "DEADLINE",
-            Self::Unavailable => "UNAVAILABLE",
-            Self::AuditUnavailable => "AUDIT_UNAVAILABLE",
-            Self::StorageFull => "STORAGE_FULL",
-            Self::VersionNewer => "VERSION_NEWER",
-            Self::ObjectNotFound => "OBJECT_NOT_FOUND",
-            Self::NodeNotFound => "NODE_NOT_FOUND",
-            Self::NodeRemoved => "NODE_REMOVED",
-            Self::QuorumAtRisk => "QUORUM_AT_RISK",
-            Self::CannotLead => "CANNOT_LEAD",
-            Self::Storage => "STORAGE",
-            Self::Locked => "LOCKED",
-            Self::PortInUse => "PORT_IN_USE",
-            Self::NotInitialised => "NOT_INITIALISED",
-            Self::AlreadyInitialised => "ALREADY_INITIALISED",
-            Self::Internal => "INTERNAL",
-        }
+        self.into()
     }
 
     /// Whether the same request may succeed at another node or a little later.

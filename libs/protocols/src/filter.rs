@@ -54,7 +54,8 @@ pub enum FilterDecision {
 }
 
 /// A rule of a route, named as in the settings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Rule {
     Hl7,
     CallingAe,
@@ -112,15 +113,7 @@ impl Rule {
     /// Its name in the settings.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Hl7 => "hl7",
-            Self::CallingAe => "calling_ae",
-            Self::CalledAe => "called_ae",
-            Self::SopClasses => "sop_classes",
-            Self::MqttPublish => "mqtt_publish",
-            Self::MqttSubscribe => "mqtt_subscribe",
-            Self::Http => "http",
-        }
+        self.into()
     }
 }
 

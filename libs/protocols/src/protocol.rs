@@ -6,7 +6,8 @@ use std::str::FromStr;
 /// The protocol a route is configured to carry. It decides how the archive cuts objects and what a
 /// route can have rules for. Bytes are never changed because of it, and only such rules hold them
 /// back.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Protocol {
     /// HL7 v2 messages in MLLP frames.
     Hl7,
@@ -48,15 +49,7 @@ impl Protocol {
 
     /// The protocol's name in configuration, frames and archives.
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Hl7 => "hl7",
-            Self::Dicom => "dicom",
-            Self::Mqtt => "mqtt",
-            Self::Astm => "astm",
-            Self::Http => "http",
-            Self::Tls => "tls",
-            Self::Tcp => "tcp",
-        }
+        self.into()
     }
 
     /// Whether a device with this protocol always waits for an answer, and so gets to know of a

@@ -4,7 +4,8 @@
 //! turn on. `FAILPOINTS="log-written=40*off->return"` ends the process the 41st time that it passes
 //! there.
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Point {
     /// Before a group of jobs goes to the log.
     LogUnwritten,
@@ -84,31 +85,7 @@ impl Point {
     /// Its name in `FAILPOINTS`.
     #[must_use]
     pub fn name(self) -> &'static str {
-        match self {
-            Self::LogUnwritten => "log-unwritten",
-            Self::LogWritten => "log-written",
-            Self::LogAcknowledged => "log-acknowledged",
-            Self::VoteAcknowledged => "vote-acknowledged",
-            Self::LogUncut => "log-uncut",
-            Self::LogCut => "log-cut",
-            Self::Unapplied => "unapplied",
-            Self::Indexed => "indexed",
-            Self::Stored => "stored",
-            Self::Published => "published",
-            Self::SnapshotBegun => "snapshot-begun",
-            Self::SnapshotWritten => "snapshot-written",
-            Self::SnapshotSynced => "snapshot-synced",
-            Self::SnapshotRenamed => "snapshot-renamed",
-            Self::SnapshotCurrent => "snapshot-current",
-            Self::SnapshotInstalled => "snapshot-installed",
-            Self::StoreRestarted => "store-restarted",
-            Self::GenerationsLeft => "generations-left",
-            Self::AuditUnwritten => "audit-unwritten",
-            Self::AuditUnsynced => "audit-unsynced",
-            Self::AuditSynced => "audit-synced",
-            Self::FileWritten => "file-written",
-            Self::FileRenamed => "file-renamed",
-        }
+        self.into()
     }
 }
 

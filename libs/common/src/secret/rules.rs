@@ -27,8 +27,9 @@ pub struct PasswordRules {
 }
 
 /// A class of ASCII characters. Nodes store it by position.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "snake_case")]
 pub enum CharacterClass {
     /// The lower-case letters `a` to `z`.
     Lower,
@@ -158,12 +159,7 @@ impl CharacterClass {
     /// Its name in commands and requests.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Lower => "lower",
-            Self::Upper => "upper",
-            Self::Digits => "digits",
-            Self::Symbols => "symbols",
-        }
+        self.into()
     }
 }
 

@@ -9,7 +9,8 @@ use common::error::Error;
 use common::reason::Reason;
 
 /// What a caller is to the cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Role {
     /// A member of the cluster.
     Node,
@@ -56,13 +57,7 @@ impl Role {
     /// The role in a SPIFFE id.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Node => "node",
-            Self::Gateway => "gateway",
-            Self::Device => "device",
-            Self::App => "app",
-            Self::Operator => "operator",
-        }
+        self.into()
     }
 }
 
