@@ -1,7 +1,8 @@
 //! The gRPC contract of Ward and its generated types; no logic.
 //!
 //! One file a service under `proto/`. Clients speak [`v1`], operators also [`admin::v1`], nodes
-//! among themselves [`peer::v1`]. No generated message has `Debug`: several carry secrets.
+//! among themselves [`peer::v1`]. None of their messages has `Debug` or `Serialize`: several carry
+//! secrets. The bodies of documents, [`documents::v1`], have both.
 
 mod assessment;
 mod routes;
@@ -28,6 +29,19 @@ pub mod admin {
     )]
     pub mod v1 {
         include!("../generated/ward.admin.v1.rs");
+    }
+}
+
+/// The bodies of documents, which are stored as JSON.
+pub mod documents {
+    #[allow(
+        missing_docs,
+        clippy::all,
+        clippy::restriction,
+        reason = "generated; the documentation stands in the .proto files"
+    )]
+    pub mod v1 {
+        include!("../generated/ward.documents.v1.rs");
     }
 }
 

@@ -3,7 +3,10 @@
 use std::error::Error;
 use std::path::Path;
 
+use protox::prost_reflect::DescriptorPool;
 use protox::prost_reflect::prost::Message;
+
+use crate::{json, typescript};
 
 const FILES: [&str; 6] = [
     "ward/collector/v1/events.proto",
@@ -14,15 +17,40 @@ const FILES: [&str; 6] = [
     "ward/collector/v1/feeds.proto",
 ];
 
+/// The messages that are printed as JSON, under the names of their fields. So are their parts.
+const AS_JSON: &[&str] = &[
+    "Event",
+    "Feed",
+    "Finding",
+    "FindingChange",
+    "FindingTotals",
+    "GetCollectorStatusResponse",
+    "Host",
+    "ImportSightingsResponse",
+    "ObservedCertificate",
+    "ObservedDevice",
+    "ObservedFact",
+    "StoredAdvisory",
+    "TrafficSeries",
+];
+
 pub(crate) fn generate(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
     let descriptors = protox::compile(FILES, [root])?;
     // For the test that compares it with the released contract.
     std::fs::write(out.join("descriptors.bin"), descriptors.encode_to_vec())?;
-    // The answers are printed as JSON under the names of their fields.
-    tonic_prost_build::configure()
+    let pool = DescriptorPool::from_file_descriptor_set(descriptors.clone())?;
+    let listed = AS_JSON.iter().map(|it| format!("ward.collector.v1.{it}"));
+    let messages = json::with_contents(&pool, listed)?;
+    json::refuse_secrets(&messages)?;
+    let declarations = typescript::namespace("collector", &messages)?;
+    std::fs::write(out.join("collector.d.ts"), declarations)?;
+    let mut builder = tonic_prost_build::configure()
         .out_dir(out)
-        .emit_rerun_if_changed(false)
-        .type_attribute(".", "#[derive(serde::Serialize)]")
-        .compile_fds(descriptors)?;
+        .emit_rerun_if_changed(false);
+    for message in messages {
+        let path = format!(".{}", message.full_name());
+        builder = builder.type_attribute(path, "#[derive(serde::Serialize)]");
+    }
+    builder.compile_fds(descriptors)?;
     Ok(())
 }

@@ -59,7 +59,7 @@ pub(crate) fn generate(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
         // Secrets pass through these messages; a derived Debug would print them.
         .skip_debug(["."])
         .compile_fds(descriptors)?;
-    Ok(())
+    crate::documents::generate(root, out)
 }
 
 /// The paths of all RPCs, as a Rust expression.

@@ -1,10 +1,14 @@
 //! Writes the folder `generated` of both gRPC contracts from their .proto files: `just generate`.
 //!
+//! The folders also get the TypeScript declarations of the messages that become JSON.
 //! The result is committed, so that no build compiles a protobuf compiler. A test checks that it is
 //! current.
 
 mod collector_contract;
+mod documents;
+mod json;
 mod kms_contract;
+mod typescript;
 
 use std::error::Error;
 use std::fs;

@@ -348,11 +348,11 @@ function events({ events: all, history }) {
 
 /**
  * @param {string} title
- * @param {WardEvent[] | undefined} all
+ * @param {collector.Event[] | undefined} all
  */
 function eventCard(title, all) {
   if (!all?.length) return card(title, "events brief", none(all ? "None." : "Not known."));
-  const list = (/** @type {WardEvent[]} */ some) =>
+  const list = (/** @type {collector.Event[]} */ some) =>
     h(
       "ul",
       {},

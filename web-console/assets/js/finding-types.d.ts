@@ -2,52 +2,13 @@
 
 type FindingState = "open" | "accepted" | "not_affected" | "resolved";
 
-interface Finding {
-  number: number;
-  rule: string;
-  title: string;
-  severity: string;
-  worst: string;
-  why: string;
-  remedy: string;
-  advisory: {
-    id: string;
-    title: string;
-    publisher: string;
-    url: string;
-    vulnerabilities: Vulnerability[];
-  } | null;
+interface Finding extends collector.Finding {
   state: FindingState;
-  open_devices: number;
-  accepted_devices: number;
-  open_life_support_devices: number;
-  since_ms: number;
-  accepted_until_ms: number;
-}
-
-interface Vulnerability {
-  id: string;
-  title: string;
-  cwe: string;
-  cvss: number | null;
-  cvss_vector: string;
-  epss: number | null;
-  known_exploited: boolean;
-}
-
-interface FindingTotals {
-  devices: number;
-  unmatched_devices: number;
-  missing_sources: string[];
-  stale_sources: string[];
-  open_findings: Record<string, number>;
-  ending_findings: number;
-  advisories: number;
 }
 
 interface FindingsData extends Rows<Finding> {
   status: Status;
-  totals: FindingTotals | null;
+  totals: collector.FindingTotals | null;
   rules: string[];
   ending: Rows<Finding>;
   warnings: string[];
@@ -55,27 +16,10 @@ interface FindingsData extends Rows<Finding> {
   failure: string | null;
 }
 
-interface Product {
-  vendor: string;
-  model: string;
-  version: string;
-}
+type Product = Pick<collector.Occurrence, "vendor" | "model" | "version">;
 
-interface Occurrence extends Product {
-  device_id: string;
-  criticality: string;
+interface Occurrence extends collector.Occurrence {
   state: FindingState;
-  why: string;
-  entry: string;
-  decision: {
-    outcome: string;
-    until_ms: number;
-    owner: string;
-    reason: string;
-    author: string;
-  } | null;
-  patch: { state: string; due: string; work_order: string; note: string } | null;
-  location: string;
   seen: string;
 }
 
@@ -103,35 +47,12 @@ interface FindingData {
   buttons: Buttons;
 }
 
-interface Advisory {
-  id: string;
-  title: string;
-  url: string;
-  updated_ms: number;
-  namespace: string;
-  withdrawn: boolean;
-  cvss: number | null;
-  known_exploited: boolean;
+interface Advisory extends collector.StoredAdvisory {
   findings: Rows<Finding>;
 }
 
-interface Feed {
-  name: string;
-  kind: string;
-  origin: string;
-  content: {
-    advisories: number;
-    newest_advisory_ms: number;
-    kev_ms: number | null;
-    epss_ms: number | null;
-  } | null;
-  last_success_ms: number;
-  error: string;
-  remarks: { file: string; message: string }[];
+interface Feed extends collector.Feed {
   all_remarks: number;
-  missing_files: number;
-  state: string;
-  state_reason: string;
 }
 
 interface AdvisoriesData extends Rows<Advisory> {

@@ -55,7 +55,7 @@ export function findingsPage(parameters, refresh) {
   };
 }
 
-/** @param {FindingTotals} totals */
+/** @param {collector.FindingTotals} totals */
 function openCounts({ open_findings: open }) {
   const counts = Object.entries(RATINGS).flatMap(([worst, [label, shape, tone]]) => {
     const value = open[worst];
@@ -83,7 +83,7 @@ function reminders({ rows, matching }) {
   return matching > 0 && note("info", title, lines, matching > rows.length && all);
 }
 
-/** @param {FindingTotals | null} totals */
+/** @param {collector.FindingTotals | null} totals */
 function coverage(totals) {
   if (totals?.advisories === 0) {
     const link = h("a", { href: "#/advisories" }, "add a feed");

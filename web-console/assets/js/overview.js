@@ -118,7 +118,7 @@ function attention({ attention: items, status, totals: counts, findings }) {
   return card("Needs attention", "attention", open, groups);
 }
 
-/** @param {FindingTotals} totals */
+/** @param {collector.FindingTotals} totals */
 function openFindings({ open_findings: open, ending_findings: ending }) {
   const all = Object.values(open).reduce((sum, it) => sum + it, 0);
   if (all + ending === 0) return null;

@@ -40,14 +40,15 @@ export const YEAR = {
 
 /**
  * @param {Period} period
- * @param {Point[]} all
+ * @param {collector.TrafficPoint[]} all
  * @param {number} nowMs
  */
 export function plot(period, all, nowMs) {
   const { stepMs, steps } = period;
   const startMs = (Math.floor(nowMs / stepMs) - steps + 1) * stepMs;
   const points = all.filter((point) => point.start_ms >= startMs && point.start_ms <= nowMs);
-  const volume = (/** @type {Point} */ point) => point.bytes_sent + point.bytes_received;
+  const volume = (/** @type {collector.TrafficPoint} */ point) =>
+    point.bytes_sent + point.bytes_received;
   const sum = (/** @type {"flows" | "bytes_sent" | "bytes_received"} */ field) =>
     points.reduce((total, point) => total + point[field], 0);
   const most = Math.max(0, ...points.map(volume));
@@ -86,7 +87,7 @@ export function plot(period, all, nowMs) {
   );
 }
 
-/** @param {Omit<Point, "start_ms">} point */
+/** @param {Omit<collector.TrafficPoint, "start_ms">} point */
 function describe({ bytes_sent: sent, bytes_received: received, flows }) {
   return `${bytes(sent)} sent, ${bytes(received)} received, ${count(flows, "new connection")}`;
 }

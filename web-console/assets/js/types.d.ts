@@ -1,5 +1,6 @@
 // The console's responses, as far as the page reads them. Times are milliseconds since 1970, and 0
-// for never. Not served: only the type check reads this file.
+// for never. Not served: only the type check reads this file. The namespaces `collector` and
+// `documents` are generated from the .proto files.
 
 type State =
   | "refused"
@@ -23,6 +24,7 @@ type Protection =
   | "all_but_last_metre"
   | "all_the_way"
   | "not_known";
+/** The fields that the page names. It shows further ones as device-fields.js lists them. */
 type Field =
   | "vendor"
   | "model"
@@ -30,10 +32,8 @@ type Field =
   | "serial"
   | "software_version"
   | "mac"
-  | "location"
   | "owner"
   | "criticality"
-  | "data_sensitivity"
   | "contact"
   | "asset_number";
 type Source = "none" | "declared" | "class" | "observed";
@@ -80,19 +80,13 @@ interface Row {
   talks_to: string;
   protection: Protection;
   declared: Record<Field, string>;
-  class: { name: string; vendor: string; criticality: string; kind: string } | null;
+  class: documents.Class | null;
   fingerprint_warning: string;
   identity_notes: string[];
-  observed: {
-    fingerprint: string;
-    mac: string;
-    same_hardware_as: string[];
-    last_archive_gap_ms: number;
-    certificate_ends_ms: number;
-  } | null;
+  observed: collector.ObservedDevice | null;
   observed_version: string;
   differences: Field[];
-  hosts: { mac: string; hostname: string; open_ports: string[]; sources: string[] }[];
+  hosts: collector.Host[];
   routes: { service: string; edge: string; listen: string; from: string[]; server: string }[];
   absences: { period_ms: { start: number; end: number }; reason: string }[];
   containment: { level: string; services: string[]; case_id: string; by: string } | null;
@@ -118,25 +112,13 @@ interface Peer {
   last_seen_ms: number;
   protection: Protection;
   refused: boolean;
-  conversation: {
-    id: ConversationId;
-    edge: string;
-    core: string;
-    server: string;
-    device_tls: string;
-    server_tls: string;
-    message_kinds: string[];
-    flows_24h: number;
-    bytes_24h: number;
-    answers: { accepted_ms: number; rejections: number; rejection: string } | null;
-  } | null;
+  conversation: Conversation | null;
 }
 
-interface ConversationId {
-  service: string;
-  protocol: string;
-  reverse: boolean;
+interface Conversation extends collector.Conversation {
+  id: collector.ConversationId;
 }
+
 type Counts = Record<
   "devices" | "refused" | "failing" | "silent" | "contained" | "new" | "unknown",
   number
@@ -184,7 +166,7 @@ interface Graph {
 }
 
 interface OverviewData {
-  findings: FindingTotals | null;
+  findings: collector.FindingTotals | null;
   status: Status;
   totals: Counts;
   protections: Partial<Record<Protection, number>>;
@@ -208,22 +190,8 @@ interface TableData extends Rows<DiagnosedRow> {
   filter_values: Record<string, string[]>;
 }
 
-interface WardEvent {
-  id: number;
-  time_ms: number;
-  kind: string;
-  gateway: string;
-  message: string;
-}
-interface Point {
-  start_ms: number;
-  flows: number;
-  bytes_sent: number;
-  bytes_received: number;
-}
-interface Series {
-  conversation: ConversationId;
-  points: Point[];
+interface Series extends collector.TrafficSeries {
+  conversation: collector.ConversationId;
 }
 
 interface DeviceData {
@@ -232,20 +200,11 @@ interface DeviceData {
   is_observed: boolean;
   row: Row;
   comparison: { field: Field; declared: string; observed: string; differs: boolean }[];
-  facts: {
-    name: string;
-    value: string;
-    source: string;
-    first_seen_ms: number;
-    last_seen_ms: number;
-  }[];
-  certificates: {
-    certificate: { usage: string; subject: string; sha256: string; not_after_ms: number };
-    source: string;
-  }[];
-  events: WardEvent[];
+  facts: collector.ObservedFact[];
+  certificates: (collector.ObservedCertificate & { certificate: collector.CertificateSeen })[];
+  events: collector.Event[];
   diagnosis: Diagnosis;
-  history: { hours: Series[]; days: Series[]; gaps: WardEvent[] } | null;
+  history: { hours: Series[]; days: Series[]; gaps: collector.Event[] } | null;
   pending: { gateway: string; remaining_ms: number }[] | null;
   orders: { time_ms: number; action: string; by: string; case: string }[] | null;
   warnings: string[];
