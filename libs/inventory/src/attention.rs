@@ -142,11 +142,11 @@ impl AttentionKind {
             Self::Plaintext => row.protection == Protection::Plaintext,
             Self::SameHardware => observed.is_some_and(|it| !it.same_hardware_as.is_empty()),
             Self::Contained => row.state == State::Contained,
-            Self::ArchiveGap => observed.is_some_and(|it| {
-                it.last_archive_gap_ms > now_ms.saturating_sub(ARCHIVE_GAP_WARNING_MS)
+            Self::ArchiveGap => observed.is_some_and(|device| {
+                device.last_archive_gap_ms > now_ms.saturating_sub(ARCHIVE_GAP_WARNING_MS)
             }),
-            Self::Certificate => observed.is_some_and(|it| {
-                (1..now_ms + CERTIFICATE_WARNING_MS).contains(&it.certificate_ends_ms)
+            Self::Certificate => observed.is_some_and(|device| {
+                (1..now_ms + CERTIFICATE_WARNING_MS).contains(&device.certificate_ends_ms)
             }),
             Self::PastWard => row.protection == Protection::PastWard,
             Self::Differs => !row.differences.is_empty(),

@@ -7,9 +7,9 @@
 use std::collections::BTreeMap;
 
 use collector_api::fact;
+use ward_proto::documents::v1::Class;
 
 use crate::declared::Stored;
-use crate::documents::Class;
 use crate::row::Row;
 
 /// A class that a device may have.

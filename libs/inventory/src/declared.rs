@@ -8,13 +8,13 @@ use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::{
     Absence, Absences, CollectorEndpoint, Device, Document, EntryStatus, GatewayCondition,
-    KeyState, Route, Service,
+    GatewayRole, KeyState, Route, Service,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use ward_proto::documents::v1::Class;
 
-use crate::documents::{Class, DeviceDocument};
-use crate::field::{Fields, standard_criticality};
+use crate::field::{DeviceDocument, Fields, standard_criticality};
 
 /// The cluster's half of a snapshot.
 #[derive(Debug, Clone, Default)]
@@ -55,21 +55,32 @@ pub struct Stored<T> {
 }
 
 /// A gateway as the cluster knows it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gateway {
     pub id: String,
-    /// `edge` or `core`.
-    pub role: &'static str,
+    pub role: GatewayRole,
     /// For how long it had been without a lease when the cluster was read, if it was.
     pub without_lease_ms: Option<u64>,
     /// What it does not do for its devices, such as `ARCHIVE_STALLED`.
     pub faults: Vec<String>,
     /// Its last report, with the details of `faults`.
-    #[serde(skip)]
     pub condition: GatewayCondition,
     /// If it lacks data keys: the devices whose keys are disabled, as far as that could be read.
-    #[serde(skip)]
     pub disabled_keys: BTreeSet<String>,
+}
+
+/// An edge of which nothing is known.
+impl Default for Gateway {
+    fn default() -> Self {
+        Self {
+            id: String::new(),
+            role: GatewayRole::Edge,
+            without_lease_ms: None,
+            faults: Vec::new(),
+            condition: GatewayCondition::default(),
+            disabled_keys: BTreeSet::new(),
+        }
+    }
 }
 
 impl Declared {
@@ -222,7 +233,7 @@ async fn gateways(client: &Client) -> Result<Vec<Gateway>, Error> {
         let condition = health.and_then(|it| it.condition.as_ref());
         let faults = condition.iter().flat_map(|it| &it.faults);
         Gateway {
-            role: gateway.role.as_str(),
+            role: gateway.role,
             without_lease_ms: without_lease.and_then(|it| it.as_millis().try_into().ok()),
             faults: faults.map(|fault| fault.reason.clone()).collect(),
             id: gateway.id,

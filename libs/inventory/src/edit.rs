@@ -10,11 +10,11 @@ use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::{Absence, Absences, Device};
 use serde::Serialize;
+use ward_proto::documents::v1::Class;
 
 use crate::class::first_written_ms;
 use crate::declared::{Stored, fields_of};
-use crate::documents::{Class, DeviceDocument};
-use crate::field::{Field, Fields, check_length};
+use crate::field::{DeviceDocument, Field, Fields, check_length, check_value};
 use crate::limits::{ABSENCES_MAX, ATTEMPTS_MAX, COLLECTOR_STATUS_WAIT};
 use crate::observed::{collector_client, within};
 use crate::row::Revisions;
@@ -60,7 +60,7 @@ pub async fn update_device(
 /// `INVALID_ARGUMENT` for a value over 256 bytes.
 pub fn check(changes: &Changes) -> Result<(), Error> {
     let mut changes = changes.iter();
-    changes.try_for_each(|(field, value)| check_length(field.as_str(), value))
+    changes.try_for_each(|(field, value)| check_value(*field, value))
 }
 
 async fn update_once(
@@ -74,7 +74,7 @@ async fn update_once(
         let message = "this identity may not read the inventory, so it cannot update it";
         return Err(Error::new(Reason::Denied, message));
     }
-    let document = if Field::IN_DOCUMENT.iter().any(|it| changes.contains_key(it)) {
+    let document = if changes.keys().any(|field| field.is_in_document()) {
         client.document(DocumentKind::Device, id).await?
     } else {
         None

@@ -3,14 +3,12 @@
 use collector_api::{refusal, v1};
 use kms_client::model::GatewayFault;
 use routes::NO_FIREWALL_RULES;
-use serde::Serialize;
 
 use crate::declared::Gateway;
 
 /// A gateway as the cluster and the collector know it.
-#[derive(Debug, Clone, Default, Serialize)]
+#[derive(Debug, Clone, Default)]
 pub struct GatewayRow {
-    #[serde(flatten)]
     pub gateway: Gateway,
     /// What the collector knows; `None` if it never reported.
     pub reporter: Option<v1::Reporter>,

@@ -12,7 +12,6 @@ mod declared;
 mod declared_mac;
 mod detail;
 mod diagnose;
-mod documents;
 pub mod edit;
 pub mod export;
 mod field;
@@ -38,8 +37,9 @@ pub use declared::{Declared, Gateway, NO_COLLECTOR, Stored};
 pub use declared_mac::match_declared_macs;
 pub use detail::Detail;
 pub use diagnose::{Cause, Diagnosis};
-pub use documents::{Class, DeviceDocument};
-pub use field::{Field, Fields, MOST_CRITICAL, criticality_rank};
+pub use field::{
+    DeviceDocument, FIELDS, Field, FieldSpec, Fields, MOST_CRITICAL, criticality_rank,
+};
 pub use gateway_row::GatewayRow;
 pub use impact::Impact;
 pub use observed::{Observed, collector_client};
@@ -47,3 +47,4 @@ pub use query::{Query, Sort};
 pub use refusals::Refusals;
 pub use row::{Compared, Peer, Protection, Revisions, Row, RowRoute, Source, State};
 pub use snapshot::Snapshot;
+pub use ward_proto::documents::v1::Class;

@@ -3,8 +3,8 @@
 use collector_api::v1;
 use kms_client::model::{Absence, Containment};
 use serde::{Deserialize, Serialize};
+use ward_proto::documents::v1::Class;
 
-use crate::documents::Class;
 use crate::field::{Field, Fields, criticality_rank, normal_mac};
 
 /// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
@@ -120,8 +120,21 @@ pub enum Source {
 }
 
 /// The state of a row, the most urgent first.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum State {
     /// A gateway refuses its connections.
     Refused,
@@ -134,6 +147,7 @@ pub enum State {
     /// A host that is not enrolled.
     Unknown,
     /// No gateway has carried a connection of it.
+    #[strum(serialize = "never seen")]
     NeverSeen,
     /// It has no recent traffic.
     Idle,
@@ -261,6 +275,10 @@ impl Row {
 
     /// The observed value of a field; empty for a field that cannot be observed.
     #[must_use]
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "a further field is not observed"
+    )]
     pub fn observed_value(&self, field: Field) -> &str {
         use collector_api::fact;
         let host = |value: fn(&v1::Host) -> &str| self.hosts.first().map_or("", value);
@@ -297,13 +315,7 @@ impl Row {
             ],
             Field::Mac => [seen(|it| &it.mac), host(|it| &it.mac), "", ""],
             Field::Serial => [of_images(|found| &found.serial), "", "", ""],
-            Field::Kind
-            | Field::Location
-            | Field::Owner
-            | Field::Criticality
-            | Field::DataSensitivity
-            | Field::Contact
-            | Field::AssetNumber => [""; 4],
+            _ => [""; 4],
         };
         let found = candidates.into_iter().find(|value| !value.is_empty());
         found.unwrap_or_default()
@@ -473,22 +485,7 @@ impl Source {
 impl State {
     #[must_use]
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Refused => "refused",
-            Self::Failing => "failing",
-            Self::Idle => "idle",
-            Self::Unconfirmed => "unconfirmed",
-            Self::Silent => "silent",
-            Self::Contained => "contained",
-            Self::Unknown => "unknown",
-            Self::NeverSeen => "never seen",
-            Self::New => "new",
-            Self::Absent => "absent",
-            Self::Active => "active",
-            Self::Enrolled => "enrolled",
-            Self::Revoked => "revoked",
-            Self::Retired => "retired",
-        }
+        self.into()
     }
 }
 

@@ -6,7 +6,7 @@ use collector_api::CollectorClient;
 use common::error::Error;
 use futures::channel::oneshot;
 use kms_client::Client;
-use serde::Serialize;
+use kms_client::model::GatewayRole;
 
 use crate::declared::Declared;
 use crate::diagnose::{Diagnoser, Diagnosis};
@@ -18,7 +18,7 @@ use crate::row::Row;
 
 /// Devices, unknown hosts and gateways. See also [`Snapshot::select`] and
 /// [`Snapshot::attention`].
-#[derive(Debug, Clone, Default, Serialize)]
+#[derive(Debug, Clone, Default)]
 pub struct Snapshot {
     /// The collector's clock, or else this machine's.
     pub now_ms: u64,
@@ -34,11 +34,8 @@ pub struct Snapshot {
     pub warnings: Vec<String>,
     /// How many observed devices the declared half lacks. If it grows, that half is out of date.
     pub unlisted: usize,
-    #[serde(skip)]
     pub lacks_routes: bool,
-    #[serde(skip)]
     pub is_outdated: bool,
-    #[serde(skip)]
     pub refusals: Refusals,
 }
 
@@ -194,11 +191,7 @@ fn gateways(declared: &Declared, observed: &Observed) -> Vec<GatewayRow> {
         if declared.gateways.is_empty() {
             let row = rows.entry(reporter.gateway.clone()).or_default();
             row.gateway.id.clone_from(&reporter.gateway);
-            row.gateway.role = if reporter.role == "core" {
-                "core"
-            } else {
-                "edge"
-            };
+            row.gateway.role = reporter.role.parse().unwrap_or(GatewayRole::Edge);
         }
         if let Some(row) = rows.get_mut(&reporter.gateway) {
             row.reporter = Some(reporter.clone());

@@ -31,7 +31,6 @@ impl Site {
         site.observed.now_ms = Some(NOW_MS);
         site.declared.gateways.push(Gateway {
             id: "edge-1".into(),
-            role: "edge",
             ..Gateway::default()
         });
         site.observed.status.reporters.push(v1::Reporter {

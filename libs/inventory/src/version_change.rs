@@ -4,6 +4,7 @@
 use std::cmp::Ordering;
 use std::net::Ipv4Addr;
 
+use common::error::Error;
 use spreadsheet::cell::{has_digit, is_digits};
 
 /// Whether a text can be a version: `2.12`, `VE11C` or `Rev B`, but not `n/a`, `latest` or `2.12?`.
@@ -19,7 +20,7 @@ pub fn is_version(text: &str) -> bool {
 /// # Errors
 ///
 /// How the two compare otherwise.
-pub fn check(before: &str, after: &str) -> Result<(), String> {
+pub fn check(before: &str, after: &str) -> Result<(), Error> {
     if !is_version(before) {
         return Ok(());
     }
@@ -28,9 +29,9 @@ pub fn check(before: &str, after: &str) -> Result<(), String> {
         Some(Ordering::Less) => "is older than",
         None => "cannot be compared with",
     };
-    Err(format!(
+    Err(Error::invalid(format!(
         "the version \"{after}\" {relation} the device's \"{before}\""
-    ))
+    )))
 }
 
 /// Refuses what only sorts like a version: a date, an address, a filler, or one with a remark.
@@ -39,7 +40,7 @@ pub fn check(before: &str, after: &str) -> Result<(), String> {
 /// # Errors
 ///
 /// What is unusual about it.
-pub fn check_form(before: &str, after: &str) -> Result<(), String> {
+pub fn check_form(before: &str, after: &str) -> Result<(), Error> {
     let (old, new) = (parts(before), parts(after));
     let is_remark = |part: &Part| match part {
         Part::Letters(run) => {
@@ -77,7 +78,7 @@ pub fn check_form(before: &str, after: &str) -> Result<(), String> {
     } else {
         return Ok(());
     };
-    Err(format!("the version \"{after}\" {problem}"))
+    Err(Error::invalid(format!("the version \"{after}\" {problem}")))
 }
 
 /// As in `2.5 2.3.1` and `2.4-2.6`.
@@ -170,7 +171,7 @@ mod tests {
             ("Rev B", "C"),
             ("latest", "1"),
         ] {
-            assert_eq!(check(earlier, later), Ok(()));
+            check(earlier, later).unwrap();
             assert!(check(later, earlier).is_err(), "{earlier}");
         }
         for text in ["n/a", "ok", "x", "see ticket 4711", "2.12?", "46024", "0"] {
@@ -196,7 +197,7 @@ mod tests {
             ("2019.1", "2026.2"),
             ("9.1.0.3", "10.0.0.1"),
         ] {
-            assert_eq!(check(before, after), Ok(()));
+            check(before, after).unwrap();
         }
     }
 }

@@ -1,12 +1,7 @@
 // The fields of dialogs.
 
+import { DEVICE_FIELDS } from "./device-fields.js";
 import { h } from "./dom.js";
-
-/** @type {Record<string, string[]>} */
-const SUGGESTIONS = {
-  criticality: ["life-support", "diagnostic", "administrative"],
-  data_sensitivity: ["patient-data", "none"],
-};
 
 /**
  * @param {import("./dom.js").Attributes} attributes
@@ -23,7 +18,7 @@ export function choice(attributes, ...label) {
  * @param {import("./dom.js").Attributes} more
  */
 export function textField(name, label, value, more = {}) {
-  const values = SUGGESTIONS[name];
+  const values = DEVICE_FIELDS.find((field) => field.name === name && field.values.length)?.values;
   const list = values && `${name}-values`;
   const input = h("input", { name, value, list, autocomplete: "off", ...more });
   const options =

@@ -1,6 +1,7 @@
 // The words, icons and links that all pages share. A state always has a word and a shape, never
 // only a colour.
 
+import { DEVICE_FIELDS } from "./device-fields.js";
 import { h, svg } from "./dom.js";
 import { dateTime, duration, sentence } from "./format.js";
 
@@ -73,21 +74,9 @@ export const ATTENTION = {
   unnamed: ["Not named yet", "info", "plain"],
 };
 
-/** @type {Record<Field, string>} */
-export const FIELDS = {
-  vendor: "Vendor",
-  model: "Model",
-  kind: "Kind",
-  serial: "Serial number",
-  asset_number: "Asset number",
-  software_version: "Software version",
-  mac: "MAC address",
-  location: "Location",
-  owner: "Owner",
-  contact: "Clinical contact",
-  criticality: "Criticality",
-  data_sensitivity: "Kind of data",
-};
+export const FIELDS = /** @type {Record<Field, string>} */ (
+  Object.fromEntries(DEVICE_FIELDS.map(({ name, label }) => [name, label]))
+);
 
 /**
  * `Object.entries` with the type of the keys.

@@ -37,10 +37,12 @@ pub(super) async fn table(
     record_view(state, session, None).await?;
     let (current, listed) = (state.cache.get()?, state.cache.findings.get());
     let (all, now_ms) = (&listed.response.findings, listed.response.now_ms);
-    let [filter, rule, search] = ["state", "rule", "search"].map(|it| request.parameter(it));
-    let search = search.to_lowercase();
-    let is_selected = |it: &&Finding| {
-        has_state(it, &filter, now_ms) && (rule.is_empty() || it.rule == rule) && has(it, &search)
+    let (filter, rule) = (request.parameter("state"), request.parameter("rule"));
+    let search = request.parameter("search").to_lowercase();
+    let is_selected = |finding: &&Finding| {
+        has_state(finding, &filter, now_ms)
+            && (rule.is_empty() || finding.rule == rule)
+            && has(finding, &search)
     };
     let selected: Vec<_> = all.iter().filter(is_selected).collect();
     let mut ending: Vec<_> = all.iter().filter(|it| is_ending(it, now_ms)).collect();

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use inventory::limits::PEER_CURRENT_MS;
 use inventory::{Peer, Protection, Row, Snapshot, State};
+use kms_client::model::GatewayRole;
 use serde::Serialize;
 
 use super::counts::{Counts, area, is_in_use};
@@ -133,20 +134,20 @@ impl Graph {
         let has_fault = |key: Key<'_>| {
             let found = snapshot.gateway(key.1);
             let found = found.filter(|it| gateway_key(&it.gateway) == key);
-            found.is_some_and(|it| {
-                it.gateway.without_lease_ms.is_some()
-                    || !it.gateway.faults.is_empty()
-                    || (it.reporter.is_some() && !it.is_reporting())
+            found.is_some_and(|row| {
+                row.gateway.without_lease_ms.is_some()
+                    || !row.gateway.faults.is_empty()
+                    || (row.reporter.is_some() && !row.is_reporting())
             })
         };
         let mut keys: Vec<_> = weights.into_iter().collect();
-        keys.sort_by_cached_key(|(key, it)| {
+        keys.sort_by_cached_key(|(key, counts)| {
             let urgent = if key.0 == Kind::Area {
-                it.refused + it.failing + it.silent
+                counts.refused + counts.failing + counts.silent
             } else {
                 0
             };
-            (key.0, Reverse((has_fault(*key), urgent, it.devices)))
+            (key.0, Reverse((has_fault(*key), urgent, counts.devices)))
         });
         let mut indexes = HashMap::new();
         for group in keys.chunk_by(|(a, _), (b, _)| a.0 == b.0) {
@@ -192,8 +193,10 @@ impl Node {
 }
 
 fn gateway_key(gateway: &inventory::Gateway) -> Key<'_> {
-    let is_core = gateway.role == "core";
-    (if is_core { Kind::Core } else { Kind::Edge }, &gateway.id)
+    match gateway.role {
+        GatewayRole::Edge => (Kind::Edge, &gateway.id),
+        GatewayRole::Core => (Kind::Core, &gateway.id),
+    }
 }
 
 fn source(row: &Row, is_small: bool) -> Key<'_> {

@@ -1,5 +1,8 @@
 //! The files of the page, compiled into the program.
 
+use inventory::FIELDS;
+use serde_json::{Value, json};
+
 use crate::exchange::{self, Response};
 
 pub(super) fn find(path: &str) -> Option<Response> {
@@ -7,14 +10,26 @@ pub(super) fn find(path: &str) -> Option<Response> {
     if path == "/" || path == "/callback" {
         return Some(exchange::content("text/html; charset=utf-8", INDEX));
     }
+    if path == "/js/device-fields.js" {
+        return Some(exchange::content(JAVASCRIPT, device_fields()));
+    }
     let (_, text) = FILES.iter().find(|(name, _)| *name == path)?;
     let content_type = match path.rsplit('.').next() {
-        Some("js") => "text/javascript; charset=utf-8",
+        Some("js") => JAVASCRIPT,
         Some("css") => "text/css; charset=utf-8",
         _ => "image/svg+xml",
     };
     Some(exchange::content(content_type, *text))
 }
+
+/// The table of a device's fields, as the module that `device-fields.d.ts` declares.
+fn device_fields() -> String {
+    let rows = FIELDS.iter();
+    let rows = rows.map(|row| json!({"name": row.field, "label": row.label, "values": row.values}));
+    format!("export const DEVICE_FIELDS = {};\n", Value::from_iter(rows))
+}
+
+const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 
 const INDEX: &str = include_str!("../../assets/index.html");
 

@@ -52,8 +52,9 @@ fn read(certificate: &Path, key: &Path) -> Result<Arc<ServerConfig>, Error> {
     );
     let config = ServerConfig::builder_with_provider(net::crypto_provider::provider())
         .with_safe_default_protocol_versions()
-        .and_then(|it| {
-            it.with_no_client_auth()
+        .and_then(|builder| {
+            builder
+                .with_no_client_auth()
                 .with_single_cert(chain, private_key)
         });
     let mut config = config.map_err(|error| {

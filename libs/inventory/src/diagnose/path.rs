@@ -42,7 +42,7 @@ impl Path<'_> {
     /// A core that fails stops nothing while another one can carry the traffic.
     fn failure_of_all_cores(&self) -> Option<Diagnosis> {
         let gateways = self.gateways.iter();
-        let cores = gateways.filter(|row| row.gateway.role == GatewayRole::Core.as_str());
+        let cores = gateways.filter(|row| row.gateway.role == GatewayRole::Core);
         let outages: Option<Vec<_>> = cores.map(|core| Some((core.outage()?.0, core))).collect();
         let (_, last) = outages?.into_iter().min_by_key(|(lasts_ms, _)| *lasts_ms)?;
         self.failure(last)

@@ -80,9 +80,9 @@ fn at_core<'a>(row: &Row, event: &v1::Event, events: &'a [v1::Event]) -> Option<
     let refused = event.refused.as_ref()?;
     let is_the_same = |other: &&v1::Event| {
         let is_near = other.time_ms.abs_diff(event.time_ms) < SAME_REFUSAL_MS;
-        let is_alike = other.refused.as_ref().is_some_and(|it| {
-            let is_source = it.reason == refusal::SERVICE_SOURCE_NOT_PERMITTED;
-            it.service == refused.service && (it.reason == refused.reason || is_source)
+        let is_alike = other.refused.as_ref().is_some_and(|core| {
+            let is_source = core.reason == refusal::SERVICE_SOURCE_NOT_PERMITTED;
+            core.service == refused.service && (core.reason == refused.reason || is_source)
         });
         other.gateway != row.gateway && is_near && is_alike
     };
@@ -100,13 +100,15 @@ fn lead(row: &Row, event: &v1::Event, events: &[v1::Event], now_ms: u64) -> Opti
     } else {
         peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0)
     };
-    let others = events.iter().filter(|it| {
-        let is_alike = it.gateway == event.gateway && it.device_id == event.device_id;
-        is_alike && it.id != event.id && it.time_ms > through_ms
+    let others = events.iter().filter(|other| {
+        let is_alike = other.gateway == event.gateway && other.device_id == event.device_id;
+        is_alike && other.id != event.id && other.time_ms > through_ms
     });
     let others = others.filter_map(|it| Some((it, it.refused.as_ref()?)));
-    let others = others.filter(|(_, it)| {
-        it.reason == refused.reason && it.source == refused.source && it.service == refused.service
+    let others = others.filter(|(_, other)| {
+        other.reason == refused.reason
+            && other.source == refused.source
+            && other.service == refused.service
     });
     let (mut count, mut first_ms) = (0_u64, event.time_ms);
     for (event, refused) in others.chain([(event, refused)]) {

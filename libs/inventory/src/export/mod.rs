@@ -36,15 +36,20 @@ pub const DERIVED_COLUMNS: [&str; 19] = [
 /// CSV with the declared fields under their names, and what was observed in columns of its own.
 #[must_use]
 pub fn csv(rows: &[&Row]) -> String {
-    // Released columns keep their positions, so the kind comes last.
-    let [fields @ .., kind] = Field::ALL;
-    let declared = ["device"].into_iter().chain(fields.map(Field::as_str));
-    let header = declared.chain(DERIVED_COLUMNS).chain([kind.as_str()]);
-    let header = header.map(str::to_owned).collect();
+    // Released columns keep their positions, so the kind and all later fields come last.
+    let (first, last) = Field::ALL.split_at(Field::Kind as usize);
+    let mut header = vec!["device"];
+    header.extend(first.iter().map(|field| field.as_str()));
+    header.extend(DERIVED_COLUMNS);
+    header.extend(last.iter().map(|field| field.as_str()));
+    let header = header.into_iter().map(str::to_owned).collect();
     let rows = rows.iter().map(|row| {
-        let declared = |field| row.declared.get(field).to_owned();
-        let cells = [row.id.clone()].into_iter().chain(fields.map(declared));
-        cells.chain(derived(row)).chain([declared(kind)]).collect()
+        let declared = |field: &Field| row.declared.get(*field).to_owned();
+        let mut cells = vec![row.id.clone()];
+        cells.extend(first.iter().map(declared));
+        cells.extend(derived(row));
+        cells.extend(last.iter().map(declared));
+        cells
     });
     table([header].into_iter().chain(rows))
 }
@@ -80,15 +85,15 @@ fn derived(row: &Row) -> [String; DERIVED_COLUMNS.len()] {
 /// Vendor and model as people declared them, of the device or of its class; each may be empty.
 fn declared_make(row: &Row) -> [&str; 2] {
     let class = row.class.as_ref();
-    let of_class = class.map_or(["", ""], |class| [&*class.vendor, &class.name]);
-    let own = [Field::Vendor, Field::Model].map(|field| row.declared.get(field));
-    [0, 1].map(|at| {
-        if own[at].is_empty() {
-            of_class[at]
-        } else {
-            own[at]
-        }
-    })
+    let mut vendor = row.declared.get(Field::Vendor);
+    let mut model = row.declared.get(Field::Model);
+    if vendor.is_empty() {
+        vendor = class.map_or("", |class| &class.vendor);
+    }
+    if model.is_empty() {
+        model = class.map_or("", |class| &class.name);
+    }
+    [vendor, model]
 }
 
 /// RFC 3339 in UTC, to the second; empty for never.

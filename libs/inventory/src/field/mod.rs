@@ -1,16 +1,17 @@
 //! The fields that people declare of a device.
 
+mod document;
+mod table;
+
 pub(crate) use collector_api::fact::normal_mac;
 use common::error::Error;
-use common::reason::Reason;
 use kms_client::model::Inventory;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
+use serde_json::{Map, Value};
 
-use crate::documents::DeviceDocument;
+pub use self::document::DeviceDocument;
+pub use self::table::{FIELDS, Field, FieldSpec, MOST_CRITICAL};
 use crate::limits::FIELD_BYTES_MAX;
-
-/// The criticality of a device whose failure endangers a life.
-pub const MOST_CRITICAL: &str = "life-support";
 
 /// Ward's name for a criticality that people spell otherwise, such as `Life Support`.
 pub(crate) fn standard_criticality(typed: &str) -> &str {
@@ -35,97 +36,43 @@ pub fn criticality_rank(criticality: &str) -> u64 {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Field {
-    Vendor,
-    Model,
-    Serial,
-    /// As the vendor writes it.
-    SoftwareVersion,
-    Mac,
-    Location,
-    /// The department or person that answers for it.
-    Owner,
-    /// `life-support`, `diagnostic` or `administrative`.
-    Criticality,
-    /// `patient-data` or `none`.
-    DataSensitivity,
-    /// Whom to call before it is contained.
-    Contact,
-    /// Its number in the maintenance system.
-    AssetNumber,
-    /// What kind of device it is, such as `monitor`, `pump` or `ventilator`.
-    Kind,
-}
-
-impl Field {
-    pub const ALL: [Self; 12] = [
-        Self::Vendor,
-        Self::Model,
-        Self::Serial,
-        Self::SoftwareVersion,
-        Self::Mac,
-        Self::Location,
-        Self::Owner,
-        Self::Criticality,
-        Self::DataSensitivity,
-        Self::Contact,
-        Self::AssetNumber,
-        Self::Kind,
-    ];
-
-    /// Those that are in the device's document.
-    pub const IN_DOCUMENT: [Self; 3] = [Self::Contact, Self::AssetNumber, Self::Kind];
-
-    /// Its name in JSON and CSV.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Vendor => "vendor",
-            Self::Model => "model",
-            Self::Serial => "serial",
-            Self::SoftwareVersion => "software_version",
-            Self::Mac => "mac",
-            Self::Location => "location",
-            Self::Owner => "owner",
-            Self::Criticality => "criticality",
-            Self::DataSensitivity => "data_sensitivity",
-            Self::Contact => "contact",
-            Self::AssetNumber => "asset_number",
-            Self::Kind => "kind",
-        }
-    }
-}
-
 /// All declared fields of a device; each may be empty. See [`Field`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Fields([String; Field::ALL.len()]);
+pub struct Fields {
+    values: [String; Field::ALL.len()],
+    /// As in [`DeviceDocument`].
+    unknown: Map<String, Value>,
+}
 
 impl Fields {
     /// The fields of the cluster's inventory and of the device's document.
     #[must_use]
     pub fn new(inventory: Inventory, document: DeviceDocument) -> Self {
-        Self([
-            inventory.vendor,
-            inventory.model,
-            inventory.serial,
-            inventory.software_version,
-            inventory.mac,
-            inventory.location,
-            inventory.owner,
-            inventory.criticality,
-            inventory.data_sensitivity,
-            document.contact,
-            document.asset_number,
-            document.kind,
-        ])
+        let of_inventory = [
+            (Field::Vendor, inventory.vendor),
+            (Field::Model, inventory.model),
+            (Field::Serial, inventory.serial),
+            (Field::SoftwareVersion, inventory.software_version),
+            (Field::Mac, inventory.mac),
+            (Field::Location, inventory.location),
+            (Field::Owner, inventory.owner),
+            (Field::Criticality, inventory.criticality),
+            (Field::DataSensitivity, inventory.data_sensitivity),
+        ];
+        let mut fields = Self {
+            unknown: document.unknown,
+            ..Self::default()
+        };
+        for (field, value) in of_inventory.into_iter().chain(document.fields) {
+            fields.values[field as usize] = value;
+        }
+        fields
     }
 
     /// The value of a field.
     #[must_use]
     pub fn get(&self, field: Field) -> &str {
-        &self.0[field as usize]
+        &self.values[field as usize]
     }
 
     /// Replaces the value of a field; a criticality gets Ward's spelling.
@@ -134,7 +81,7 @@ impl Fields {
         if field == Field::Criticality {
             value = standard_criticality(&value).to_owned();
         }
-        self.0[field as usize] = value;
+        self.values[field as usize] = value;
     }
 
     /// The part that the cluster keeps with the device.
@@ -157,11 +104,12 @@ impl Fields {
     /// The part that is a document, for the device that was enrolled at this time.
     #[must_use]
     pub fn document(&self, enrolled_ms: u64) -> DeviceDocument {
+        let stored = Field::ALL.into_iter().filter(|it| it.is_in_document());
+        let fields = stored.map(|field| (field, self.get(field).to_owned()));
         DeviceDocument {
             enrolled_ms,
-            contact: self.get(Field::Contact).to_owned(),
-            asset_number: self.get(Field::AssetNumber).to_owned(),
-            kind: self.get(Field::Kind).to_owned(),
+            fields: fields.collect(),
+            unknown: self.unknown.clone(),
         }
     }
 }
@@ -173,11 +121,60 @@ impl Serialize for Fields {
     }
 }
 
+/// Refuses a value that cannot be stored in this field.
+pub(crate) fn check_value(field: Field, value: &str) -> Result<(), Error> {
+    check_bytes(field.as_str(), value, field.spec().bytes_max)
+}
+
 /// Refuses a text that is too long to be stored under this name.
 pub(crate) fn check_length(name: &str, value: &str) -> Result<(), Error> {
-    if value.len() <= FIELD_BYTES_MAX {
+    check_bytes(name, value, FIELD_BYTES_MAX)
+}
+
+fn check_bytes(name: &str, value: &str, bytes_max: usize) -> Result<(), Error> {
+    if value.len() <= bytes_max {
         return Ok(());
     }
-    let message = format!("{name} has more than {FIELD_BYTES_MAX} bytes; shorten it");
-    Err(Error::new(Reason::InvalidArgument, message))
+    let message = format!("{name} has more than {bytes_max} bytes; shorten it");
+    Err(Error::invalid(message))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(body: &str) -> serde_json::Result<Fields> {
+        let document = serde_json::from_str(body)?;
+        Ok(Fields::new(Inventory::default(), document))
+    }
+
+    #[test]
+    fn every_field_is_stored() {
+        let mut fields = Fields::default();
+        for field in Field::ALL {
+            fields.set(field, field.as_str());
+        }
+        let body = serde_json::to_string(&fields.document(7)).unwrap();
+        let released =
+            r#"{"enrolled_ms":7,"contact":"contact","asset_number":"asset_number","kind":"kind""#;
+        assert!(body.starts_with(released), "{body}");
+        let document = serde_json::from_str(&body).unwrap();
+        assert_eq!(Fields::new(fields.inventory(), document), fields);
+    }
+
+    #[test]
+    fn an_edit_keeps_the_fields_of_later_versions() {
+        let mut fields = read(r#"{"contact":"4711","later":[1]}"#).unwrap();
+        fields.set(Field::Kind, "pump");
+        let body = serde_json::to_value(fields.document(7)).unwrap();
+        assert_eq!(body["later"][0], 1);
+        assert_eq!([&body["contact"], &body["kind"]], ["4711", "pump"]);
+    }
+
+    #[test]
+    fn a_document_replaces_nothing_of_the_inventory_and_has_only_texts() {
+        let fields = read(r#"{"criticality":"administrative"}"#).unwrap();
+        assert_eq!(fields.get(Field::Criticality), "");
+        assert!(read(r#"{"contact":4711}"#).is_err());
+    }
 }

@@ -6,13 +6,12 @@ use std::str::FromStr;
 
 use common::document::DocumentKind;
 use common::error::Error;
-use common::reason::Reason;
 use kms_client::Client;
 use ring::digest::{SHA256, digest};
-use serde::{Deserialize, Serialize};
 use spreadsheet::{Row, Sheet};
+use ward_proto::documents::v1::ColumnMapping;
 
-use super::names::{self, DEVICE, NAMES, PHONE, SUBLOCATION, normal, rank};
+use super::names::{self, DEVICE, PHONE, SUBLOCATION, normal, rank};
 use crate::declared::Stored;
 use crate::edit::put;
 use crate::field::Field;
@@ -37,13 +36,7 @@ pub struct Mapping {
 
 /// The mappings that the cluster keeps.
 #[derive(Debug, Clone, Default)]
-pub struct StoredMappings(BTreeMap<String, Stored<Body>>);
-
-/// A document of the kind `mapping`: the name of each column's target.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-struct Body {
-    columns: BTreeMap<String, String>,
-}
+pub struct StoredMappings(BTreeMap<String, Stored<ColumnMapping>>);
 
 impl Mapping {
     /// Proposes a mapping from the names of the columns. Empty names become `column 3` and so on.
@@ -55,7 +48,9 @@ impl Mapping {
         let named = header.iter().rposition(|name| !name.is_empty());
         let header = &header[..named.map_or(0, |last| last + 1)];
         if header.len() > COLUMNS_MAX {
-            return Err(invalid(format!("it has more than {COLUMNS_MAX} columns")));
+            return Err(Error::invalid(format!(
+                "it has more than {COLUMNS_MAX} columns"
+            )));
         }
         let mut mapping = Self {
             columns: Vec::new(),
@@ -70,8 +65,8 @@ impl Mapping {
             };
             mapping.columns.push((name, Target::Ignored));
         }
-        for (field, names) in NAMES {
-            mapping.propose_best(names, Target::Field(field));
+        for field in Field::ALL {
+            mapping.propose_best(field.spec().column_names, Target::Field(field));
         }
         mapping.propose_best(SUBLOCATION, Target::Field(Field::Location));
         mapping.propose_best(PHONE, Target::Field(Field::Contact));
@@ -146,7 +141,7 @@ impl Mapping {
         let Some(at) = self.position(column) else {
             let names: Vec<_> = self.columns.iter().map(|(name, _)| &**name).collect();
             let names = names.join(", ");
-            return Err(invalid(format!(
+            return Err(Error::invalid(format!(
                 "no column is called {column}; there are {names}"
             )));
         };
@@ -169,7 +164,7 @@ impl Mapping {
         if self.has(Target::Device) || keys.iter().any(|key| self.has(*key)) {
             return Ok(());
         }
-        Err(invalid(
+        Err(Error::invalid(
             "no column says which device a row is; name one with --map 'COLUMN=asset_number', or \
              as device, serial or mac",
         ))
@@ -200,7 +195,7 @@ impl Mapping {
                 if Self::is_same_column(name, sheet.header.cell(second))
                     && sheet.rows.iter().any(differs)
                 {
-                    return Err(invalid(format!(
+                    return Err(Error::invalid(format!(
                         "two columns are called {name}, and their values differ: choose with \
                          --map '{name}={target}' or --map '{other}={target}'; if two tables are \
                          side by side, move one below the other"
@@ -223,10 +218,10 @@ impl Mapping {
         hex::encode(&digest(&SHA256, names.join("\n").as_bytes()).as_ref()[..8])
     }
 
-    fn body(&self) -> Body {
+    fn body(&self) -> ColumnMapping {
         let columns = self.columns.iter();
         let columns = columns.map(|(name, target)| (normal(name), target.to_string()));
-        Body {
+        ColumnMapping {
             columns: columns.collect(),
         }
     }
@@ -262,7 +257,7 @@ impl StoredMappings {
     /// Replaces a proposal by the mapping that is kept for its header, and returns whether there
     /// is one. Otherwise it takes what applies of the one that shares most of its columns.
     pub fn restore(&self, mapping: &mut Mapping) -> bool {
-        let shared = |stored: &&Stored<Body>| {
+        let shared = |stored: &&Stored<ColumnMapping>| {
             let columns = stored.value.columns.keys();
             columns.filter(|it| mapping.position(it).is_some()).count()
         };
@@ -325,14 +320,10 @@ impl FromStr for Target {
             .find(|it| normal(&it.to_string()) == normal(name));
         found.copied().ok_or_else(|| {
             let names: Vec<_> = all.iter().map(Self::to_string).collect();
-            invalid(format!(
+            Error::invalid(format!(
                 "{text} is not a field; use one of {}",
                 names.join(", ")
             ))
         })
     }
-}
-
-fn invalid(message: impl Into<String>) -> Error {
-    Error::new(Reason::InvalidArgument, message)
 }

@@ -14,7 +14,7 @@ mod write;
 pub use list::{DeviceList, implied_field};
 pub use mapping::{Mapping, StoredMappings, Target};
 pub use names::is_known_column;
-pub use plan::{Change, Outcome, Plan, PlannedRow};
+pub use plan::{Change, MatchedBy, Outcome, Plan, PlannedRow};
 pub use record::{Record, key_text};
 pub use replacement::Overwrite;
 pub use status::{disposal, is_status_column};

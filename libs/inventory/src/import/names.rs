@@ -1,14 +1,14 @@
 //! What other programs call the columns of a device list.
 
 use crate::export::DERIVED_COLUMNS;
-use crate::field::Field;
+use crate::field::FIELDS;
 use crate::search::folded;
 
 /// Whether a cell looks like the name of a column of a device list.
 #[must_use]
 pub fn is_known_column(cell: &str) -> bool {
     let name = normal(cell);
-    let all = NAMES.iter().map(|(_, names)| *names);
+    let all = FIELDS.iter().map(|row| row.column_names);
     let mut all = all.chain([DEVICE, SUBLOCATION, PHONE, OTHER]);
     all.any(|names| rank(names, &name).is_some())
 }
@@ -85,74 +85,6 @@ const OTHER_TIMES: &str = "target soll ziel planned plan geplant new neu old alt
     latest required recommended replacement successor nachfolger";
 const PRESENT: &str = "ist current currently installed actual running active aktuell installiert \
     main sw fw software firmware device text optional if known any applicable";
-
-/// The names of each field, the best first.
-pub(super) const NAMES: [(Field, &str); 12] = [
-    (
-        Field::Vendor,
-        // Beside a manufacturer, the vendor is the dealer.
-        "manufacturer hersteller make mfr mfg mfgr manuf oem manufacturer* mfr* mfg* oem* \
-         manufacturedby hersteller* brand fabrikat maker fabricant fabricant* fabricante \
-         produttore fabrikant producent vendor vendor*",
-    ),
-    (
-        Field::Model,
-        // Beside a model, the type is the kind of device.
-        "model modell modelname model# model* modell* modèle modèle* modelo modello typmodell \
-         modelltyp modeltype typemodel devicetype geraetetyp typ type typbezeichnung product \
-         productname produkt",
-    ),
-    (
-        Field::Serial,
-        "serial serial# serien# sn snr ser# fabrik# fabrikations# herstellerserien# \
-         numérodesérie ndesérie númerodeserie numerodiserie serienummer",
-    ),
-    (
-        Field::SoftwareVersion,
-        "software@ sw@ firmware@ fw@ softwarefirmware@ swfw@ softwarefirmware firmware software sw \
-         fw version",
-    ),
-    (
-        Field::Mac,
-        "mac macaddress macadresse macaddr primarymac primarymacaddress hardwareaddress \
-         physicaladdress ethernetaddress",
-    ),
-    (
-        Field::Location,
-        "location lokation standort currentlocation location* aufstellort aufstellungsort \
-         einsatzort station ward ort place area bereich lieu ubicación",
-    ),
-    (
-        Field::Owner,
-        "owner department abteilung dept owningdepartment ownerdepartment fachabteilung betreiber \
-         eigentuemer tenant mandant costcenter costcentre kostenstelle",
-    ),
-    (
-        Field::Criticality,
-        "criticality kritikalitaet criticalitylevel risklevel riskcategory risk risiko",
-    ),
-    (
-        Field::DataSensitivity,
-        "datasensitivity dataclassification datenklassifizierung schutzbedarf",
-    ),
-    (
-        Field::Contact,
-        "contact clinicalcontact ansprechpartner ansprechperson kontakt contactname contactperson \
-         geraeteverantwortlicher geraetebeauftragter verantwortlicher verantwortlich responsible \
-         custodian",
-    ),
-    (
-        Field::AssetNumber,
-        "asset# assettag assettag# inventar# inv# inventory# control# equipment# equip# geraete# \
-         anlagen# tag# ce# biomed# ecn ident# mt# tag asset barcode numérodinventaire \
-         ndinventaire númerodeinventario",
-    ),
-    (
-        Field::Kind,
-        "kind devicekind geraeteart devicecategory equipmentcategory equipmenttype assettype \
-         geraetekategorie geraetegruppe category kategorie modality types",
-    ),
-];
 
 /// The id of a device.
 pub(super) const DEVICE: &str = "device deviceid wardid warddevice hostname";

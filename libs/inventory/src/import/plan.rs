@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use serde::Serialize;
+use common::error::Error;
+use serde::{Serialize, Serializer};
 use spreadsheet::cell;
 
 use super::mapping::Target;
@@ -30,8 +31,7 @@ pub struct PlannedRow {
     /// The id of its device; empty if that is not known.
     pub device: String,
     pub outcome: Outcome,
-    /// `device`, `asset_number`, `serial`, `mac` or `observed_mac`; empty without a match.
-    pub matched_by: &'static str,
+    pub matched_by: MatchedBy,
     pub changes: Vec<Change>,
     /// The fields in which the row, `after`, contradicts what was observed, `before`.
     pub not_as_observed: Vec<Change>,
@@ -39,6 +39,17 @@ pub struct PlannedRow {
     pub problem: String,
     /// Why it is skipped, or a value of it is not taken.
     pub note: String,
+}
+
+/// By what a row was matched with its device.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum MatchedBy {
+    #[default]
+    Nothing,
+    Id,
+    /// The asset number, the serial number or the declared MAC address.
+    Key(Field),
+    ObservedMac,
 }
 
 /// What becomes of a row.
@@ -78,7 +89,7 @@ impl Plan {
                 ..PlannedRow::default()
             };
             if let Err(problem) = devices.plan(record, overwrite, &mut row) {
-                row.refuse(problem);
+                row.refuse(problem.to_string());
             }
             row
         });
@@ -124,6 +135,25 @@ impl Plan {
     }
 }
 
+impl MatchedBy {
+    /// Its name in JSON and in messages.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Nothing => "",
+            Self::Id => "device",
+            Self::Key(field) => field.as_str(),
+            Self::ObservedMac => "observed_mac",
+        }
+    }
+}
+
+impl Serialize for MatchedBy {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
+}
+
 impl PlannedRow {
     fn refuse(&mut self, problem: String) {
         (self.outcome, self.problem) = (Outcome::Unreadable, problem);
@@ -148,7 +178,7 @@ impl PlannedRow {
     }
 
     /// Another serial alone is a correction. With a second difference it is another device.
-    fn check_same_device(&self) -> Result<(), String> {
+    fn check_same_device(&self) -> Result<(), Error> {
         let replaces = |field: &Field| {
             self.changes
                 .iter()
@@ -162,13 +192,13 @@ impl PlannedRow {
         ]
         .into_iter()
         .find(replaces);
-        match second.filter(|_| self.matched_by != "device" && replaces(&Field::Serial)) {
-            Some(field) => Err(format!(
+        match second.filter(|_| self.matched_by != MatchedBy::Id && replaces(&Field::Serial)) {
+            Some(field) => Err(Error::invalid(format!(
                 "{} has its {}, but another serial and {}: correct one, or use --overwrite",
                 self.device,
-                self.matched_by,
+                self.matched_by.as_str(),
                 field.as_str()
-            )),
+            ))),
             None => Ok(()),
         }
     }
@@ -213,16 +243,17 @@ impl<'a> Devices<'a> {
         record: &Record,
         overwrite: Overwrite,
         row: &mut PlannedRow,
-    ) -> Result<(), String> {
+    ) -> Result<(), Error> {
         let found = self.find(record);
         if let Ok(Some((device, matched_by))) = found {
             (row.device, row.matched_by) = (device.id.clone(), matched_by);
         }
-        record.problem.clone().map_or(Ok(()), Err)?;
+        if let Some(problem) = &record.problem {
+            return Err(Error::invalid(problem));
+        }
         let device = found.map(|found| found.map(|(device, _)| device));
-        if let Some(reason) =
-            reason_to_skip(record, device.clone().unwrap_or_default(), self.now_ms)
-        {
+        let matched = device.as_ref().ok().copied().flatten();
+        if let Some(reason) = reason_to_skip(record, matched, self.now_ms) {
             (row.outcome, row.note) = (Outcome::Skipped, reason);
             return Ok(());
         }
@@ -237,7 +268,7 @@ impl<'a> Devices<'a> {
             Target::Device | Target::Ignored => device.is_none(),
         };
         if let Some((_, suspect)) = record.suspects.iter().find(counts) {
-            return Err(suspect.clone());
+            return Err(Error::invalid(suspect));
         }
         self.check_keys(record, row)?;
         let Some(device) = device else {
@@ -258,19 +289,19 @@ impl<'a> Devices<'a> {
         if device.is_in_service() {
             Ok(())
         } else {
-            Err(format!(
+            Err(Error::invalid(format!(
                 "{0} is {1}: remove the row, or use its id again (ward device enroll {0} --anew)",
                 device.id,
                 device.state.label()
-            ))
+            )))
         }
     }
 
-    fn find(&self, record: &Record) -> Result<Option<(&'a Row, &'static str)>, String> {
+    fn find(&self, record: &Record) -> Result<Option<(&'a Row, MatchedBy)>, Error> {
         let by_id = record.new_id().and_then(|id| self.by_id.get(&*id).copied());
         let is_named = !record.device.is_empty();
         if let Some(device) = by_id.filter(|_| is_named) {
-            return Ok(Some((device, "device")));
+            return Ok(Some((device, MatchedBy::Id)));
         }
         for key in keys(&record.fields) {
             let (field, holders) = (key.0, self.holders(&key, record));
@@ -278,22 +309,22 @@ impl<'a> Devices<'a> {
             match (&serving.collect::<Vec<_>>()[..], holders.first()) {
                 ([one, other, ..], _) => {
                     let (name, one, other) = (field.as_str(), &one.id, &other.id);
-                    return Err(format!(
+                    return Err(Error::invalid(format!(
                         "{one} and {other} both have its {name}: correct one"
-                    ));
+                    )));
                 }
                 ([device], _) if field == Field::Serial && contradicts(device, record) => {
-                    return Err(format!(
+                    return Err(Error::invalid(format!(
                         "{} has its serial, but another asset number: correct one, or name the \
                          device in a column `device`",
                         device.id
-                    ));
+                    )));
                 }
                 ([device], _) if field != Field::Mac || !contradicts(device, record) => {
-                    return Ok(Some((**device, field.as_str())));
+                    return Ok(Some((**device, MatchedBy::Key(field))));
                 }
                 ([], Some(former)) if !is_named && !contradicts(former, record) => {
-                    return Ok(Some((*former, field.as_str())));
+                    return Ok(Some((*former, MatchedBy::Key(field))));
                 }
                 _ => {}
             }
@@ -301,7 +332,7 @@ impl<'a> Devices<'a> {
         let observed = self.by_observed_mac.get(record.fields.get(Field::Mac));
         let observed = observed.filter(|all| all.len() == 1).map(|all| all[0]);
         // An import that was interrupted has enrolled a device without its asset number.
-        let weak = [(by_id, "device"), (observed, "observed_mac")].into_iter();
+        let weak = [(by_id, MatchedBy::Id), (observed, MatchedBy::ObservedMac)].into_iter();
         let mut weak = weak.filter_map(|(device, matched_by)| Some((device?, matched_by)));
         Ok(weak.find(|(device, _)| !contradicts(device, record)))
     }
@@ -315,36 +346,40 @@ impl<'a> Devices<'a> {
     }
 
     /// Refuses to give a device a key of another one.
-    fn check_keys(&self, record: &Record, row: &PlannedRow) -> Result<(), String> {
+    fn check_keys(&self, record: &Record, row: &PlannedRow) -> Result<(), Error> {
         for key in keys(&record.fields).filter(|key| row.changes(key.0)) {
             let mut others = self.holders(&key, record).into_iter();
             if let Some(other) = others.find(|it| it.is_in_service() && it.id != row.device) {
                 let (name, value, other) = (key.0.as_str(), record.fields.get(key.0), &other.id);
-                return Err(format!("{name} {value} is that of {other}: correct one"));
+                return Err(Error::invalid(format!(
+                    "{name} {value} is that of {other}: correct one"
+                )));
             }
         }
         Ok(())
     }
 
-    fn new_id(&self, record: &Record) -> Result<String, String> {
+    fn new_id(&self, record: &Record) -> Result<String, Error> {
         if record.form == Form::Unusual {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "{} is unlike the other ids, as in a heading or a footer: remove the row, or \
                  complete it",
                 cell::quoted(record.name())
-            ));
+            )));
         }
         if record.form == Form::SingleCell {
-            return Err("it has only one cell, like a heading or a sum: remove it".to_owned());
+            return Err(Error::invalid(
+                "it has only one cell, like a heading or a sum: remove it",
+            ));
         }
         let Some(id) = record.new_id() else {
             let problem = "it has no device, asset number, serial or MAC address that can be an id";
-            return Err(problem.to_owned());
+            return Err(Error::invalid(problem));
         };
         if self.by_id.contains_key(&*id) {
-            Err(format!(
+            Err(Error::invalid(format!(
                 "the id {id} is another device's: add a column `device`"
-            ))
+            )))
         } else {
             Ok(id)
         }

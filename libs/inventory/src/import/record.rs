@@ -6,7 +6,7 @@ use super::criticality::is_most_critical;
 use super::mapping::{Mapping, Target};
 use super::names::{normal, rank};
 use super::status::NotInService;
-use crate::field::{Field, Fields, MOST_CRITICAL, check_length, normal_mac, standard_criticality};
+use crate::field::{Field, Fields, MOST_CRITICAL, check_value, normal_mac, standard_criticality};
 use crate::search::mac_part;
 
 /// The values of a row. An empty one means that the row says nothing of that field.
@@ -77,7 +77,7 @@ impl Record {
             record.add(*target, text);
         }
         for field in Field::ALL {
-            if let Err(error) = check_length(field.as_str(), record.fields.get(field)) {
+            if let Err(error) = check_value(field, record.fields.get(field)) {
                 record.problem = Some(error.message().to_owned());
             }
         }

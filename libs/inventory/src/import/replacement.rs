@@ -2,6 +2,7 @@
 //! model and version, so a wrong one resolves a finding.
 
 use collector_api::fact::HL7_SOFTWARE_PRODUCT;
+use common::error::Error;
 use spreadsheet::cell::{has_digit, quoted};
 use spreadsheet::conversions;
 
@@ -55,10 +56,11 @@ impl Overwrite {
     }
 
     /// Refuses a version that does not follow from the device's.
-    pub(super) fn check(self, device: &Row, field: Field, after: &str) -> Result<(), String> {
+    pub(super) fn check(self, device: &Row, field: Field, after: &str) -> Result<(), Error> {
         if field == Field::SoftwareVersion && !self.version {
-            return check_version(device.declared.get(field), after)
-                .map_err(|problem| format!("{problem}: correct the list, or use --any-version"));
+            return check_version(device.declared.get(field), after).map_err(|problem| {
+                Error::invalid(format!("{problem}: correct the list, or use --any-version"))
+            });
         }
         Ok(())
     }
@@ -76,12 +78,12 @@ pub(super) fn warning(device: &Row, field: Field, after: &str) -> Option<String>
     ))
 }
 
-fn check_version(before: &str, after: &str) -> Result<(), String> {
+fn check_version(before: &str, after: &str) -> Result<(), Error> {
     // A column with two decimals shows 2.4 as 2.40, which is a later version.
     if conversions::is_shortened(after, before) && version_change::check(after, before).is_err() {
-        return Err(format!(
+        return Err(Error::invalid(format!(
             "a spreadsheet may have made the version {after} of the device's {before}"
-        ));
+        )));
     }
     version_change::check(before, after)
 }

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use inventory::testing::{NOW_MS, Site};
+use inventory::import::{Mapping, Target};
 use inventory::{Field, Query, export};
 use serde_json::Value;
 
@@ -101,4 +102,20 @@ fn the_bill_of_materials_is_valid_cyclonedx() {
     assert_eq!(found, "");
     bom["components"][0]["type"] = "monitor".into();
     assert_ne!(objections(&bom).unwrap(), "");
+}
+
+#[test]
+fn every_field_is_exported_in_a_column_that_an_import_recognises() {
+    let mut site = Site::new();
+    site.enroll("mon-1", &Field::ALL.map(|field| (field, field.as_str())));
+    let text = export::csv(&site.snapshot().select(&Query::default()));
+    let cells = |line: &str| line.split(',').map(str::to_owned).collect::<Vec<_>>();
+    let lines: Vec<_> = text.lines().map(cells).collect();
+    let mapping = Mapping::propose(&lines[0]).unwrap();
+    assert!(mapping.is_literal(), "{mapping:?}");
+    for field in Field::ALL {
+        let mut targets = mapping.columns().iter().map(|(_, target)| *target);
+        let column = targets.position(|target| target == Target::Field(field));
+        assert_eq!(lines[1][column.unwrap()], field.as_str());
+    }
 }

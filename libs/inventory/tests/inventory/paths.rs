@@ -5,7 +5,7 @@ use std::time::Duration;
 use collector_api::{event, refusal as reasons, v1};
 use inventory::testing::{NOW_MS, Site, refusal};
 use inventory::{Field, Gateway, State};
-use kms_client::model::GatewayFault;
+use kms_client::model::{GatewayFault, GatewayRole};
 
 use crate::diagnoses::{site, state_and_diagnosis};
 
@@ -23,7 +23,7 @@ fn check(site: &Site, events: &[v1::Event], expected: State, text: &str) {
 fn core(id: &str, without_lease_ms: Option<u64>) -> Gateway {
     Gateway {
         id: id.into(),
-        role: "core",
+        role: GatewayRole::Core,
         without_lease_ms,
         ..Gateway::default()
     }

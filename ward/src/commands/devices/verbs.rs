@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use inventory::{DeviceDocument, Row, edit};
+use inventory::{Fields, Row, edit};
 use kms_client::Client;
 use kms_client::model::{Inventory, NewDevice};
 use kms_server::nearest::nearest;
@@ -91,7 +91,7 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
             ));
         }
     }
-    if fields.document(0) != DeviceDocument::default() {
+    if fields.document(0) != Fields::default().document(0) {
         let updated = edit::update_device(client, &device.id, &changes, None).await;
         let partly = format!(
             "{} is enrolled, without kind, contact and asset number",

@@ -140,16 +140,9 @@ pub(super) struct DeviceView {
     pub(crate) plain_until_ms: Option<u64>,
     pub(crate) containment: Containment,
     #[serde(flatten)]
-    document: Option<DocumentView>,
+    document: Option<BTreeMap<Field, String>>,
     #[serde(flatten)]
     activity: Option<ActivityView>,
-}
-
-#[derive(Serialize)]
-struct DocumentView {
-    contact: String,
-    asset_number: String,
-    kind: String,
 }
 
 #[derive(Serialize)]
@@ -250,23 +243,20 @@ impl DeviceView {
                 ("data sensitivity", &inventory.data_sensitivity),
             ]);
         }
-        if let Some(document) = &self.document {
-            rows.push(("kind", &document.kind));
-            rows.push(("contact", &document.contact));
-            rows.push(("asset number", &document.asset_number));
+        let mut document: Vec<_> = self.document.iter().flatten().collect();
+        // The released text has the kind first.
+        document.sort_by_key(|(field, _)| **field != Field::Kind);
+        for (field, value) in document {
+            rows.push((field.words(), value));
         }
         let absences = self.activity.iter().flat_map(|it| &it.absences);
         rows.extend(absences.map(|absence| ("absent", &*absence.text)));
         rows
     }
 
-    /// With its kind, its contact and its asset number.
+    /// With the fields of its document.
     pub(super) fn with_document(mut self, fields: &Fields) -> Self {
-        self.document = Some(DocumentView {
-            contact: fields.get(Field::Contact).to_owned(),
-            asset_number: fields.get(Field::AssetNumber).to_owned(),
-            kind: fields.get(Field::Kind).to_owned(),
-        });
+        self.document = Some(fields.document(self.enrolled_ms).fields);
         self
     }
 

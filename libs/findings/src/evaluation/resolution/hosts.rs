@@ -4,6 +4,7 @@
 use collector_api::alert;
 use common::status::Status;
 use inventory::Row;
+use kms_client::model::GatewayRole;
 
 use super::case::{Case, ended, port_of};
 use crate::evaluation::register::Register;
@@ -159,7 +160,7 @@ pub(in crate::evaluation) fn of_unknown_host(case: &Case<'_>) -> Status {
 
 fn no_refusal(case: &Case<'_>, peer: &Peer) -> Status {
     let gateways = case.input.snapshot.gateways.iter();
-    let edges = gateways.filter(|row| row.gateway.role == "edge");
+    let edges = gateways.filter(|row| row.gateway.role == GatewayRole::Edge);
     let reported_ms = edges
         .filter_map(|edge| Some(edge.reporter.as_ref()?.last_report_ms))
         .min();

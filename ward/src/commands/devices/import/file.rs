@@ -19,10 +19,7 @@ use crate::text::Table;
 /// Corrections of the mapping.
 #[derive(Args, Debug)]
 pub(crate) struct MapArguments {
-    /// Read a column as a field, such as 'Tag No=asset_number'; may be repeated. The fields are
-    /// device, vendor, model, serial, software_version, mac, location, owner, criticality,
-    /// data_sensitivity, contact, asset_number, kind, and ignore. Others are read as proposed.
-    #[arg(long, value_name = "COLUMN=FIELD", value_parser = assignment)]
+    #[arg(long, value_name = "COLUMN=FIELD", value_parser = assignment, help = map_help())]
     map: Vec<(String, Target)>,
 }
 
@@ -134,7 +131,8 @@ impl DeviceFile {
     /// Refuses to match rows by asset numbers that are not known: all would seem new.
     pub(crate) fn check_readable(&self, declared: &Declared) -> Result<(), Failure> {
         let has = |field| self.mapping.has(Target::Field(field));
-        if declared.lacks_documents && Field::IN_DOCUMENT.into_iter().any(has) {
+        let mut in_document = Field::ALL.into_iter().filter(|it| it.is_in_document());
+        if declared.lacks_documents && in_document.any(has) {
             let sentence = "nothing was changed: the devices' asset numbers and contacts could not \
                             be read; leave those columns out with --map 'COLUMN=ignore'";
             return Err(Failure::new(Reason::UNAVAILABLE, sentence));
@@ -146,6 +144,14 @@ impl DeviceFile {
     pub(super) async fn store(&self, client: &Client) -> Result<(), common::error::Error> {
         self.stored.store(client, &self.mapping).await
     }
+}
+
+fn map_help() -> String {
+    format!(
+        "Read a column as a field, such as 'Tag No=asset_number'; may be repeated. The fields are \
+         device, {}, and ignore. Others are read as proposed",
+        Field::ALL.map(Field::as_str).join(", ")
+    )
 }
 
 fn assignment(text: &str) -> Result<(String, Target), String> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use inventory::import::{Change, Mapping, Outcome, Plan, PlannedRow};
+use inventory::import::{Change, Mapping, MatchedBy, Outcome, Plan, PlannedRow};
 use inventory::phrases;
 use serde::Serialize;
 use spreadsheet::Account;
@@ -107,7 +107,8 @@ fn detail(row: &PlannedRow) -> String {
         }
     };
     let observed = |it: &Change| format!("observed {} is {}", it.field.as_str(), it.before);
-    let by_mac = (row.matched_by == "observed_mac").then(|| "matched by its observed MAC".into());
+    let by_mac =
+        (row.matched_by == MatchedBy::ObservedMac).then(|| "matched by its observed MAC".into());
     let parts = by_mac.into_iter().chain(row.changes.iter().map(change));
     let parts: Vec<_> = parts
         .chain(row.not_as_observed.iter().map(observed))

@@ -1,0 +1,4 @@
+// The fields of a device, in the order in which they are shown. The console's server writes this
+// module from the table in libs/inventory.
+
+export const DEVICE_FIELDS: { name: Field; label: string; values: string[] }[];
