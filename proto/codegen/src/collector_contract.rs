@@ -20,13 +20,13 @@ const FILES: [&str; 6] = [
 /// The messages that are printed as JSON, under the names of their fields. So are their parts.
 const AS_JSON: &[&str] = &[
     "Event",
-    "Feed",
     "Finding",
     "FindingChange",
     "FindingTotals",
     "GetCollectorStatusResponse",
     "Host",
     "ImportSightingsResponse",
+    "ListFeedsResponse",
     "ObservedCertificate",
     "ObservedDevice",
     "ObservedFact",

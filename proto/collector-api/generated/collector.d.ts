@@ -262,6 +262,11 @@ declare namespace collector {
     entries: number;
     unmatched_entries: number;
   }
+  interface ListFeedsResponse {
+    feeds: Feed[];
+    now_ms: number;
+    warnings: string[];
+  }
   interface ObservedCertificate {
     certificate: CertificateSeen | null;
     source: string;

@@ -3546,6 +3546,7 @@ pub struct RemoveFeedResponse {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListFeedsRequest {}
 /// All feeds, by name.
+#[derive(serde::Serialize)]
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ListFeedsResponse {
     /// The feeds.

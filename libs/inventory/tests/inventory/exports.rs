@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use inventory::testing::{NOW_MS, Site};
 use inventory::import::{Mapping, Target};
+use inventory::testing::{NOW_MS, Site};
 use inventory::{Field, Query, export};
 use serde_json::Value;
 
