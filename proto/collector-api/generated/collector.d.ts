@@ -333,6 +333,8 @@ declare namespace collector {
     location: string;
     unfixed_vulnerability_ids: string[];
     missing_evidence: string;
+    main_version: string;
+    stated_version: string;
   }
   interface PatchStatus {
     state: string;

@@ -126,17 +126,17 @@ impl Patch {
         if day.map(|it| it.to_string()).unwrap_or_default() != self.due {
             return Err(invalid("write the day as YYYY-MM-DD"));
         }
-        let is_chosen = |it: &&Occurrence| {
+        let is_chosen = |occurrence: &&Occurrence| {
             let is_in_scope = match scope {
-                Scope::Devices(ids) => ids.contains(&it.device_id),
+                Scope::Devices(ids) => ids.contains(&occurrence.device_id),
                 Scope::Finding | Scope::Class => true,
             };
-            is_in_scope && [state::OPEN, state::ACCEPTED].contains(&&*it.state)
+            is_in_scope && [state::OPEN, state::ACCEPTED].contains(&&*occurrence.state)
         };
-        let entry = |it: &Occurrence| PatchEntry {
+        let entry = |occurrence: &Occurrence| PatchEntry {
             advisory: finding.decision_subject().to_owned(),
-            device: it.device_id.clone(),
-            version: it.patch_version().to_owned(),
+            device: occurrence.device_id.clone(),
+            version: occurrence.patch_version().to_owned(),
             state: self.state,
             due: self.due.clone(),
             work_order: self.work_order.trim().to_owned(),
