@@ -41,7 +41,7 @@ fn main() -> ExitCode {
     let file = match LoadedConfig::load(&arguments.config) {
         Ok(file) => file,
         Err(error) => {
-            sys::talk::print_error("INVALID_ARGUMENT", &error);
+            sys::terminal::print_error("INVALID_ARGUMENT", &error);
             return ExitCode::FAILURE;
         }
     };
@@ -55,7 +55,7 @@ fn main() -> ExitCode {
     match handed.and_then(|handed| gateway_proxy::run(start(handed))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            sys::talk::print_error(error.reason(), &error);
+            sys::terminal::print_error(error.reason(), &error);
             ExitCode::FAILURE
         }
     }

@@ -34,7 +34,7 @@ fn main() -> ExitCode {
     match serve(arguments) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            sys::talk::print_error(error.reason(), &error);
+            sys::terminal::print_error(error.reason(), &error);
             ExitCode::FAILURE
         }
     }

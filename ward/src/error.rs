@@ -130,7 +130,7 @@ impl Failure {
 
     /// Creates a failure of an error with a reason of its own and its chain of causes.
     pub(crate) fn with_reason(reason: &str, error: &(dyn Error + 'static)) -> Self {
-        Self::new(Reason::parse(reason), sys::talk::chain(error))
+        Self::new(Reason::parse(reason), sys::terminal::chain(error))
     }
 
     /// Puts `whose` in front of the sentence.
@@ -180,7 +180,7 @@ const EXIT_REMOVED: u8 = 10;
 impl fmt::Display for Failure {
     /// One line, whatever the sentence was made of.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&sys::talk::complaint(&self.reason, &self.sentence))
+        out.write_str(&sys::terminal::complaint(&self.reason, &self.sentence))
     }
 }
 

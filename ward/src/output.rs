@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use clap::ValueEnum;
 use serde::Serialize;
-use sys::talk::{is_obeyed, visible};
+use sys::terminal::{is_obeyed, visible};
 
 use crate::error::{Failure, Reason};
 use crate::terminal::Terminal;
@@ -107,7 +107,7 @@ pub(crate) fn line(line: impl std::fmt::Display) -> Result<(), Failure> {
 
 /// Prints a message to standard error.
 pub(crate) fn print_note(line: impl std::fmt::Display) {
-    sys::talk::print(line);
+    sys::terminal::print(line);
 }
 
 /// Asks a question on standard error, and answers what was typed.

@@ -75,7 +75,7 @@ impl Report {
         subject: impl Into<String>,
         error: &(dyn std::error::Error + 'static),
     ) {
-        let message = sys::talk::chain(error);
+        let message = sys::terminal::chain(error);
         let finding = message.split_whitespace().collect::<Vec<_>>().join(" ");
         self.push(Level::Fail, subject.into(), finding, None);
     }

@@ -8,7 +8,7 @@ use std::path::Path;
 use clap::{Args, ValueEnum};
 use spreadsheet::write::BYTE_ORDER_MARK;
 use spreadsheet::{Account, Charset, FILE_BYTES_MAX, Options};
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::error::Failure;
 use crate::output;

@@ -4,7 +4,7 @@
 
 use std::io::{self, Write};
 
-use sys::talk::visible;
+use sys::terminal::visible;
 
 /// A terminal that shows what it is given.
 pub(crate) struct Terminal<W> {

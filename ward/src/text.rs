@@ -1,7 +1,7 @@
 //! How answers look to people: tables without lines, numbers, sizes.
 
 use comfy_table::presets::NOTHING;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 /// A table with a heading; columns are as wide as their content.
 pub(crate) struct Table(comfy_table::Table);

@@ -117,7 +117,7 @@ impl Drop for Network {
     fn drop(&mut self) {
         for name in &self.names {
             if !quietly(&["netns", "del", name]) {
-                sys::talk::print(format_args!("the namespace {name} stays behind"));
+                sys::terminal::print(format_args!("the namespace {name} stays behind"));
             }
         }
     }

@@ -42,7 +42,7 @@ impl Service {
         let log = fs::read_to_string(self.log()).unwrap_or_default();
         let lines: Vec<_> = log.lines().collect();
         for line in &lines[lines.len().saturating_sub(LOG_LINES)..] {
-            sys::talk::print(format_args!("{}: {line}", self.name));
+            sys::terminal::print(format_args!("{}: {line}", self.name));
         }
     }
 

@@ -63,7 +63,7 @@ fn the_commands_of_the_documentation_work_unchanged() {
                 block.location
             );
             let after = begun.elapsed().as_millis();
-            sys::talk::print(format_args!("message {answers} answered after {after} ms"));
+            sys::terminal::print(format_args!("message {answers} answered after {after} ms"));
         }
         if block.script.contains("cluster status") {
             statuses += 1;

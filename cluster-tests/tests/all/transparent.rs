@@ -381,7 +381,7 @@ fn missing_rules_are_loaded_and_none_is_removed(lab: &mut Lab) {
         lab.sh(host, damage);
         let began = sys::clock::monotonic();
         wait::until(damage, || kernel(host).contains(part).then_some(()));
-        sys::talk::print(format_args!("loaded {:?} after: {damage}", began.elapsed()));
+        sys::terminal::print(format_args!("loaded {:?} after: {damage}", began.elapsed()));
     };
     let ip = match lab.family {
         Family::V4 => "ip -4",

@@ -8,7 +8,7 @@ use collector_api::event;
 use collector_api::v1::{Event, FeedContent, UploadFeedFilesResponse};
 use common::error::Error;
 use common::reason::Reason;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::entry::{Entry, Parsed, ParsedFile, advisory_key, count, date_ms, day, id_in, revision};
 use super::limits::{DATE_AHEAD_MAX_MS, DOCUMENTS_MAX, FEEDS_MAX, NAME_BYTES_MAX, REMARKS_MAX};

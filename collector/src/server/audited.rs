@@ -2,7 +2,7 @@
 
 use collector_api::v1;
 use ring::digest::{SHA256, digest};
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::feeds::address;
 use crate::feeds::limits::BATCH_FILES_MAX;

@@ -290,7 +290,7 @@ fn done(value: impl Serialize) -> io::Result<Vec<u8>> {
 pub(super) fn refused(error: &Error) -> io::Result<Vec<u8>> {
     admin::line(&AdminResponse::<()>::Refused {
         reason: error.reason().to_string(),
-        sentence: sys::talk::chain(error),
+        sentence: sys::terminal::chain(error),
     })
 }
 

@@ -10,43 +10,43 @@ use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::CORE_RETURN_TIME;
 use testkit::wait::until_at_most;
 
-use crate::house::{Gateway, House, get, start};
 use crate::pair::{TIMEOUT, accept, nobody, pass, until};
 use crate::relay::Relay;
 use crate::reload::Knocking;
+use crate::site::{Gateway, Site, get, start};
 
 /// The edge prefers `core` to `core-2`.
 struct Two {
-    house: House,
+    site: Site,
     second: SocketAddr,
 }
 
 impl Two {
     fn new() -> Self {
-        let house = House::new();
-        let second = house.another_core("core-2");
-        let two = Self { house, second };
-        two.lead_to(two.house.tunnel, second);
+        let site = Site::new();
+        let second = site.another_core("core-2");
+        let two = Self { site, second };
+        two.lead_to(two.site.tunnel, second);
         two
     }
 
     /// Sets the addresses at which the edge expects its cores.
     fn lead_to(&self, first: SocketAddr, second: SocketAddr) {
-        let route = self.house.route;
+        let route = self.site.route;
         let rest = format!(
             "[[core]]\nid = \"core\"\naddress = \"{first}\"\n\
              [[core]]\nid = \"core-2\"\naddress = \"{second}\"\npriority = 2\n\
              [[route]]\ndevice = \"mon-1\"\nprotocol = \"tcp\"\nlisten = \"{route}\"\n\
              service = \"lab\"\n"
         );
-        self.house.write("edge", "edge", self.house.edge_ops, &rest);
+        self.site.write("edge", "edge", self.site.edge_ops, &rest);
     }
 
     /// Starts a core, and waits until it takes tunnels.
     fn start(&self, id: &str) -> Gateway {
-        let gateway = start(&self.house.config(id), &[]);
+        let gateway = start(&self.site.config(id), &[]);
         let at = if id == "core" {
-            self.house.tunnel
+            self.site.tunnel
         } else {
             self.second
         };
@@ -55,25 +55,25 @@ impl Two {
     }
 
     fn start_edge(&self) -> Gateway {
-        let gateway = start(&self.house.config("edge"), &[]);
+        let gateway = start(&self.site.config("edge"), &[]);
         until("the edge is ready", || {
-            get(self.house.edge_ops, "/ready").filter(|page| page.contains("200"))
+            get(self.site.edge_ops, "/ready").filter(|page| page.contains("200"))
         });
         gateway
     }
 
     /// Connects; returns both ends and the core that forwards the flow.
     fn connect(&self) -> (TcpStream, TcpStream, String) {
-        let (mut device, mut server) = self.house.connect();
+        let (mut device, mut server) = self.site.connect();
         pass(&mut device, &mut server, b"a message");
         let source = device.local_addr().unwrap();
-        let flows: Vec<FlowState> = self.house.order("edge", &Request::Flows);
+        let flows: Vec<FlowState> = self.site.order("edge", &Request::Flows);
         let flow = flows.into_iter().find(|flow| flow.source == Some(source));
         (device, server, flow.unwrap().core.unwrap())
     }
 
     fn core(&self, id: &str) -> CoreState {
-        let status: Status = self.house.order("edge", &Request::Status);
+        let status: Status = self.site.order("edge", &Request::Status);
         let mut cores = status.cores.into_iter();
         cores.find(|core| core.id == id).unwrap()
     }
@@ -102,14 +102,14 @@ fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
     }
     assert!(two.is_away("core"));
     until("the metrics name the core that answers", || {
-        let page = get(two.house.edge_ops, "/metrics").unwrap();
+        let page = get(two.site.edge_ops, "/metrics").unwrap();
         page.contains("ward_core_up{core=\"core-2\"} 1")
             .then_some(())
     });
     // Its server's connection belonged to the process that has ended.
     is_reset(&mut old);
     until("the flow was given up because another core answers", || {
-        let page = get(two.house.edge_ops, "/metrics").unwrap();
+        let page = get(two.site.edge_ops, "/metrics").unwrap();
         page.contains("ward_flows_not_resumed_total{reason=\"CORE_AWAY\"}")
             .then_some(())
     });
@@ -125,7 +125,7 @@ fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
     let two = Two::new();
     let (mut core, mut second) = (two.start("core"), two.start("core-2"));
     let _edge = two.start_edge();
-    let knocking = Knocking::start(two.house.route, &two.house.server);
+    let knocking = Knocking::start(two.site.route, &two.site.server);
     knocking.serve_more(20);
     drop(core);
     knocking.serve_more(20);
@@ -149,7 +149,7 @@ fn a_core_that_drains_keeps_its_flows_and_gets_no_others() {
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
     let (mut device, mut server, core_id) = two.connect();
     assert_eq!(core_id, "core");
-    let left: usize = two.house.order("core", &Request::Drain { within_s: 0 });
+    let left: usize = two.site.order("core", &Request::Drain { within_s: 0 });
     assert_eq!(left, 1);
     let (_device, _server, core_id) = two.connect();
     assert_eq!(core_id, "core-2");
@@ -162,7 +162,7 @@ fn without_any_core_devices_are_reset_and_served_again_by_the_first_that_is_ther
     let two = Two::new();
     let (core, second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
     drop((two.connect(), core, second));
-    two.house.refused();
+    two.site.refused();
     let _second = two.start("core-2");
     let (_device, _server, core_id) = two.connect();
     assert_eq!(core_id, "core-2");
@@ -187,11 +187,11 @@ fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
 #[test]
 fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
     let two = Two::new();
-    let upstream = two.house.server.local_addr().unwrap().to_string();
-    two.house.edit("core", &upstream, &nobody().to_string());
+    let upstream = two.site.server.local_addr().unwrap().to_string();
+    two.site.edit("core", &upstream, &nobody().to_string());
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
     // It waits for the server to speak first.
-    let (mut device, mut server) = two.house.connect();
+    let (mut device, mut server) = two.site.connect();
     pass(&mut server, &mut device, b"hello");
     // Now that it is known, nothing that is sent at once is lost either.
     for _ in 0..20 {
@@ -204,10 +204,10 @@ fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
 #[test]
 fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
     let two = Two::new();
-    two.house.distrust("core");
+    two.site.distrust("core");
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
     let speaks_at_once = || {
-        let mut device = TcpStream::connect(two.house.route).unwrap();
+        let mut device = TcpStream::connect(two.site.route).unwrap();
         device.set_read_timeout(Some(TIMEOUT)).unwrap();
         device.write_all(b"it is on its way already").unwrap();
         device
@@ -215,7 +215,7 @@ fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
     is_reset(&mut speaks_at_once());
     for _ in 0..3 {
         let mut device = speaks_at_once();
-        let mut server = accept(&two.house.server);
+        let mut server = accept(&two.site.server);
         pass(&mut server, &mut device, b"an answer");
     }
 }
@@ -230,7 +230,7 @@ fn after_a_network_failure_of_the_edge_a_flow_resumes_whichever_core_returns_fir
 
 fn continues_after_a_pause() -> bool {
     let two = Two::new();
-    let [first, second] = [two.house.tunnel, two.second].map(|core| {
+    let [first, second] = [two.site.tunnel, two.second].map(|core| {
         let relay = Relay::start();
         (relay.handle().relay_to(core), relay)
     });
@@ -263,7 +263,7 @@ fn a_server_reaches_the_device_through_either_core() {
     let device = TcpListener::bind("127.0.0.1:0").unwrap();
     let listeners = ["core", "core-2"].map(|id| {
         let listen = nobody();
-        let config = two.house.config(id);
+        let config = two.site.config(id);
         let text = std::fs::read_to_string(&config).unwrap();
         let reverse = format!(
             "[[reverse_listener]]\ndevice = \"mon-1\"\nprotocol = \"tcp\"\n\
@@ -272,7 +272,7 @@ fn a_server_reaches_the_device_through_either_core() {
         std::fs::write(config, text + &reverse).unwrap();
         listen
     });
-    let config = two.house.config("edge");
+    let config = two.site.config("edge");
     let text = std::fs::read_to_string(&config).unwrap();
     let reverse = format!(
         "[[reverse_route]]\ndevice = \"mon-1\"\nprotocol = \"tcp\"\ntarget = \"{}\"\n\
@@ -297,16 +297,16 @@ fn cores_come_and_go_by_a_reload() {
     let (mut device, mut server, ..) = two.connect();
     let second = two.second;
     let second_entry = format!("[[core]]\nid = \"core-2\"\naddress = \"{second}\"\npriority = 2\n");
-    two.house.edit("edge", &second_entry, "");
+    two.site.edit("edge", &second_entry, "");
     let removed = format!("- core core-2: address {second}");
-    assert_eq!(two.house.reload("edge"), [removed]);
+    assert_eq!(two.site.reload("edge"), [removed]);
     until("nothing is said of it any more", || {
-        let page = get(two.house.edge_ops, "/metrics")?;
+        let page = get(two.site.edge_ops, "/metrics")?;
         page.contains("ward_core_up{core=\"core-2\"} NaN")
             .then_some(())
     });
-    two.lead_to(two.house.tunnel, second);
+    two.lead_to(two.site.tunnel, second);
     let added = format!("+ core core-2: address {second}");
-    assert_eq!(two.house.reload("edge"), [added]);
+    assert_eq!(two.site.reload("edge"), [added]);
     pass(&mut device, &mut server, b"all the time");
 }

@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 
 use rustix::process::Signal;
 
-use crate::house::{Gateway, House, get, start};
 use crate::pair::{TIMEOUT, accept, pass, until};
+use crate::site::{Gateway, Site, get, start};
 use crate::upgrade::Successor;
 
 /// Starts a gateway as systemd does, with a listener as descriptor 3 and variables that name the
@@ -30,14 +30,14 @@ pub(crate) fn start_with(listener: Option<TcpListener>, notify: &Path, config: &
 
 #[test]
 fn connections_from_before_the_start_are_served() {
-    let house = House::new();
-    let held = TcpListener::bind(house.route).unwrap();
-    let mut device = TcpStream::connect(house.route).unwrap();
+    let site = Site::new();
+    let held = TcpListener::bind(site.route).unwrap();
+    let mut device = TcpStream::connect(site.route).unwrap();
     device.set_read_timeout(Some(TIMEOUT)).unwrap();
-    let _core = start(&house.config("core"), &[]);
-    let nobody = house.dir.path().join("nobody");
-    let mut edge = start_with(Some(held), &nobody, &house.config("edge"));
-    let mut server = accept(&house.server);
+    let _core = start(&site.config("core"), &[]);
+    let nobody = site.dir.path().join("nobody");
+    let mut edge = start_with(Some(held), &nobody, &site.config("edge"));
+    let mut server = accept(&site.server);
     pass(&mut device, &mut server, b"question");
     pass(&mut server, &mut device, b"answer");
     // It came before any option was set, and is reset all the same when the gateway is killed.
@@ -50,29 +50,29 @@ fn connections_from_before_the_start_are_served() {
 /// port.
 #[test]
 fn an_unused_port_of_the_service_manager_prevents_no_start_and_may_be_configured_again() {
-    let house = House::new();
-    let held = TcpListener::bind(house.route).unwrap();
+    let site = Site::new();
+    let held = TcpListener::bind(site.route).unwrap();
     let managers = held.try_clone().unwrap();
     // As it is after the last route of this port was removed.
-    house.write("edge", "edge", house.edge_ops, "");
-    let nobody = house.dir.path().join("nobody");
-    let _edge = start_with(Some(held), &nobody, &house.config("edge"));
+    site.write("edge", "edge", site.edge_ops, "");
+    let nobody = site.dir.path().join("nobody");
+    let _edge = start_with(Some(held), &nobody, &site.config("edge"));
     until("the edge is ready", || {
-        get(house.edge_ops, "/ready").filter(|page| page.contains("200"))
+        get(site.edge_ops, "/ready").filter(|page| page.contains("200"))
     });
-    let _successor = Successor::of(&house, "edge");
-    let route = house.route_at(house.route, "");
-    house.write("edge", "edge", house.edge_ops, &route);
-    house.reload("edge");
+    let _successor = Successor::of(&site, "edge");
+    let route = site.route_at(site.route, "");
+    site.write("edge", "edge", site.edge_ops, &route);
+    site.reload("edge");
     // It is not known yet whether the device may communicate: it is reset, and does not wait.
-    house.refused();
+    site.refused();
     drop(managers);
 }
 
 #[test]
 fn the_service_manager_is_notified_of_ready_alive_and_stopping() {
-    let house = House::new();
-    let path = house.dir.path().join("notify");
+    let site = Site::new();
+    let path = site.dir.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
     socket.set_read_timeout(Some(TIMEOUT)).unwrap();
     let receive = || {
@@ -80,8 +80,8 @@ fn the_service_manager_is_notified_of_ready_alive_and_stopping() {
         let count = socket.recv(&mut message).unwrap();
         String::from_utf8_lossy(&message[..count]).into_owned()
     };
-    let _core = start(&house.config("core"), &[]);
-    let mut edge = start_with(None, &path, &house.config("edge"));
+    let _core = start(&site.config("core"), &[]);
+    let mut edge = start_with(None, &path, &site.config("edge"));
     let mut received = Vec::new();
     until("it is ready and lives", || {
         received.push(receive());
@@ -89,7 +89,7 @@ fn the_service_manager_is_notified_of_ready_alive_and_stopping() {
         (times("READY=1") == 1 && times("WATCHDOG=1") >= 3).then_some(())
     });
     until("its page says the same", || {
-        get(house.edge_ops, "/ready").filter(|page| page.contains("200"))
+        get(site.edge_ops, "/ready").filter(|page| page.contains("200"))
     });
     edge.signal(Signal::TERM);
     until("it says that it stops", || {

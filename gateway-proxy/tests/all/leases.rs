@@ -10,20 +10,20 @@ use gateway_proxy::admin::{Request, Status};
 use kms_client::model::ContainLevel;
 use rustix::process::Signal;
 
-use crate::house::{HOUR, House, get, start};
 use crate::pair::until;
+use crate::site::{HOUR, Site, get, start};
 
 /// Long enough for two processes to start on a busy machine.
 const A_WHILE: Duration = Duration::from_secs(5);
 
 #[test]
 fn without_the_kms_a_saved_order_stays_in_force() {
-    let house = House::new();
+    let site = Site::new();
     let lease = Some(sys::clock::boottime());
-    house.save_state("core", lease, ContainLevel::Isolate, HOUR);
-    let (_edge, _core) = house.start_both();
-    house.refused();
-    let metrics = get(house.core_ops, "/metrics").unwrap();
+    site.save_state("core", lease, ContainLevel::Isolate, HOUR);
+    let (_edge, _core) = site.start_both();
+    site.refused();
+    let metrics = get(site.core_ops, "/metrics").unwrap();
     assert!(
         metrics.contains("refused_total{reason=\"DEVICE_CONTAINED\"} 1"),
         "{metrics}"
@@ -32,29 +32,29 @@ fn without_the_kms_a_saved_order_stays_in_force() {
 
 #[test]
 fn without_a_first_lease_nothing_is_forwarded_and_the_gateway_is_not_ready() {
-    let house = House::new();
-    house.save_state("edge", None, ContainLevel::None, HOUR);
-    let _edge = start(&house.config("edge"), &[]);
+    let site = Site::new();
+    site.save_state("edge", None, ContainLevel::None, HOUR);
+    let _edge = start(&site.config("edge"), &[]);
     until("the edge lives", || {
-        get(house.edge_ops, "/live").filter(|page| page.contains("200"))
+        get(site.edge_ops, "/live").filter(|page| page.contains("200"))
     });
-    house.refused();
-    let metrics = get(house.edge_ops, "/metrics").unwrap();
+    site.refused();
+    let metrics = get(site.edge_ops, "/metrics").unwrap();
     assert!(
         metrics.contains("refused_total{reason=\"NO_LEASE\"} 1"),
         "{metrics}"
     );
-    assert!(get(house.edge_ops, "/ready").unwrap().contains("503"));
+    assert!(get(site.edge_ops, "/ready").unwrap().contains("503"));
 }
 
 #[test]
 fn without_the_kms_a_gateway_forwards_for_the_allowance_and_then_stops() {
-    let house = House::new();
+    let site = Site::new();
     let lease = sys::clock::boottime();
-    house.save_state("edge", Some(lease), ContainLevel::None, A_WHILE);
-    let (_edge, _core) = house.start_both();
-    let (mut idle, mut idle_server) = house.connect();
-    let (mut device, mut server) = house.connect();
+    site.save_state("edge", Some(lease), ContainLevel::None, A_WHILE);
+    let (_edge, _core) = site.start_both();
+    let (mut idle, mut idle_server) = site.connect();
+    let (mut device, mut server) = site.connect();
     // One byte after another, as fast as they are answered.
     let error = loop {
         let sent = sys::clock::boottime();
@@ -80,13 +80,13 @@ fn without_the_kms_a_gateway_forwards_for_the_allowance_and_then_stops() {
             "an idle flow is swept"
         );
     }
-    house.refused();
+    site.refused();
     // Mutation: a page that reports the process alone.
-    let page = get(house.edge_ops, "/ready").unwrap();
+    let page = get(site.edge_ops, "/ready").unwrap();
     assert!(page.contains("503"), "{page}");
     let expected = "not_ready\nNO_LEASE: 1 of 1 devices not served for ";
     assert!(page.contains(expected), "{page}");
-    let status: Status = house.order("edge", &Request::Status);
+    let status: Status = site.order("edge", &Request::Status);
     assert_eq!((status.state.as_str(), status.devices), ("not_ready", 1));
     assert_eq!(status.faults[0].names, ["mon-1"]);
 }
@@ -96,11 +96,11 @@ fn without_the_kms_a_gateway_forwards_for_the_allowance_and_then_stops() {
 #[test]
 fn a_gateway_paused_beyond_its_lease_forwards_nothing() {
     for victim in ["edge", "core"] {
-        let house = House::new();
+        let site = Site::new();
         let lease = sys::clock::boottime() + A_WHILE;
-        house.save_state(victim, Some(lease), ContainLevel::None, Duration::ZERO);
-        let (edge, core) = house.start_both();
-        let flows: Vec<_> = (0..8).map(|_| house.connect()).collect();
+        site.save_state(victim, Some(lease), ContainLevel::None, Duration::ZERO);
+        let (edge, core) = site.start_both();
+        let flows: Vec<_> = (0..8).map(|_| site.connect()).collect();
         let paused = if victim == "edge" { &edge } else { &core };
         paused.signal(Signal::STOP);
         assert!(
@@ -133,11 +133,11 @@ fn a_gateway_paused_beyond_its_lease_forwards_nothing() {
 #[test]
 fn paused_while_it_streams_a_gateway_completes_one_write_at_most() {
     for victim in ["edge", "core"] {
-        let house = House::new();
+        let site = Site::new();
         let lease = sys::clock::boottime() + A_WHILE;
-        house.save_state(victim, Some(lease), ContainLevel::None, Duration::ZERO);
-        let (edge, core) = house.start_both();
-        let (mut device, mut server) = house.connect();
+        site.save_state(victim, Some(lease), ContainLevel::None, Duration::ZERO);
+        let (edge, core) = site.start_both();
+        let (mut device, mut server) = site.connect();
         let sender = std::thread::spawn(move || while device.write_all(&[1; 1 << 16]).is_ok() {});
         let total = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&total);

@@ -3,25 +3,25 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use crate::house::{House, get};
 use crate::pair::TIMEOUT;
+use crate::site::{Site, get};
 
 #[test]
 fn a_loop_through_one_or_two_pairs_of_gateways_is_stopped() {
     for pairs in [1, 2] {
-        let houses: Vec<_> = (0..pairs).map(|_| House::new()).collect();
-        for (house, next) in houses.iter().zip(houses.iter().cycle().skip(1)) {
-            let settings = std::fs::read_to_string(house.config("core")).unwrap();
-            let server = house.server.local_addr().unwrap().to_string();
+        let sites: Vec<_> = (0..pairs).map(|_| Site::new()).collect();
+        for (site, next) in sites.iter().zip(sites.iter().cycle().skip(1)) {
+            let settings = std::fs::read_to_string(site.config("core")).unwrap();
+            let server = site.server.local_addr().unwrap().to_string();
             let settings = settings.replace(&server, &next.route.to_string());
-            std::fs::write(house.config("core"), settings).unwrap();
+            std::fs::write(site.config("core"), settings).unwrap();
         }
-        let _gateways: Vec<_> = houses.iter().map(House::start_both).collect();
-        let mut device = TcpStream::connect(houses[0].route).unwrap();
+        let _gateways: Vec<_> = sites.iter().map(Site::start_both).collect();
+        let mut device = TcpStream::connect(sites[0].route).unwrap();
         device.set_read_timeout(Some(TIMEOUT)).unwrap();
         device.write_all(b"message").unwrap();
         device.read(&mut [0]).unwrap_err();
-        let pages = houses.iter().filter_map(|it| get(it.core_ops, "/metrics"));
+        let pages = sites.iter().filter_map(|it| get(it.core_ops, "/metrics"));
         let pages: String = pages.collect();
         assert!(pages.contains("reason=\"ROUTE_LOOP\"} 1"), "{pages}");
         let opened = pages

@@ -6,45 +6,45 @@ use gateway_proxy::admin::{Request, Status};
 use socket2::SockRef;
 
 use crate::contain::fill;
-use crate::house::{House, get};
 use crate::origin::connect_from;
 use crate::pair::{accept, pass, until};
 use crate::relay::Relay;
 use crate::shared::{DEVICES, servers, shared};
+use crate::site::{Site, get};
 
 /// The least that can be set.
 const MIB: usize = 64;
 
-fn status(house: &House, id: &str) -> Status {
-    house.order(id, &Request::Status)
+fn status(site: &Site, id: &str) -> Status {
+    site.order(id, &Request::Status)
 }
 
 // Mutations: what waits is not counted; one device may have all of it.
 #[test]
 fn a_device_that_does_not_read_takes_no_memory_from_another() {
     let servers = servers();
-    let house = shared(&servers, "replay_kib = 16384\n", "127.0.0.0/8");
+    let site = shared(&servers, "replay_kib = 16384\n", "127.0.0.0/8");
     for id in ["edge", "core"] {
         let limited = format!("threads = 2\nmemory_max_mib = {MIB}");
-        house.edit(id, "threads = 2", &limited);
+        site.edit(id, "threads = 2", &limited);
     }
-    let _both = house.start_both();
+    let _both = site.start_both();
     let [greedy, other] = DEVICES.map(|(_, address)| address);
     // Each could have a quarter of all.
     let stalled = (0..8).map(|_| {
-        let device = connect_from(greedy, house.route);
+        let device = connect_from(greedy, site.route);
         let mut server = accept(&servers[0]);
         fill(&mut server);
         (device, server)
     });
     let stalled: Vec<_> = stalled.collect();
-    let [edge, core] = ["edge", "core"].map(|id| status(&house, id).memory);
+    let [edge, core] = ["edge", "core"].map(|id| status(&site, id).memory);
     assert_eq!([edge.max_bytes, core.max_bytes], [MIB << 20; 2]);
     assert!(edge.bytes > edge.max_bytes / 32, "{edge:?}");
     assert!(edge.bytes <= edge.max_bytes / 8, "{edge:?}");
     assert!(core.bytes <= core.max_bytes / 8, "{core:?}");
     assert_eq!(edge.device.as_deref(), Some("mon-1"));
-    let mut device = connect_from(other, house.route);
+    let mut device = connect_from(other, site.route);
     let mut server = accept(&servers[1]);
     pass(&mut device, &mut server, b"an alarm");
     let bulk = vec![7; 8 << 20];
@@ -61,7 +61,7 @@ fn a_device_that_does_not_read_takes_no_memory_from_another() {
         assert!(device.read_to_end(&mut Vec::new()).unwrap() > 1 << 20);
     }
     until("all of it is given back", || {
-        let page = get(house.edge_ops, "/metrics")?;
+        let page = get(site.edge_ops, "/metrics")?;
         page.contains("ward_flow_memory_bytes 0\n").then_some(())
     });
 }
@@ -71,23 +71,23 @@ fn a_device_that_does_not_read_takes_no_memory_from_another() {
 // still holds.
 #[test]
 fn a_flow_to_a_slow_device_is_resumed_in_time_without_memory() {
-    let (house, relay) = (House::new(), Relay::start());
-    let direct = format!("core = \"{}\"", house.tunnel);
-    let through = relay.handle().relay_to(house.tunnel);
+    let (site, relay) = (Site::new(), Relay::start());
+    let direct = format!("core = \"{}\"", site.tunnel);
+    let through = relay.handle().relay_to(site.tunnel);
     let relayed = format!("core = \"{through}\"\nreplay_kib = 16384");
-    house.edit("edge", &direct, &relayed);
+    site.edit("edge", &direct, &relayed);
     for (id, mib) in [("edge", MIB), ("core", 16 * MIB)] {
         let limited = format!("threads = 2\nmemory_max_mib = {mib}");
-        house.edit(id, "threads = 2", &limited);
+        site.edit(id, "threads = 2", &limited);
     }
-    let _both = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let _both = site.start_both();
+    let (mut device, mut server) = site.connect();
     // A larger one would be emptied in steps that look like a stalled device.
     SockRef::from(&device)
         .set_recv_buffer_size(128 << 10)
         .unwrap();
     let metric = |name: &str| {
-        let page = get(house.edge_ops, "/metrics").unwrap();
+        let page = get(site.edge_ops, "/metrics").unwrap();
         let value = page
             .lines()
             .find_map(|line| line.strip_prefix(name)?.trim().parse().ok());

@@ -7,9 +7,9 @@ use gateway_proxy::admin::{self, AdminResponse, Request, SOCKET};
 use gateway_proxy::config::ConfigDiff;
 use serde::de::DeserializeOwned;
 
-use crate::house::House;
+use crate::site::Site;
 
-impl House {
+impl Site {
     pub(crate) fn socket(&self, id: &str) -> PathBuf {
         self.dir.path().join(id).join(SOCKET)
     }

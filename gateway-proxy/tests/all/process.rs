@@ -6,14 +6,14 @@ use std::net::{TcpListener, TcpStream};
 
 use rustix::process::Signal;
 
-use crate::house::{House, complaint, get, start};
 use crate::pair::{TIMEOUT, is_closed, pass, until};
+use crate::site::{Site, complaint, get, start};
 
 #[test]
 fn without_the_kms_they_serve_what_is_on_disk() {
-    let house = House::new();
-    let (mut edge, mut core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (mut edge, mut core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"question");
     pass(&mut server, &mut device, b"answer");
     drop(device);
@@ -21,10 +21,10 @@ fn without_the_kms_they_serve_what_is_on_disk() {
     drop(server);
     until("the flow is counted at both halves", || {
         let finished = |ops| Some(get(ops, "/metrics")?.contains("ending=\"finished\"} 1"));
-        (finished(house.edge_ops)? && finished(house.core_ops)?).then_some(())
+        (finished(site.edge_ops)? && finished(site.core_ops)?).then_some(())
     });
     assert!(
-        !get(house.edge_ops, "/metrics").unwrap().contains("mon-1"),
+        !get(site.edge_ops, "/metrics").unwrap().contains("mon-1"),
         "labels stay few"
     );
     for gateway in [&mut edge, &mut core] {
@@ -35,16 +35,16 @@ fn without_the_kms_they_serve_what_is_on_disk() {
 
 #[test]
 fn a_drain_lets_a_flow_end() {
-    let house = House::new();
-    let (mut edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (mut edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
     edge.signal(Signal::TERM);
     until("the edge drains", || {
-        get(house.edge_ops, "/ready").filter(|page| page.contains("503"))
+        get(site.edge_ops, "/ready").filter(|page| page.contains("503"))
     });
     until("nobody listens any more", || {
-        is_closed(house.route).then_some(())
+        is_closed(site.route).then_some(())
     });
     pass(&mut device, &mut server, b"during");
     drop(device);
@@ -59,16 +59,16 @@ fn a_drain_lets_a_flow_end() {
 
 #[test]
 fn a_supervised_gateway_ends_with_its_supervisor() {
-    let house = House::new();
-    let _core = start(&house.config("core"), &[]);
-    let mut edge = start(&house.config("edge"), &["--supervised"]);
+    let site = Site::new();
+    let _core = start(&site.config("core"), &[]);
+    let mut edge = start(&site.config("edge"), &["--supervised"]);
     until("the edge is ready", || {
-        get(house.edge_ops, "/ready").filter(|page| page.contains("200"))
+        get(site.edge_ops, "/ready").filter(|page| page.contains("200"))
     });
     edge.signal(Signal::TERM);
     edge.signal(Signal::INT);
     assert!(
-        get(house.edge_ops, "/live").unwrap().contains("200"),
+        get(site.edge_ops, "/live").unwrap().contains("200"),
         "signals are ignored"
     );
     drop(edge.0.stdin.take());
@@ -78,9 +78,9 @@ fn a_supervised_gateway_ends_with_its_supervisor() {
 #[test]
 fn a_killed_gateway_resets_its_flows() {
     for victim in ["edge", "core"] {
-        let house = House::new();
-        let (mut edge, mut core) = house.start_both();
-        let (mut device, mut server) = house.connect();
+        let site = Site::new();
+        let (mut edge, mut core) = site.start_both();
+        let (mut device, mut server) = site.connect();
         pass(&mut device, &mut server, b"half a mess");
         let gateway = if victim == "edge" {
             &mut edge
@@ -101,19 +101,19 @@ fn a_killed_gateway_resets_its_flows() {
 
 #[test]
 fn a_failed_start_is_explained_in_one_line() {
-    let house = House::new();
-    let config = house.config("edge");
-    let taken = TcpListener::bind(house.route).unwrap();
+    let site = Site::new();
+    let config = site.config("edge");
+    let taken = TcpListener::bind(site.route).unwrap();
     let line = complaint(&config);
     assert!(line.starts_with("error[PORT_IN_USE]: "), "{line}");
-    assert!(line.contains(&house.route.to_string()), "{line}");
+    assert!(line.contains(&site.route.to_string()), "{line}");
     drop(taken);
     // The core's identity in the edge's folder.
-    let identity = house.dir.path().join("edge/identity");
+    let identity = site.dir.path().join("edge/identity");
     std::fs::remove_dir_all(&identity).unwrap();
     let line = complaint(&config);
     assert!(line.starts_with("error[STORAGE]: "), "{line}");
-    std::fs::rename(house.dir.path().join("core/identity"), &identity).unwrap();
+    std::fs::rename(site.dir.path().join("core/identity"), &identity).unwrap();
     let line = complaint(&config);
     assert!(line.starts_with("error[CERTIFICATE_FOREIGN]: "), "{line}");
     std::fs::write(&config, "id = 1").unwrap();
@@ -123,17 +123,17 @@ fn a_failed_start_is_explained_in_one_line() {
 
 #[test]
 fn a_broken_certificate_keeps_only_its_own_device_waiting() {
-    let house = House::new();
-    let broken = house.dir.path().join("edge/devices/mon-1/cert.pem");
+    let site = Site::new();
+    let broken = site.dir.path().join("edge/devices/mon-1/cert.pem");
     std::fs::write(&broken, "-----BEGIN CERTIFICATE-----\n").unwrap();
-    let edge = start(&house.config("edge"), &[]);
-    let live = || get(house.edge_ops, "/live").filter(|page| page.contains("200"));
+    let edge = start(&site.config("edge"), &[]);
+    let live = || get(site.edge_ops, "/live").filter(|page| page.contains("200"));
     until("the edge lives", live);
-    let mut device = TcpStream::connect(house.route).unwrap();
+    let mut device = TcpStream::connect(site.route).unwrap();
     device.set_read_timeout(Some(TIMEOUT)).unwrap();
     let refused = device.read(&mut [0]).unwrap_err();
     assert_eq!(refused.kind(), ErrorKind::ConnectionReset);
-    let ready = get(house.edge_ops, "/ready").unwrap();
+    let ready = get(site.edge_ops, "/ready").unwrap();
     assert!(
         ready.contains("503"),
         "it is not ready without its certificate: {ready}"

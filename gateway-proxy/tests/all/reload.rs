@@ -14,8 +14,8 @@ use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::ACCEPT_PAUSE;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 
-use crate::house::{House, get};
 use crate::pair::{TIMEOUT, accept, is_closed, nobody, pass, until};
+use crate::site::{Site, get};
 
 /// Connects again and again, and has a byte sent back each time. Whatever goes wrong is counted.
 pub(crate) struct Knocking {
@@ -102,29 +102,29 @@ fn is_refused(at: SocketAddr) {
 /// Mutations: a reload that ends the data threads' tasks; one that leaves the old listener open.
 #[test]
 fn a_flow_outlives_changes_of_its_route() {
-    let house = House::new();
-    let _both = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let _both = site.start_both();
+    let (mut device, mut server) = site.connect();
     let other = nobody();
     for round in 0..10_u8 {
-        house.write("edge", "edge", house.edge_ops, &house.route_at(other, ""));
-        let moved = format!("~ route mon-1 → lab: listen {} → {other}", house.route);
-        assert_eq!(house.reload("edge"), [moved]);
-        is_refused(house.route);
+        site.write("edge", "edge", site.edge_ops, &site.route_at(other, ""));
+        let moved = format!("~ route mon-1 → lab: listen {} → {other}", site.route);
+        assert_eq!(site.reload("edge"), [moved]);
+        is_refused(site.route);
         pass(&mut device, &mut server, &[round; 5000]);
-        house.write("edge", "edge", house.edge_ops, "");
+        site.write("edge", "edge", site.edge_ops, "");
         let removed = format!("- route mon-1 → lab: listen {other}");
-        assert_eq!(house.reload("edge"), [removed]);
+        assert_eq!(site.reload("edge"), [removed]);
         is_refused(other);
         pass(&mut server, &mut device, &[round; 5000]);
-        house.write(
+        site.write(
             "edge",
             "edge",
-            house.edge_ops,
-            &house.route_at(house.route, ""),
+            site.edge_ops,
+            &site.route_at(site.route, ""),
         );
-        house.reload("edge");
-        let (mut new_device, mut new_server) = house.connect();
+        site.reload("edge");
+        let (mut new_device, mut new_server) = site.connect();
         pass(&mut new_device, &mut new_server, b"new");
     }
     drop(device);
@@ -134,45 +134,45 @@ fn a_flow_outlives_changes_of_its_route() {
 /// Mutation: services that a tunnel keeps for as long as it lasts.
 #[test]
 fn new_flows_reach_the_new_server_on_the_same_tunnel() {
-    let house = House::new();
-    let _both = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let _both = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
-    drop((house.connect(), "leaves an idle tunnel"));
+    drop((site.connect(), "leaves an idle tunnel"));
     let moved = TcpListener::bind("127.0.0.1:0").unwrap();
-    house.serve_at(moved.local_addr().unwrap(), "");
-    assert_eq!(house.reload("core").len(), 1);
+    site.serve_at(moved.local_addr().unwrap(), "");
+    assert_eq!(site.reload("core").len(), 1);
     for _ in 0..3 {
-        let mut device = TcpStream::connect(house.route).unwrap();
+        let mut device = TcpStream::connect(site.route).unwrap();
         pass(&mut device, &mut accept(&moved), b"after");
     }
     pass(&mut device, &mut server, b"the old flow has its old server");
     // Taken away from the device, and nothing else.
-    house.edit("core", "devices = [\"mon-1\"]", "devices = []");
-    assert_eq!(house.reload("core"), ["~ service lab: devices -mon-1"]);
-    house.refused();
+    site.edit("core", "devices = [\"mon-1\"]", "devices = []");
+    assert_eq!(site.reload("core"), ["~ service lab: devices -mon-1"]);
+    site.refused();
     pass(&mut server, &mut device, b"still");
 }
 
 /// Mutation: accept loops that are ended before the new ones have the listener.
 #[test]
 fn connections_during_a_reload_are_served() {
-    let house = House::new();
-    let _both = house.start_both();
-    let knocking = Knocking::start(house.route, &house.server);
+    let site = Site::new();
+    let _both = site.start_both();
+    let knocking = Knocking::start(site.route, &site.server);
     let other = nobody();
     for round in 0..20 {
         let bits = 8 + round % 8;
         let from = format!("from = [\"127.0.0.0/{bits}\"]\n");
-        let mut routes = house.route_at(house.route, &from);
+        let mut routes = site.route_at(site.route, &from);
         if round % 2 == 0 {
-            routes += &house.route_at(other, "");
+            routes += &site.route_at(other, "");
         }
-        house.write("edge", "edge", house.edge_ops, &routes);
-        house.reload("edge");
-        let upstream = house.server.local_addr().unwrap();
-        house.serve_at(upstream, &from);
-        house.reload("core");
+        site.write("edge", "edge", site.edge_ops, &routes);
+        site.reload("edge");
+        let upstream = site.server.local_addr().unwrap();
+        site.serve_at(upstream, &from);
+        site.reload("core");
         knocking.serve_more(5);
     }
     knocking.all_were_served();
@@ -180,13 +180,13 @@ fn connections_during_a_reload_are_served() {
 
 #[test]
 fn a_rejected_reload_changes_nothing_and_is_reported() {
-    let house = House::new();
-    let (edge, _core) = house.start_both();
-    let good = std::fs::read_to_string(house.config("edge")).unwrap();
+    let site = Site::new();
+    let (edge, _core) = site.start_both();
+    let good = std::fs::read_to_string(site.config("edge")).unwrap();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = taken.local_addr().unwrap();
-    let two = format!("{good}{}", house.route_at(taken, "from = [\"nowhere\"]\n"));
-    let everywhere = format!("0.0.0.0:{}", house.route.port());
+    let two = format!("{good}{}", site.route_at(taken, "from = [\"nowhere\"]\n"));
+    let everywhere = format!("0.0.0.0:{}", site.route.port());
     for (text, reason, expected) in [
         (
             "id = ".to_owned(),
@@ -205,36 +205,36 @@ fn a_rejected_reload_changes_nothing_and_is_reported() {
             "`id`, `threads` cannot change while the gateway runs",
         ),
         (
-            format!("{good}{}", house.route_at(taken, "")),
+            format!("{good}{}", site.route_at(taken, "")),
             "PORT_IN_USE",
             "stop what listens there",
         ),
         (
-            good.replace(&house.route.to_string(), &everywhere) + "any_address = true\n",
+            good.replace(&site.route.to_string(), &everywhere) + "any_address = true\n",
             "PORT_IN_USE",
             "this gateway itself has",
         ),
     ] {
-        std::fs::write(house.config("edge"), &text).unwrap();
-        let (why, sentence) = house.refusal("edge", &house.reloading("edge"));
+        std::fs::write(site.config("edge"), &text).unwrap();
+        let (why, sentence) = site.refusal("edge", &site.reloading("edge"));
         assert_eq!(why, reason, "{sentence}");
         assert!(sentence.contains(expected), "{sentence}");
-        let page = get(house.edge_ops, "/metrics").unwrap();
+        let page = get(site.edge_ops, "/metrics").unwrap();
         assert!(page.contains("ward_reload_refused 1"), "{page}");
-        let (mut device, mut server) = house.connect();
+        let (mut device, mut server) = site.connect();
         pass(&mut device, &mut server, b"as before");
     }
     // Another file is none to reload.
     let other = Request::Reload {
-        file: house.config("core"),
+        file: site.config("core"),
     };
-    let (_, sentence) = house.refusal("edge", &other);
+    let (_, sentence) = site.refusal("edge", &other);
     assert!(sentence.contains("this gateway uses"), "{sentence}");
     // With the file fixed, a signal also triggers a reload.
-    std::fs::write(house.config("edge"), good + "# mended\n").unwrap();
+    std::fs::write(site.config("edge"), good + "# mended\n").unwrap();
     edge.signal(Signal::HUP);
     until("the file is taken up", || {
-        let page = get(house.edge_ops, "/metrics")?;
+        let page = get(site.edge_ops, "/metrics")?;
         page.contains("ward_reload_refused 0").then_some(())
     });
 }
@@ -242,10 +242,10 @@ fn a_rejected_reload_changes_nothing_and_is_reported() {
 /// Mutations: a mode that depends on the umask; a peer whose user is not checked.
 #[test]
 fn only_the_gateway_s_user_may_use_the_admin_socket() {
-    let house = House::new();
-    let _both = house.start_both();
-    let socket = house.socket("edge");
-    let status: Status = house.order("edge", &Request::Status);
+    let site = Site::new();
+    let _both = site.start_both();
+    let socket = site.socket("edge");
+    let status: Status = site.order("edge", &Request::Status);
     assert_eq!(
         (status.id.as_str(), status.state.as_str()),
         ("edge", "ready")
@@ -279,9 +279,9 @@ fn only_the_gateway_s_user_may_use_the_admin_socket() {
 /// Mutation: a call that is tried again at once.
 #[test]
 fn accepting_without_descriptors_does_not_spin() {
-    let house = House::new();
-    let (mut edge, _core) = house.start_both();
-    let status: Status = house.order("edge", &Request::Status);
+    let site = Site::new();
+    let (mut edge, _core) = site.start_both();
+    let status: Status = site.order("edge", &Request::Status);
     let process = Pid::from_child(&edge.0);
     let limit_to = |current| {
         let limits = Rlimit {
@@ -292,7 +292,7 @@ fn accepting_without_descriptors_does_not_spin() {
     };
     let before = limit_to(Some(0));
     let waiting = std::thread::spawn({
-        let socket = house.socket("edge");
+        let socket = site.socket("edge");
         move || admin::send_request::<Status>(&socket, &Request::Status).unwrap()
     });
     let log = BufReader::new(edge.0.stderr.take().unwrap()).lines();
@@ -326,13 +326,13 @@ fn cpu_time(process: Pid) -> Duration {
 
 #[test]
 fn a_drain_waits_for_flows_and_cuts_none() {
-    let house = House::new();
-    let (mut edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (mut edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
     // Bytes are counted after they were forwarded.
     let flows = until("the edge has counted the bytes", || {
-        let flows: Vec<FlowState> = house.order("edge", &Request::Flows);
+        let flows: Vec<FlowState> = site.order("edge", &Request::Flows);
         flows
             .iter()
             .any(|flow| flow.to_service > 0)
@@ -343,17 +343,17 @@ fn a_drain_waits_for_flows_and_cuts_none() {
         (flows[0].device.as_str(), flows[0].to_service),
         ("mon-1", 6)
     );
-    let left: usize = house.order("edge", &Request::Drain { within_s: 0 });
+    let left: usize = site.order("edge", &Request::Drain { within_s: 0 });
     assert_eq!(left, 1);
     until("nobody listens any more", || {
-        is_closed(house.route).then_some(())
+        is_closed(site.route).then_some(())
     });
-    assert!(get(house.edge_ops, "/ready").unwrap().contains("503"));
+    assert!(get(site.edge_ops, "/ready").unwrap().contains("503"));
     pass(&mut server, &mut device, b"during");
-    let (why, _) = house.refusal("edge", &house.reloading("edge"));
+    let (why, _) = site.refusal("edge", &site.reloading("edge"));
     assert_eq!(why, "UNAVAILABLE");
     drop((device, server));
-    let left: usize = house.order("edge", &Request::Drain { within_s: 20 });
+    let left: usize = site.order("edge", &Request::Drain { within_s: 20 });
     assert_eq!(left, 0);
     edge.signal(Signal::TERM);
     assert_eq!(edge.exit_code(), Some(0));
@@ -362,13 +362,13 @@ fn a_drain_waits_for_flows_and_cuts_none() {
 /// Mutations: a deadline that is read at the start alone; a flow that is cut without a record.
 #[test]
 fn a_stop_resets_what_is_open_at_the_deadline_of_the_settings() {
-    let house = House::new();
-    house.edit("edge", "threads = 2", "threads = 2\ndrain_seconds = 3600");
-    let (mut edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    site.edit("edge", "threads = 2", "threads = 2\ndrain_seconds = 3600");
+    let (mut edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"half a message");
-    house.edit("edge", "drain_seconds = 3600", "drain_seconds = 1");
-    assert_eq!(house.reload("edge"), ["~ drain_seconds: 3600 → 1"]);
+    site.edit("edge", "drain_seconds = 3600", "drain_seconds = 1");
+    assert_eq!(site.reload("edge"), ["~ drain_seconds: 3600 → 1"]);
     let begun = sys::clock::monotonic();
     edge.signal(Signal::TERM);
     let cut = device.read(&mut [0]).unwrap_err();

@@ -12,35 +12,35 @@ use net::identity::IdentityDir;
 use tokio::runtime::Runtime;
 
 use crate::contain::receives_reset;
-use crate::house::{House, get, start};
 use crate::pair::{pass, until};
+use crate::site::{Site, get, start};
 use crate::upgrade::Successor;
 
 struct Clusters {
     former: MockNode,
     /// Its backup has mon-1 without any order.
     restored: MockNode,
-    house: House,
+    site: Site,
     _runtime: Runtime,
 }
 
 impl Clusters {
     /// The edge uses the former cluster, where mon-1 is at this level since epoch 7.
     fn new(level: ContainLevel) -> Self {
-        let (house, runtime) = (House::new(), Runtime::new().unwrap());
+        let (site, runtime) = (Site::new(), Runtime::new().unwrap());
         let node = |id, generation, order| {
             let state = MockState {
                 generation: Generation::new(generation),
                 devices: [("mon-1".to_owned(), order)].into(),
                 ..MockState::default()
             };
-            let identity = house.authority.identity("node", id);
+            let identity = site.authority.identity("node", id);
             runtime.block_on(MockNode::start(&identity, state)).unwrap()
         };
         let clusters = Self {
             former: node("1", 1, (level, 7)),
             restored: node("101", 2, (ContainLevel::None, 0)),
-            house,
+            site,
             _runtime: runtime,
         };
         clusters.point("edge", &clusters.former);
@@ -48,7 +48,7 @@ impl Clusters {
     }
 
     fn identity(&self, gateway: &str) -> IdentityDir {
-        IdentityDir::new(self.house.dir.path().join(gateway).join("identity"))
+        IdentityDir::new(self.site.dir.path().join(gateway).join("identity"))
     }
 
     fn point(&self, gateway: &str, node: &MockNode) {
@@ -72,7 +72,7 @@ impl Clusters {
     }
 
     fn saved(&self) -> SavedState {
-        SavedStateFile::new(&self.house.dir.path().join("edge")).load()
+        SavedStateFile::new(&self.site.dir.path().join("edge")).load()
     }
 
     fn wait_saved_generation(&self) -> SavedState {
@@ -82,17 +82,17 @@ impl Clusters {
     }
 
     fn undone(&self) -> String {
-        gateway_proxy::undone::load(&self.house.dir.path().join("edge"))
+        gateway_proxy::undone::load(&self.site.dir.path().join("edge"))
             .unwrap()
             .concat()
     }
 
     fn has_lease(&self) -> bool {
-        self.house.order::<Status>("edge", &Request::Status).lease_s > 0
+        self.site.order::<Status>("edge", &Request::Status).lease_s > 0
     }
 
     fn flow(&self) -> (TcpStream, TcpStream) {
-        let (mut device, mut server) = self.house.connect();
+        let (mut device, mut server) = self.site.connect();
         pass(&mut device, &mut server, b"first");
         (device, server)
     }
@@ -129,7 +129,7 @@ fn receives(node: &MockNode, call: &Call) {
 #[test]
 fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
     let clusters = Clusters::new(ContainLevel::None);
-    let _gateways = clusters.house.start_both();
+    let _gateways = clusters.site.start_both();
     let (mut device, mut server) = clusters.flow();
     clusters.restore();
     clusters.wait_saved_generation();
@@ -150,13 +150,13 @@ fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
         ContainLevel::Isolate
     );
     receives_reset("device", &device);
-    clusters.house.refused();
+    clusters.site.refused();
 }
 
 #[test]
 fn a_release_that_the_restore_undid_is_named() {
     let clusters = Clusters::new(ContainLevel::None);
-    let _edge = start(&clusters.house.config("edge"), &[]);
+    let _edge = start(&clusters.site.config("edge"), &[]);
     clusters.order(ContainLevel::Isolate, 6);
     clusters.restore();
     clusters.wait_saved_generation();
@@ -173,7 +173,7 @@ fn until_the_report_succeeds_orders_hold_and_there_is_no_lease() {
     let [gateway, device] = ["gateway/lost#1", "device/moved#1"].map(|it| it.parse().unwrap());
     clusters.former.state().former = vec![device, Clone::clone(&gateway)];
     clusters.restored.state().refuses_reports = true;
-    let _gateways = clusters.house.start_both();
+    let _gateways = clusters.site.start_both();
     receives(&clusters.former, &acknowledge(1, 7));
     until("it has a lease", || clusters.has_lease().then_some(()));
     clusters.restore();
@@ -183,19 +183,19 @@ fn until_the_report_succeeds_orders_hold_and_there_is_no_lease() {
     assert!(!clusters.has_lease());
     assert_eq!(count(&clusters.restored, &Call::ListDevices), 0);
     assert_eq!(clusters.saved().former.len(), 2);
-    clusters.house.refused();
+    clusters.site.refused();
 
     clusters.restored.state().refuses_reports = false;
     receives(&clusters.restored, &acknowledge(2, 1));
     assert_eq!(clusters.saved().former, [gateway]);
     until("it has a lease", || clusters.has_lease().then_some(()));
-    clusters.house.refused();
+    clusters.site.refused();
 }
 
 #[test]
 fn a_restarted_gateway_reports_its_saved_orders_and_refuses_the_former_cluster() {
     let clusters = Clusters::new(ContainLevel::Isolate);
-    let config = clusters.house.config("edge");
+    let config = clusters.site.config("edge");
     let edge = start(&config, &[]);
     receives(&clusters.former, &acknowledge(1, 7));
     drop(edge);
@@ -225,19 +225,19 @@ fn a_restarted_gateway_reports_its_saved_orders_and_refuses_the_former_cluster()
             .iter()
             .all(|it| *it == Some(2))
     );
-    until("it serves", || get(clusters.house.edge_ops, "/ready"));
-    clusters.house.refused();
+    until("it serves", || get(clusters.site.edge_ops, "/ready"));
+    clusters.site.refused();
 }
 
 /// Mutation: the former process compares the epoch with that of the former generation.
 #[test]
 fn both_processes_of_an_upgrade_follow_a_restore() {
     let clusters = Clusters::new(ContainLevel::None);
-    let _gateways = clusters.house.start_both();
+    let _gateways = clusters.site.start_both();
     let (device, _server) = clusters.flow();
     receives(&clusters.former, &acknowledge(1, 7));
-    let _successor = Successor::of(&clusters.house, "edge");
-    let old = admin::predecessors(&clusters.house.dir.path().join("edge")).unwrap();
+    let _successor = Successor::of(&clusters.site, "edge");
+    let old = admin::predecessors(&clusters.site.dir.path().join("edge")).unwrap();
     let request = Request::EnforcesIn {
         generation: 2,
         device: "mon-1".to_owned(),
@@ -255,12 +255,12 @@ fn both_processes_of_an_upgrade_follow_a_restore() {
 #[test]
 fn a_core_reports_an_archive_that_has_no_store() {
     let clusters = Clusters::new(ContainLevel::None);
-    let house = &clusters.house;
-    let dir = house.dir.path().join("archive");
+    let site = &clusters.site;
+    let dir = site.dir.path().join("archive");
     let more = format!("[archive]\nmode = \"on\"\ndir = \"{}\"\n", dir.display());
-    house.serve_at(house.server.local_addr().unwrap(), &more);
+    site.serve_at(site.server.local_addr().unwrap(), &more);
     clusters.point("core", &clusters.former);
-    let _core = start(&house.config("core"), &[]);
+    let _core = start(&site.config("core"), &[]);
     receives(
         &clusters.former,
         &Call::RenewLease {

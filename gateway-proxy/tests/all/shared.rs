@@ -6,18 +6,18 @@ use std::net::TcpListener;
 use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
 use gateway_proxy::config::file::ProxyVersion;
 
-use crate::house::{HOUR, House, get};
 use crate::origin::{connect_from, header, is_reset, receives_nothing};
 use crate::pair::{accept, pass, until};
+use crate::site::{HOUR, Site, get};
 
 pub(crate) const DEVICES: [(&str, &str); 2] = [("mon-1", "127.0.0.1"), ("mon-2", "127.0.0.2")];
 
-/// A house where mon-1 and mon-2 connect to the same address, and each has a server of its own.
+/// A site where mon-1 and mon-2 connect to the same address, and each has a server of its own.
 /// `more` is in both routes; `allowed_sources` are the addresses that the core accepts for devices.
-pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, allowed_sources: &str) -> House {
-    let house = House::new();
-    house.enrol("mon-2");
-    let (route, tunnel) = (house.route, house.tunnel);
+pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, allowed_sources: &str) -> Site {
+    let site = Site::new();
+    site.enrol("mon-2");
+    let (route, tunnel) = (site.route, site.tunnel);
     let (mut routes, mut services) = (String::new(), format!("[tunnel]\nlisten = \"{tunnel}\"\n"));
     for ((device, address), server) in DEVICES.iter().zip(servers) {
         routes += &format!(
@@ -31,8 +31,8 @@ pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, allowed_sources: &s
             server.local_addr().unwrap()
         );
     }
-    house.write("edge", "edge", house.edge_ops, &routes);
-    house.write("core", "core", house.core_ops, &services);
+    site.write("edge", "edge", site.edge_ops, &routes);
+    site.write("core", "core", site.core_ops, &services);
     for gateway in ["edge", "core"] {
         let containment = ContainmentState {
             allowance: HOUR,
@@ -45,11 +45,11 @@ pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, allowed_sources: &s
             containments: containments.into(),
             ..SavedState::default()
         };
-        SavedStateFile::new(&house.dir.path().join(gateway))
+        SavedStateFile::new(&site.dir.path().join(gateway))
             .save(&saved)
             .unwrap();
     }
-    house
+    site
 }
 
 pub(crate) fn servers() -> [TcpListener; 2] {
@@ -60,15 +60,15 @@ pub(crate) fn servers() -> [TcpListener; 2] {
 #[test]
 fn a_device_is_found_by_its_network_beside_one_with_a_single_address() {
     let servers = servers();
-    let house = shared(&servers, "", "127.0.0.0/8");
-    house.edit(
+    let site = shared(&servers, "", "127.0.0.0/8");
+    site.edit(
         "edge",
         "from = [\"127.0.0.2\"]",
         "from = [\"127.0.1.0/24\"]",
     );
-    let _both = house.start_both();
+    let _both = site.start_both();
     for (address, server) in ["127.0.0.1", "127.0.1.7"].into_iter().zip(&servers) {
-        let mut connection = connect_from(address, house.route);
+        let mut connection = connect_from(address, site.route);
         pass(&mut connection, &mut accept(server), address.as_bytes());
     }
 }
@@ -77,17 +77,17 @@ fn a_device_is_found_by_its_network_beside_one_with_a_single_address() {
 #[test]
 fn each_device_reaches_its_own_server_and_an_unknown_one_none() {
     let servers = servers();
-    let house = shared(&servers, "", "127.0.0.0/8");
-    let _both = house.start_both();
+    let site = shared(&servers, "", "127.0.0.0/8");
+    let _both = site.start_both();
     for ((device, address), server) in DEVICES.iter().zip(&servers) {
-        let mut connection = connect_from(address, house.route);
+        let mut connection = connect_from(address, site.route);
         pass(&mut connection, &mut accept(server), device.as_bytes());
     }
-    let mut third = connect_from("127.0.0.3", house.route);
+    let mut third = connect_from("127.0.0.3", site.route);
     let refused = third.read(&mut [0]).unwrap_err();
     assert_eq!(refused.kind(), ErrorKind::ConnectionReset);
     until("it is counted", || {
-        let page = get(house.edge_ops, "/metrics")?;
+        let page = get(site.edge_ops, "/metrics")?;
         let counted = "ward_flows_refused_total{reason=\"SOURCE_DENIED\"} 1";
         page.contains(counted).then_some(())
     });
@@ -96,12 +96,12 @@ fn each_device_reaches_its_own_server_and_an_unknown_one_none() {
 #[test]
 fn devices_behind_one_proxy_are_distinguished_by_their_addresses() {
     let servers = servers();
-    let house = shared(&servers, "accept_proxy = [\"127.0.0.9\"]\n", "127.0.0.0/8");
-    let _both = house.start_both();
+    let site = shared(&servers, "accept_proxy = [\"127.0.0.9\"]\n", "127.0.0.0/8");
+    let _both = site.start_both();
     for ((device, address), server) in DEVICES.iter().zip(&servers) {
-        let mut proxy = connect_from("127.0.0.9", house.route);
+        let mut proxy = connect_from("127.0.0.9", site.route);
         let source = format!("{address}:50000").parse().unwrap();
-        let proxy_header = header(ProxyVersion::V2, source, house.route);
+        let proxy_header = header(ProxyVersion::V2, source, site.route);
         proxy.write_all(&proxy_header).unwrap();
         pass(&mut proxy, &mut accept(server), device.as_bytes());
     }
@@ -111,14 +111,14 @@ fn devices_behind_one_proxy_are_distinguished_by_their_addresses() {
 #[test]
 fn a_core_refuses_an_address_that_its_service_does_not_name() {
     let servers = servers();
-    let house = shared(&servers, "", "127.0.0.2");
-    let _both = house.start_both();
+    let site = shared(&servers, "", "127.0.0.2");
+    let _both = site.start_both();
     // The edge lets both through; the core accepts the address for mon-2 only.
-    is_reset(&mut connect_from("127.0.0.1", house.route));
+    is_reset(&mut connect_from("127.0.0.1", site.route));
     receives_nothing(&servers[0]);
-    let mut device = connect_from("127.0.0.2", house.route);
+    let mut device = connect_from("127.0.0.2", site.route);
     pass(&mut device, &mut accept(&servers[1]), b"question");
-    let page = get(house.core_ops, "/metrics").unwrap();
+    let page = get(site.core_ops, "/metrics").unwrap();
     let counted = "ward_flows_refused_total{reason=\"SOURCE_DENIED\"} 1";
     assert!(page.contains(counted), "{page}");
 }

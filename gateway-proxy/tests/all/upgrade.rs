@@ -14,9 +14,9 @@ use gateway_proxy::limits::HANDOFF_DRAIN_MIN;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
 use crate::handed::start_with;
-use crate::house::{House, PROGRAM, get, last_line, start, start_by};
 use crate::pair::{TIMEOUT, accept, pass, until};
 use crate::reload::Knocking;
+use crate::site::{PROGRAM, Site, get, last_line, start, start_by};
 
 const UPGRADE: Request = Request::Upgrade { within_s: 3_600 };
 
@@ -24,21 +24,21 @@ const UPGRADE: Request = Request::Upgrade { within_s: 3_600 };
 pub(crate) struct Successor(Pid);
 
 impl Successor {
-    pub(crate) fn of(house: &House, id: &str) -> Self {
-        let pid: u32 = house.order(id, &UPGRADE);
+    pub(crate) fn of(site: &Site, id: &str) -> Self {
+        let pid: u32 = site.order(id, &UPGRADE);
         Self(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap())
     }
 
-    fn serves(&self, house: &House, id: &str) {
+    fn serves(&self, site: &Site, id: &str) {
         let process = self.0.as_raw_nonzero().get().unsigned_abs();
-        assert_eq!(status(house, id).process, process);
+        assert_eq!(status(site, id).process, process);
     }
 }
 
 /// How the gateway is, once it takes orders.
-fn status(house: &House, id: &str) -> Status {
+fn status(site: &Site, id: &str) -> Status {
     let status = until("it takes orders", || {
-        admin::send_request(&house.socket(id), &Request::Status).ok()
+        admin::send_request(&site.socket(id), &Request::Status).ok()
     });
     match status {
         admin::AdminResponse::Done(status) => status,
@@ -56,19 +56,16 @@ impl Drop for Successor {
 /// binds by itself; an old one that ends with the upgrade.
 #[test]
 fn connections_during_an_upgrade_are_served_and_flows_continue() {
-    let house = House::new();
-    let (edge, core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (edge, core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
-    let knocking = Knocking::start(house.route, &house.server);
+    let knocking = Knocking::start(site.route, &site.server);
     let mut successors = Vec::new();
-    for (id, ops, former) in [
-        ("edge", house.edge_ops, edge),
-        ("core", house.core_ops, core),
-    ] {
+    for (id, ops, former) in [("edge", site.edge_ops, edge), ("core", site.core_ops, core)] {
         knocking.serve_more(5);
-        let successor = Successor::of(&house, id);
-        successor.serves(&house, id);
+        let successor = Successor::of(&site, id);
+        successor.serves(&site, id);
         knocking.serve_more(5);
         pass(&mut device, &mut server, id.as_bytes());
         pass(&mut server, &mut device, id.as_bytes());
@@ -76,7 +73,7 @@ fn connections_during_an_upgrade_are_served_and_flows_continue() {
             get(ops, "/ready").filter(|page| page.contains("200"))
         });
         // The old one is found by the new one, and by requests for its status.
-        let old = admin::predecessors(&house.dir.path().join(id)).unwrap();
+        let old = admin::predecessors(&site.dir.path().join(id)).unwrap();
         assert_eq!(old.len(), 1);
         successors.push((id, successor, former));
     }
@@ -96,19 +93,19 @@ fn connections_during_an_upgrade_are_served_and_flows_continue() {
             Some(0),
             "the old process ends with its last flow"
         );
-        successor.serves(&house, id);
+        successor.serves(&site, id);
     }
 }
 
 /// Mutation: an old process that takes no orders any more.
 #[test]
 fn the_old_process_reports_which_orders_it_has_enforced() {
-    let house = House::new();
-    let (_edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (_edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
-    let _successor = Successor::of(&house, "edge");
-    let old = admin::predecessors(&house.dir.path().join("edge")).unwrap();
+    let _successor = Successor::of(&site, "edge");
+    let old = admin::predecessors(&site.dir.path().join("edge")).unwrap();
     let obeys = |epoch| {
         let device = "mon-1".to_owned();
         let request = Request::Obeys { device, epoch };
@@ -133,11 +130,11 @@ fn the_old_process_reports_which_orders_it_has_enforced() {
 /// Mutation: an old process that continues with its flows.
 #[test]
 fn an_old_process_ends_when_the_one_that_took_over_dies() {
-    let house = House::new();
-    let (mut edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (mut edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
-    drop(Successor::of(&house, "edge"));
+    drop(Successor::of(&site, "edge"));
     let cut = device.read(&mut [0]).unwrap_err();
     assert_eq!(cut.kind(), ErrorKind::ConnectionReset);
     assert_eq!(edge.exit_code(), Some(0));
@@ -146,17 +143,17 @@ fn an_old_process_ends_when_the_one_that_took_over_dies() {
 /// Mutation: one that ends whenever its successor does.
 #[test]
 fn flows_outlive_two_upgrades() {
-    let house = House::new();
-    let _both = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let _both = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
-    let second = Successor::of(&house, "edge");
-    let _third = Successor::of(&house, "edge");
+    let second = Successor::of(&site, "edge");
+    let _third = Successor::of(&site, "edge");
     until(
         "the second process has ended, and the first one knows",
         || test_kill_process(second.0).err(),
     );
-    let former = admin::predecessors(&house.dir.path().join("edge")).unwrap();
+    let former = admin::predecessors(&site.dir.path().join("edge")).unwrap();
     let status: admin::AdminResponse<Status> =
         admin::send_request(&former[0], &Request::Status).unwrap();
     assert!(matches!(status, admin::AdminResponse::Done(status) if status.flows == 1));
@@ -165,25 +162,25 @@ fn flows_outlive_two_upgrades() {
 
 #[test]
 fn a_new_process_that_fails_costs_nothing() {
-    let house = House::new();
-    let (_edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
-    let identity = house.dir.path().join("edge/identity");
-    let away = house.dir.path().join("away");
+    let site = Site::new();
+    let (_edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
+    let identity = site.dir.path().join("edge/identity");
+    let away = site.dir.path().join("away");
     std::fs::rename(&identity, &away).unwrap();
-    let (reason, sentence) = house.refusal("edge", &UPGRADE);
+    let (reason, sentence) = site.refusal("edge", &UPGRADE);
     assert_eq!(reason, "UNAVAILABLE", "{sentence}");
     assert!(sentence.contains("this one continues"), "{sentence}");
     std::fs::rename(&away, &identity).unwrap();
     pass(&mut device, &mut server, b"as before");
-    let (mut new_device, mut new_server) = house.connect();
+    let (mut new_device, mut new_server) = site.connect();
     pass(&mut new_device, &mut new_server, b"as before");
     // Other settings come by a reload, and not by the way.
-    house.edit("edge", "threads = 2", "threads = 2\ndrain_seconds = 7");
-    let (_, sentence) = house.refusal("edge", &UPGRADE);
+    site.edit("edge", "threads = 2", "threads = 2\ndrain_seconds = 7");
+    let (_, sentence) = site.refusal("edge", &UPGRADE);
     assert!(sentence.contains("reload it first"), "{sentence}");
-    house.reload("edge");
-    drop(Successor::of(&house, "edge"));
+    site.reload("edge");
+    drop(Successor::of(&site, "edge"));
 }
 
 /// A process that takes over, as far as the test lets it: the old one accepts nothing more, and
@@ -191,8 +188,8 @@ fn a_new_process_that_fails_costs_nothing() {
 struct Actor(UnixStream);
 
 impl Actor {
-    fn at_the_switch(house: &House, id: &str) -> Self {
-        let mut actor = Self(UnixStream::connect(house.socket(id)).unwrap());
+    fn at_the_switch(site: &Site, id: &str) -> Self {
+        let mut actor = Self(UnixStream::connect(site.socket(id)).unwrap());
         actor.0.set_read_timeout(Some(TIMEOUT)).unwrap();
         actor.0.write_all(b"\"take_over\"\n").unwrap();
         // The listeners come with these bytes, and are closed where they are not received.
@@ -212,45 +209,45 @@ impl Actor {
 /// Mutations: an old process that waits for a dead one; one that does not accept again.
 #[test]
 fn a_new_process_that_dies_at_the_switch_costs_a_moment() {
-    let house = House::new();
-    let (edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
-    let actor = Actor::at_the_switch(&house, "edge");
-    let mut waiting = TcpStream::connect(house.route).unwrap();
+    let actor = Actor::at_the_switch(&site, "edge");
+    let mut waiting = TcpStream::connect(site.route).unwrap();
     drop(actor);
-    let mut its_server = accept(&house.server);
+    let mut its_server = accept(&site.server);
     pass(&mut waiting, &mut its_server, b"served after all");
     pass(&mut device, &mut server, b"as before");
-    let status = status(&house, "edge");
+    let status = status(&site, "edge");
     assert_eq!(
         (status.state.as_str(), status.process),
         ("ready", edge.0.id())
     );
-    assert_eq!(house.reload("edge"), Vec::<String>::new());
+    assert_eq!(site.reload("edge"), Vec::<String>::new());
 }
 
 /// Mutation: an edge that has handed over once does not probe its cores any more.
 #[test]
 fn after_a_failed_upgrade_an_edge_still_checks_its_cores() {
-    let house = House::new();
-    let _edge = start(&house.config("edge"), &[]);
-    let is_away = || status(&house, "edge").cores[0].away_s.is_some();
+    let site = Site::new();
+    let _edge = start(&site.config("edge"), &[]);
+    let is_away = || status(&site, "edge").cores[0].away_s.is_some();
     until("the core is missed", || is_away().then_some(()));
-    drop(Actor::at_the_switch(&house, "edge"));
-    let _core = start(&house.config("core"), &[]);
+    drop(Actor::at_the_switch(&site, "edge"));
+    let _core = start(&site.config("core"), &[]);
     until("the core is found", || (!is_away()).then_some(()));
 }
 
 /// Mutation: an order that waits until the last flow of the old process has ended.
 #[test]
 fn an_order_that_comes_during_the_switch_is_refused_after_it() {
-    let house = House::new();
-    let (_edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let (_edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"before");
-    let mut actor = Actor::at_the_switch(&house, "edge");
-    let old = admin::predecessors(&house.dir.path().join("edge")).unwrap();
+    let mut actor = Actor::at_the_switch(&site, "edge");
+    let old = admin::predecessors(&site.dir.path().join("edge")).unwrap();
     let mut order = UnixStream::connect(&old[0]).unwrap();
     order.set_read_timeout(Some(TIMEOUT)).unwrap();
     order.write_all(b"{\"drain\":{\"within_s\":0}}\n").unwrap();
@@ -264,24 +261,24 @@ fn an_order_that_comes_during_the_switch_is_refused_after_it() {
 }
 
 /// Lets the core write one, and gives flows a second at its end.
-fn archive(house: &House) -> PathBuf {
-    let dir = house.dir.path().join("core/archive");
+fn archive(site: &Site) -> PathBuf {
+    let dir = site.dir.path().join("core/archive");
     let more = format!("[archive]\nmode = \"on\"\ndir = \"{}\"\n", dir.display());
-    house.serve_at(house.server.local_addr().unwrap(), &more);
-    house.edit("core", "threads = 2", "threads = 2\ndrain_seconds = 1");
+    site.serve_at(site.server.local_addr().unwrap(), &more);
+    site.edit("core", "threads = 2", "threads = 2\ndrain_seconds = 1");
     dir
 }
 
 /// Mutation: a new process that accepts while the old one still writes the archive.
 #[test]
 fn a_core_with_an_archive_changes_over_while_connections_wait() {
-    let house = House::new();
-    let archive = archive(&house);
-    let (_edge, mut core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::new();
+    let archive = archive(&site);
+    let (_edge, mut core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"half a message");
-    let successor = Successor::of(&house, "core");
-    let (mut new_device, mut new_server) = house.connect();
+    let successor = Successor::of(&site, "core");
+    let (mut new_device, mut new_server) = site.connect();
     pass(&mut new_device, &mut new_server, b"served by the new one");
     assert_eq!(core.exit_code(), Some(0));
     let cut = device.read(&mut [0]).unwrap_err();
@@ -289,7 +286,7 @@ fn a_core_with_an_archive_changes_over_while_connections_wait() {
     until("the new process writes there", || {
         archive.join("running").exists().then_some(())
     });
-    successor.serves(&house, "core");
+    successor.serves(&site, "core");
 }
 
 /// The service manager's end. It reads all the time, as systemd does: the queue of the socket is
@@ -300,8 +297,8 @@ struct Manager {
 }
 
 impl Manager {
-    fn new(house: &House) -> Self {
-        let path = house.dir.path().join("notify");
+    fn new(site: &Site) -> Self {
+        let path = site.dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).unwrap();
         let (sender, messages) = mpsc::channel();
         thread::spawn(move || {
@@ -324,11 +321,11 @@ impl Manager {
 /// Mutation: a watchdog that belongs to the former process.
 #[test]
 fn the_service_manager_is_notified_of_the_main_process() {
-    let house = House::new();
-    let manager = Manager::new(&house);
-    let mut former = start_with(None, &manager.path, &house.config("edge"));
+    let site = Site::new();
+    let manager = Manager::new(&site);
+    let mut former = start_with(None, &manager.path, &site.config("edge"));
     manager.receives("READY=1");
-    let successor = Successor::of(&house, "edge");
+    let successor = Successor::of(&site, "edge");
     manager.receives(&format!("MAINPID={}", successor.0.as_raw_nonzero()));
     // Without a flow the old one has ended, so that these notifications are the new one's.
     let ended = until("the old process ends", || {
@@ -344,18 +341,18 @@ fn the_service_manager_is_notified_of_the_main_process() {
 /// Mutation: one that is named as the gateway before the old one has ended.
 #[test]
 fn a_core_with_an_archive_is_the_gateway_until_it_has_ended() {
-    let house = House::new();
-    archive(&house);
-    let manager = Manager::new(&house);
-    let _edge = start(&house.config("edge"), &[]);
-    let mut core = start_with(None, &manager.path, &house.config("core"));
+    let site = Site::new();
+    archive(&site);
+    let manager = Manager::new(&site);
+    let _edge = start(&site.config("edge"), &[]);
+    let mut core = start_with(None, &manager.path, &site.config("core"));
     manager.receives("READY=1");
     until("the edge is ready", || {
-        get(house.edge_ops, "/ready").filter(|page| page.contains("200"))
+        get(site.edge_ops, "/ready").filter(|page| page.contains("200"))
     });
-    let (mut device, mut server) = house.connect();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, b"half a message");
-    let successor = Successor::of(&house, "core");
+    let successor = Successor::of(&site, "core");
     manager.receives(&format!("MAINPID={}", successor.0.as_raw_nonzero()));
     server.set_nonblocking(true).unwrap();
     let cut = server.read(&mut [0]).unwrap_err();
@@ -367,22 +364,22 @@ fn a_core_with_an_archive_is_the_gateway_until_it_has_ended() {
 /// Mutation: a link that is followed when the gateway starts, as `current_exe` does.
 #[test]
 fn an_upgrade_starts_the_program_that_its_path_names_then() {
-    let house = House::new();
-    let name = house.dir.path().join("newest");
+    let site = Site::new();
+    let name = site.dir.path().join("newest");
     symlink(PROGRAM, &name).unwrap();
-    let _edge = start_by(&name, &house.config("edge"), &[]);
+    let _edge = start_by(&name, &site.config("edge"), &[]);
     until("the edge takes orders", || {
-        house.socket("edge").exists().then_some(())
+        site.socket("edge").exists().then_some(())
     });
     std::fs::remove_file(&name).unwrap();
     symlink("/bin/false", &name).unwrap();
-    let (_, sentence) = house.refusal("edge", &UPGRADE);
+    let (_, sentence) = site.refusal("edge", &UPGRADE);
     assert!(sentence.contains("(exit status: 1)"), "{sentence}");
 }
 
 #[test]
 fn taking_over_needs_a_running_gateway() {
-    let house = House::new();
-    let line = last_line(start(&house.config("edge"), &["--take-over"]));
+    let site = Site::new();
+    let line = last_line(start(&site.config("edge"), &["--take-over"]));
     assert!(line.starts_with("error[UNAVAILABLE]: "), "{line}");
 }

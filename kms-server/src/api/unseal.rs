@@ -47,7 +47,7 @@ pub(crate) async fn refresh(node: &Arc<NodeContext>) -> Result<(), UnsealError> 
         }
         Err(error) => {
             let mut memory = node.keys.memory();
-            memory.failure = sys::talk::chain(&error);
+            memory.failure = sys::terminal::chain(&error);
             memory.lacks_root = matches!(error, UnsealError::Seal(_));
             node.replica.set_sealed(true);
             node.crypto.seal();

@@ -254,7 +254,7 @@ impl From<CryptoError> for ApiError {
 
 impl From<BackupError> for ApiError {
     fn from(error: BackupError) -> Self {
-        Self::new(error.reason(), sys::talk::chain(&error))
+        Self::new(error.reason(), sys::terminal::chain(&error))
     }
 }
 
@@ -262,9 +262,9 @@ impl From<SealError> for ApiError {
     fn from(error: SealError) -> Self {
         // Clients repeat the request, which then finds the slow token logged in.
         if matches!(error, SealError::Token(crate::seal::TokenError::Timeout(_))) {
-            return Self::new(Reason::Unavailable, sys::talk::chain(&error));
+            return Self::new(Reason::Unavailable, sys::terminal::chain(&error));
         }
-        Self::invalid(sys::talk::chain(&error))
+        Self::invalid(sys::terminal::chain(&error))
     }
 }
 

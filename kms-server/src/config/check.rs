@@ -95,7 +95,7 @@ path = "/etc/ward/seal/root"
             text = text.replace(from, to);
         }
         let file = toml::from_str(&text).unwrap();
-        let text = |problem: &ConfigError| sys::talk::chain(problem);
+        let text = |problem: &ConfigError| sys::terminal::chain(problem);
         Config::problems(&file).iter().map(text).collect()
     }
 

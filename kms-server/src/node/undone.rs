@@ -76,7 +76,7 @@ impl Undone {
                 following: None,
             };
             if let Err(error) = reader.read() {
-                reader.log.problem = Some(sys::talk::chain(&error));
+                reader.log.problem = Some(sys::terminal::chain(&error));
             }
             undone.logs.push(reader.log);
         }

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sys::talk::chain;
+use sys::terminal::chain;
 
 use crate::api::context::NodeContext;
 use crate::api::unseal::refresh;

@@ -19,7 +19,7 @@ pub mod port;
 pub mod private_file;
 pub mod scheduling;
 pub mod shutdown;
-pub mod talk;
 pub mod task;
 pub mod tcp;
+pub mod terminal;
 pub mod text;

@@ -51,7 +51,7 @@ pub fn warn_if_public(path: &Path) {
     if tracing::dispatcher::has_been_set() {
         tracing::warn!("{warning}");
     } else {
-        crate::talk::print(format_args!("warning: {warning}"));
+        crate::terminal::print(format_args!("warning: {warning}"));
     }
 }
 

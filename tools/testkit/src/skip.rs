@@ -17,5 +17,5 @@ pub fn skip(what: &str) {
     // The test runner names a test's thread after the test.
     let thread = std::thread::current();
     let test = thread.name().unwrap_or("a test");
-    sys::talk::print(format_args!("skipped: {test}: {what}"));
+    sys::terminal::print(format_args!("skipped: {test}: {what}"));
 }

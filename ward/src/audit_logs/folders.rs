@@ -74,7 +74,7 @@ pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Re
             sink.expired(*node, expired);
         }
         let files = kms_server::audit::list(&audit)
-            .map_err(|error| Failure::new(Reason::STORAGE, sys::talk::chain(&error)))?;
+            .map_err(|error| Failure::new(Reason::STORAGE, sys::terminal::chain(&error)))?;
         for file in files {
             sink.file(&file.name, file.bytes)?;
             read_file(&audit.join(&file.name), file.bytes, sink)?;

@@ -151,7 +151,7 @@ impl Log {
             Self::Folder(dir) => {
                 std::fs::metadata(dir).map_err(io_failure("read", dir))?;
                 let files = kms_server::audit::list(dir)
-                    .map_err(|error| Failure::new(Reason::STORAGE, sys::talk::chain(&error)))?;
+                    .map_err(|error| Failure::new(Reason::STORAGE, sys::terminal::chain(&error)))?;
                 Ok(files.into_iter().map(|it| (it.name, it.bytes)).collect())
             }
         }

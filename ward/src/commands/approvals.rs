@@ -211,7 +211,7 @@ impl Output for RequestView {
             text += &format!("    {field}\n");
         }
         for effect in &self.effects {
-            text += &format!("  effect: {}\n", sys::talk::visible_value(effect));
+            text += &format!("  effect: {}\n", sys::terminal::visible_value(effect));
         }
         text
     }

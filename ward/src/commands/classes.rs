@@ -7,7 +7,7 @@ use inventory::{Class, Declared, Row, Snapshot, criticality_rank, edit, phrases}
 use kms_client::Client;
 use kms_server::nearest::nearest;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::devices::notices::print_notices;
 use crate::arguments::GlobalOptions;

@@ -14,10 +14,10 @@ fn check(faults: &[ClusterFault]) -> Option<Report> {
         calls: CALLS,
         faults: faults.to_vec(),
     };
-    sys::talk::print(format_args!("seed {}", size.seed));
+    sys::terminal::print(format_args!("seed {}", size.seed));
     let save_to = Path::new(env!("CARGO_TARGET_TMPDIR")).join("histories");
     let report = histories::run(crate::histories::ward(), dir.path(), &save_to, &size)?;
-    sys::talk::print(format_args!("seed {}: {report}", size.seed));
+    sys::terminal::print(format_args!("seed {}: {report}", size.seed));
     let verdict = &report.verdict;
     let saved = save_to.join(size.seed.to_string());
     assert!(verdict.violations.is_empty(), "see {}", saved.display());

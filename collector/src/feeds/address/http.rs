@@ -187,7 +187,7 @@ impl From<reqwest::Error> for FetchError {
         };
         Self {
             is_permanent: error.is_redirect(),
-            ..Self::new(format!("{}{remedy}", sys::talk::visible_value(&cause)))
+            ..Self::new(format!("{}{remedy}", sys::terminal::visible_value(&cause)))
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use sys::talk::is_obeyed;
+use sys::terminal::is_obeyed;
 
 use crate::siem::limits::DETAILS_MAX;
 

@@ -7,7 +7,7 @@ use collector_api::{event, v1};
 use common::error::Error;
 use common::reason::Reason;
 use inventory::phrases::counted;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::feeds::limits::{BATCH_FILES_MAX, PATH_BYTES_MAX};
 use crate::feeds::{Draft, NewFile, address, folder};

@@ -6,8 +6,8 @@ use std::net::Shutdown;
 use super::pki::{Device, VERSIONS};
 use super::reload::{connect, end_tls};
 use super::{Hospital, end_of, pass, send_close_notify, tls_device_pair};
-use crate::house::{House, get};
 use crate::pair::{Pair, Setup, accept, nobody, outlast_refusal, reset, reset_when_dropped, until};
+use crate::site::{Site, get};
 
 fn device(hospital: &Hospital, pair: &Pair, version: usize) -> Device {
     let version = &VERSIONS[version..=version];
@@ -186,16 +186,16 @@ fn an_empty_tls_session_leaves_nothing_to_deliver() {
 /// Mutation: the edge reports an end to the core that the core has reported to it.
 #[test]
 fn an_end_without_close_notify_is_reported_once() {
-    let (house, hospital) = (House::new(), Hospital::new());
-    end_tls(&house, &hospital.issue("edge.hospital"));
-    let _both = house.start_both();
+    let (site, hospital) = (Site::new(), Hospital::new());
+    end_tls(&site, &hospital.issue("edge.hospital"));
+    let _both = site.start_both();
     for _ in 0..5 {
-        let mut device = connect(&house, &hospital);
-        let mut server = accept(&house.server);
+        let mut device = connect(&site, &hospital);
+        let mut server = accept(&site.server);
         pass(&mut device, &mut server, b"question");
         drop(device);
         assert_eq!(end_of(&mut server).1, Some(ErrorKind::ConnectionReset));
     }
-    let page = get(house.core_ops, "/metrics").unwrap();
+    let page = get(site.core_ops, "/metrics").unwrap();
     assert!(!page.contains("FLOW_UNKNOWN"), "{page}");
 }

@@ -10,35 +10,35 @@ use gateway_proxy::flow::FlowState;
 
 use super::pass;
 use super::pki::{Device, Hospital, VERSIONS};
-use crate::house::House;
 use crate::pair::accept;
+use crate::site::Site;
 
 /// Has the edge end the device's TLS with this certificate.
-pub(super) fn end_tls(house: &House, own: &CertificateFiles) {
+pub(super) fn end_tls(site: &Site, own: &CertificateFiles) {
     let (chain, key) = (own.chain.display(), own.key.display());
     let files = format!("{{ chain = \"{chain}\", key = \"{key}\" }}");
     let segment = format!("tls = \"imaging\"\n[tls.imaging]\ncertificates = [{files}]\n");
-    let route = house.route_at(house.route, &segment);
-    house.write("edge", "edge", house.edge_ops, &route);
+    let route = site.route_at(site.route, &segment);
+    site.write("edge", "edge", site.edge_ops, &route);
 }
 
 /// Has the core begin TLS with a server that this authority knows.
-pub(super) fn begin_tls(house: &House, ca: &Path) {
+pub(super) fn begin_tls(site: &Site, ca: &Path) {
     let ca = ca.display();
     let tls = format!("[service.tls]\nca = \"{ca}\"\nserver_name = \"pacs.hospital\"\n");
-    house.serve_at(house.server.local_addr().unwrap(), &tls);
+    site.serve_at(site.server.local_addr().unwrap(), &tls);
 }
 
-pub(super) fn connect(house: &House, hospital: &Hospital) -> Device {
-    let tcp = TcpStream::connect(house.route).unwrap();
+pub(super) fn connect(site: &Site, hospital: &Hospital) -> Device {
+    let tcp = TcpStream::connect(site.route).unwrap();
     let mut device = hospital.device(tcp, "edge.hospital", &VERSIONS, None);
     device.flush().unwrap();
     device
 }
 
 /// The TLS of a gateway's own local connections.
-fn shown(house: &House, gateway: &str) -> Vec<Option<String>> {
-    let flows: Vec<FlowState> = house.order(gateway, &Request::Flows);
+fn shown(site: &Site, gateway: &str) -> Vec<Option<String>> {
+    let flows: Vec<FlowState> = site.order(gateway, &Request::Flows);
     let mut shown: Vec<_> = flows.into_iter().map(|flow| flow.local_tls).collect();
     shown.sort();
     shown
@@ -47,67 +47,67 @@ fn shown(house: &House, gateway: &str) -> Vec<Option<String>> {
 /// Mutations: a TLS profile, or the verification of a server, that stays as before.
 #[test]
 fn new_connections_after_a_reload_use_tls_and_existing_ones_continue() {
-    let (house, hospital) = (House::new(), Hospital::new());
-    let _both = house.start_both();
-    let (mut in_clear, mut its_server) = house.connect();
+    let (site, hospital) = (Site::new(), Hospital::new());
+    let _both = site.start_both();
+    let (mut in_clear, mut its_server) = site.connect();
     pass(&mut in_clear, &mut its_server, b"before");
-    end_tls(&house, &hospital.issue("edge.hospital"));
-    let changes = house.reload("edge");
+    end_tls(&site, &hospital.issue("edge.hospital"));
+    let changes = site.reload("edge");
     let route = "~ route mon-1 → lab: tls not set → imaging";
     assert_eq!(changes, [route, "+ tls: not set → set"]);
-    let mut device = connect(&house, &hospital);
-    let mut server = accept(&house.server);
+    let mut device = connect(&site, &hospital);
+    let mut server = accept(&site.server);
     pass(&mut device, &mut server, b"question");
-    begin_tls(&house, &hospital.ca());
-    let changes = house.reload("core");
+    begin_tls(&site, &hospital.ca());
+    let changes = site.reload("core");
     assert_eq!(changes, ["~ service lab: tls not set → set"]);
-    let mut both = connect(&house, &hospital);
+    let mut both = connect(&site, &hospital);
     let own = hospital.issue("pacs.hospital");
-    let mut verified = hospital.server(accept(&house.server), &own, &VERSIONS, false);
+    let mut verified = hospital.server(accept(&site.server), &own, &VERSIONS, false);
     verified.flush().unwrap();
     pass(&mut both, &mut verified, b"question");
     pass(&mut server, &mut device, b"answer");
     pass(&mut its_server, &mut in_clear, b"as ever");
     let tls = || Some("1.3".to_owned());
-    assert_eq!(shown(&house, "edge"), [None, tls(), tls()]);
-    assert_eq!(shown(&house, "core"), [None, None, tls()]);
+    assert_eq!(shown(&site, "edge"), [None, tls(), tls()]);
+    assert_eq!(shown(&site, "core"), [None, None, tls()]);
 }
 
 /// Mutation: a reload that reads the files of a segment which stays as it is.
 #[test]
 fn a_reload_does_not_touch_certificates_in_use() {
-    let (house, hospital) = (House::new(), Hospital::new());
+    let (site, hospital) = (Site::new(), Hospital::new());
     let own = hospital.issue("edge.hospital");
-    end_tls(&house, &own);
-    let _both = house.start_both();
-    connect(&house, &hospital);
+    end_tls(&site, &own);
+    let _both = site.start_both();
+    connect(&site, &hospital);
     // Somebody is about to renew it.
     std::fs::write(&own.chain, "half of").unwrap();
     let from = "tls = \"imaging\"\nfrom = [\"127.0.0.1\"]";
-    house.edit("edge", "tls = \"imaging\"", from);
-    house.reload("edge");
-    connect(&house, &hospital);
+    site.edit("edge", "tls = \"imaging\"", from);
+    site.reload("edge");
+    connect(&site, &hospital);
 }
 
 /// Mutation: files that are read when the first device comes.
 #[test]
 fn files_that_cannot_be_used_change_nothing() {
-    let house = House::new();
-    let _both = house.start_both();
+    let site = Site::new();
+    let _both = site.start_both();
     let nowhere = Path::new("/nonexistent/tls.pem");
     end_tls(
-        &house,
+        &site,
         &CertificateFiles {
             chain: nowhere.to_owned(),
             key: nowhere.to_owned(),
         },
     );
-    begin_tls(&house, nowhere);
+    begin_tls(&site, nowhere);
     for gateway in ["edge", "core"] {
-        let (why, sentence) = house.refusal(gateway, &house.reloading(gateway));
+        let (why, sentence) = site.refusal(gateway, &site.reloading(gateway));
         assert_eq!(why, "INVALID_ARGUMENT", "{sentence}");
         assert!(sentence.contains("/nonexistent/tls.pem"), "{sentence}");
-        let (mut device, mut server) = house.connect();
+        let (mut device, mut server) = site.connect();
         pass(&mut device, &mut server, b"as before");
     }
 }

@@ -10,30 +10,30 @@ use ring::digest::{SHA256, digest};
 use super::pki::{Hospital, VERSIONS};
 use super::reload::{begin_tls, end_tls};
 use super::{is_refused, pass};
-use crate::house::House;
 use crate::pair::accept;
+use crate::site::Site;
 
 #[test]
 fn versions_certificates_and_failed_handshakes_are_reported() {
-    let (house, hospital) = (House::new(), Hospital::new());
+    let (site, hospital) = (Site::new(), Hospital::new());
     let [edge_files, device_files, server_files] =
         ["edge.hospital", "ct.hospital", "pacs.hospital"].map(|name| hospital.issue(name));
-    end_tls(&house, &edge_files);
+    end_tls(&site, &edge_files);
     let client_ca = format!(
         "client_ca = \"{}\"\ncertificates =",
         hospital.ca().display()
     );
-    house.edit("edge", "certificates =", &client_ca);
-    begin_tls(&house, &hospital.ca());
-    let (edge, core) = (house.report("edge"), house.report("core"));
-    let _both = house.start_both();
+    site.edit("edge", "certificates =", &client_ca);
+    begin_tls(&site, &hospital.ca());
+    let (edge, core) = (site.report("edge"), site.report("core"));
+    let _both = site.start_both();
     let connect = |own| {
-        let tcp = TcpStream::connect(house.route).unwrap();
+        let tcp = TcpStream::connect(site.route).unwrap();
         hospital.device(tcp, "edge.hospital", &VERSIONS[..1], own)
     };
     let mut device = connect(Some(&device_files));
     device.flush().unwrap();
-    let mut server = hospital.server(accept(&house.server), &server_files, &VERSIONS, false);
+    let mut server = hospital.server(accept(&site.server), &server_files, &VERSIONS, false);
     server.flush().unwrap();
     pass(&mut device, &mut server, b"question");
     assert_eq!(edge.conversation(|_| true).tls, "TLS 1.2");
@@ -58,7 +58,7 @@ fn versions_certificates_and_failed_handshakes_are_reported() {
     );
     let mut device = connect(Some(&device_files));
     device.flush().unwrap();
-    let mut wrong = hospital.server(accept(&house.server), &edge_files, &VERSIONS, false);
+    let mut wrong = hospital.server(accept(&site.server), &edge_files, &VERSIONS, false);
     drop(wrong.flush());
     let (_, refused) = core.refusal(|it| it.reason == refusal::UPSTREAM_TLS);
     assert!(refused.detail.contains("pacs.hospital"), "{refused:?}");

@@ -9,25 +9,22 @@ use prost::Message;
 
 use super::collector::{Collector, LIFETIME, Mode};
 use super::{ACK, hl7, poll, stop};
-use crate::house::{Gateway, House, PROGRAM, start};
 use crate::pair::pass;
+use crate::site::{Gateway, PROGRAM, Site, start};
 use crate::upgrade::Successor;
 
 const HOUR_MS: u64 = 3_600_000;
 
-fn segments(house: &House) -> Vec<PathBuf> {
-    let files = std::fs::read_dir(house.dir.path().join("edge/events/0")).unwrap();
+fn segments(site: &Site) -> Vec<PathBuf> {
+    let files = std::fs::read_dir(site.dir.path().join("edge/events/0")).unwrap();
     let files = files.map(|entry| entry.unwrap().path());
     files.filter(|path| path.extension().is_some()).collect()
 }
 
 /// Waits until these bytes are in the edge's event log.
-fn until_logged(house: &House, bytes: &[u8]) {
+fn until_logged(site: &Site, bytes: &[u8]) {
     poll("it is logged", || {
-        let log = segments(house)
-            .into_iter()
-            .flat_map(std::fs::read)
-            .flatten();
+        let log = segments(site).into_iter().flat_map(std::fs::read).flatten();
         memchr::memmem::find(&log.collect::<Vec<_>>(), bytes)
     });
 }
@@ -52,9 +49,9 @@ impl Clock {
         sys::file::write_atomic(&self.file, format!("{offset_s:+}").as_bytes(), 0o600).unwrap();
     }
 
-    fn start_edge(&self, house: &House) -> Gateway {
+    fn start_edge(&self, site: &Site) -> Gateway {
         let mut command = Command::new(PROGRAM);
-        command.arg("--config").arg(house.config("edge"));
+        command.arg("--config").arg(site.config("edge"));
         command
             .env("LD_PRELOAD", &self.library)
             .env("FAKETIME_TIMESTAMP_FILE", &self.file);
@@ -68,39 +65,38 @@ impl Clock {
 /// Mutations: records are deleted when they are sent; a start begins at number 1 again.
 #[test]
 fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
-    let house = House::speaking("hl7");
-    let Some(clock) = Clock::new(house.dir.path()) else {
+    let site = Site::speaking("hl7");
+    let Some(clock) = Clock::new(site.dir.path()) else {
         return testkit::skip("faketime is not installed");
     };
     for (dir, role, id) in [
         ("core/identity", "gateway", "core"),
         ("edge/devices/mon-1", "device", "mon-1"),
     ] {
-        let dir = house.dir.path().join(dir);
-        house
-            .authority
+        let dir = site.dir.path().join(dir);
+        site.authority
             .write_identity_until(&dir, role, id, LIFETIME);
     }
     // Only the end of an hour logs counters.
-    let collector = house.report_with("edge", "counters_seconds = 3600");
+    let collector = site.report_with("edge", "counters_seconds = 3600");
     collector.set(Mode::Refuse);
-    let _core = start(&house.config("core"), &[]);
-    house.until_it_answers("core");
+    let _core = start(&site.config("core"), &[]);
+    site.until_it_answers("core");
     let first_ms = (sys::clock::wall_ms() / HOUR_MS + 1) * HOUR_MS;
     let hours: Vec<_> = (0..14)
         .map(|half_days| first_ms + half_days * 12 * HOUR_MS)
         .collect();
     clock.set(first_ms + HOUR_MS / 2);
     for (day, hours) in hours.chunks(2).enumerate() {
-        let _edge = clock.start_edge(&house);
-        house.until_it_answers("edge");
+        let _edge = clock.start_edge(&site);
+        site.until_it_answers("edge");
         for hour_ms in hours.iter().copied() {
-            house.exchange(&hl7(&format!("DAY-{day}")));
-            until_logged(&house, format!("DAY-{day}").as_bytes());
+            site.exchange(&hl7(&format!("DAY-{day}")));
+            until_logged(&site, format!("DAY-{day}").as_bytes());
             clock.set(hour_ms + 12 * HOUR_MS + HOUR_MS / 2);
             let conversations = Vec::new();
             until_logged(
-                &house,
+                &site,
                 &v1::Counters {
                     hour_ms,
                     conversations,
@@ -110,13 +106,13 @@ fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
         }
     }
     collector.set(Mode::LoseAnswer);
-    let _edge = clock.start_edge(&house);
+    let _edge = clock.start_edge(&site);
     collector.until("records are sent again", |it| {
         (it.repeated > 0).then_some(())
     });
     collector.set(Mode::Answer);
-    house.until_it_answers("edge");
-    house.reporting(|it| it.backlog == 0 && it.answered_s.is_some());
+    site.until_it_answers("edge");
+    site.reporting(|it| it.backlog == 0 && it.answered_s.is_some());
     collector.until_counted([1, hl7("DAY-0").len(), ACK.len()].map(|it| it * hours.len()));
     collector.until("the week", |it| {
         assert_eq!(
@@ -135,17 +131,17 @@ fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
 
 #[test]
 fn an_edge_whose_clock_says_1970_logs_its_refusals() {
-    let house = House::speaking("hl7");
-    let Some(clock) = Clock::new(house.dir.path()) else {
+    let site = Site::speaking("hl7");
+    let Some(clock) = Clock::new(site.dir.path()) else {
         return testkit::skip("faketime is not installed");
     };
-    let collector = house.report("edge");
-    house.edit("edge", "service =", "from = [\"127.0.0.9\"]\nservice =");
+    let collector = site.report("edge");
+    site.edit("edge", "service =", "from = [\"127.0.0.9\"]\nservice =");
     clock.set(10_000);
-    let _edge = clock.start_edge(&house);
-    house.until_it_answers("edge");
-    house.refused_from(IpAddr::from([127, 0, 0, 88]));
-    until_logged(&house, b"127.0.0.88");
+    let _edge = clock.start_edge(&site);
+    site.until_it_answers("edge");
+    site.refused_from(IpAddr::from([127, 0, 0, 88]));
+    until_logged(&site, b"127.0.0.88");
     // By that clock the collector's certificate is not valid yet.
     clock.set(sys::clock::wall_ms() + 1_000);
     assert!(collector.refusal(|_| true).1.first_ms < HOUR_MS);
@@ -153,22 +149,22 @@ fn an_edge_whose_clock_says_1970_logs_its_refusals() {
 
 #[test]
 fn what_does_not_fit_into_the_log_is_named_and_facts_are_repeated() {
-    let house = House::speaking("hl7");
-    let collector = house.report_with("edge", "log_max_mib = 1");
+    let site = Site::speaking("hl7");
+    let collector = site.report_with("edge", "log_max_mib = 1");
     collector.set(Mode::Refuse);
     // Each refusal lists them, so that few fill the log.
     let networks: Vec<_> = (0..31)
         .map(|it| format!("2001:db8:ffff:ffff:ffff:ffff:{it}:0/112"))
         .collect();
     let from = format!("{networks:?}").replace('[', "[\"127.0.0.1\", ");
-    house.edit("edge", "service =", &format!("from = {from}\nservice ="));
-    let _both = house.start_both();
-    house.exchange(&hl7("EARLY"));
-    until_logged(&house, b"EARLY");
+    site.edit("edge", "service =", &format!("from = {from}\nservice ="));
+    let _both = site.start_both();
+    site.exchange(&hl7("EARLY"));
+    until_logged(&site, b"EARLY");
     for number in 0..1_000_u32 {
-        house.refused_from(IpAddr::from((0x7f01_0001 + number).to_be_bytes()));
+        site.refused_from(IpAddr::from((0x7f01_0001 + number).to_be_bytes()));
     }
-    let status = house.reporting(|it| it.backlog > 1_000 && it.error.is_some());
+    let status = site.reporting(|it| it.backlog > 1_000 && it.error.is_some());
     assert!(
         status.log_bytes <= 1 << 20 && status.answered_s.is_none(),
         "{status:?}"
@@ -182,24 +178,24 @@ fn what_does_not_fit_into_the_log_is_named_and_facts_are_repeated() {
         it.losses().next().cloned()
     });
     assert_eq!((&*lost.reason, lost.first_sequence), ("log-full", 1));
-    house.reporting(|it| it.lost == lost.count);
+    site.reporting(|it| it.lost == lost.count);
 }
 
 #[test]
 fn a_torn_tail_is_named_and_the_numbers_continue() {
-    let house = House::speaking("hl7");
-    let collector = house.report("edge");
+    let site = Site::speaking("hl7");
+    let collector = site.report("edge");
     collector.set(Mode::Refuse);
-    let (edge, _core) = house.start_both();
-    house.exchange(&hl7("BEFORE"));
-    until_logged(&house, b"BEFORE");
+    let (edge, _core) = site.start_both();
+    site.exchange(&hl7("BEFORE"));
+    until_logged(&site, b"BEFORE");
     drop(edge);
-    let mut bytes = std::fs::read(&segments(&house)[0]).unwrap();
+    let mut bytes = std::fs::read(&segments(&site)[0]).unwrap();
     bytes.extend_from_within(..30);
-    std::fs::write(&segments(&house)[0], bytes).unwrap();
+    std::fs::write(&segments(&site)[0], bytes).unwrap();
     collector.set(Mode::Answer);
-    let _edge = house.start_edge();
-    house.exchange(&hl7("AFTER"));
+    let _edge = site.start_edge();
+    site.exchange(&hl7("AFTER"));
     collector.until("both names", |it| {
         it.facts(fact::HL7_APPLICATION)
             .starts_with(&["BEFORE", "AFTER"])
@@ -215,13 +211,13 @@ fn a_torn_tail_is_named_and_the_numbers_continue() {
 
 #[test]
 fn without_a_disk_events_are_sent_from_memory_until_it_is_back() {
-    let house = House::speaking("hl7");
-    let collector = house.report("edge");
-    let events = house.dir.path().join("edge/events");
+    let site = Site::speaking("hl7");
+    let collector = site.report("edge");
+    let events = site.dir.path().join("edge/events");
     std::fs::write(&events, "no folder can be made here").unwrap();
-    let _both = house.start_both();
+    let _both = site.start_both();
     let exchange = |name: &str| {
-        house.exchange(&hl7(name));
+        site.exchange(&hl7(name));
         collector.until(name, |it| {
             it.facts(fact::HL7_APPLICATION)
                 .contains(&name)
@@ -229,15 +225,15 @@ fn without_a_disk_events_are_sent_from_memory_until_it_is_back() {
         });
     };
     exchange("FAILING");
-    house.reporting(|it| it.log_error.is_some());
+    site.reporting(|it| it.log_error.is_some());
     std::fs::remove_file(&events).unwrap();
     poll("the log is written", || {
-        house.exchange(&hl7("FAILING"));
+        site.exchange(&hl7("FAILING"));
         events.exists().then_some(())
     });
     exchange("MENDED");
-    until_logged(&house, b"MENDED");
-    house.reporting(|it| it.log_error.is_none() && it.lost == 0);
+    until_logged(&site, b"MENDED");
+    site.reporting(|it| it.log_error.is_none() && it.lost == 0);
     std::fs::remove_dir_all(&events).unwrap();
     exchange("DELETED");
     collector.until("its logs", |it| (it.check_logs() >= 2).then_some(()));
@@ -245,25 +241,25 @@ fn without_a_disk_events_are_sent_from_memory_until_it_is_back() {
 
 #[test]
 fn a_collector_that_hangs_or_has_another_identity_hinders_nothing() {
-    let house = House::speaking("hl7");
-    let collector = house.report_with("edge", "");
+    let site = Site::speaking("hl7");
+    let collector = site.report_with("edge", "");
     collector.set(Mode::Hang);
-    let (edge, _core) = house.start_both();
+    let (edge, _core) = site.start_both();
     collector.until("a report", |it| (it.reports > 0).then_some(()));
-    house.exchange(&hl7("MON"));
+    site.exchange(&hl7("MON"));
     stop(edge);
-    let other = Collector::start(&house.authority, "billing");
+    let other = Collector::start(&site.authority, "billing");
     let [right, wrong] = [&collector, &other].map(|it| it.address.to_string());
-    house.edit("edge", &right, &wrong);
-    let edge = house.start_edge();
-    house.exchange(&hl7("MON"));
-    house.reporting(|it| it.error.is_some());
+    site.edit("edge", &right, &wrong);
+    let edge = site.start_edge();
+    site.exchange(&hl7("MON"));
+    site.reporting(|it| it.error.is_some());
     stop(edge);
     assert_eq!(other.until("its reports", |it| Some(it.reports)), 0);
     // Each stop has logged its counters.
     collector.set(Mode::Answer);
-    house.edit("edge", &wrong, &right);
-    let _edge = house.start_edge();
+    site.edit("edge", &wrong, &right);
+    let _edge = site.start_edge();
     collector.until_counted([2, 2 * hl7("MON").len(), 2 * ACK.len()]);
     collector.until("three starts", |it| {
         (it.starts() == [false; 3]).then_some(())
@@ -272,14 +268,14 @@ fn a_collector_that_hangs_or_has_another_identity_hinders_nothing() {
 
 #[test]
 fn a_successor_sends_what_its_predecessor_has_left() {
-    let house = House::speaking("hl7");
-    let collector = house.report("edge");
+    let site = Site::speaking("hl7");
+    let collector = site.report("edge");
     collector.set(Mode::Refuse);
-    let (mut edge, _core) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let (mut edge, _core) = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, &hl7("OLD"));
-    let _successor = Successor::of(&house, "edge");
-    house.exchange(&hl7("NEW"));
+    let _successor = Successor::of(&site, "edge");
+    site.exchange(&hl7("NEW"));
     pass(&mut server, &mut device, ACK);
     drop((device, server));
     assert_eq!(

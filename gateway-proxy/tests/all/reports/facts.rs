@@ -8,15 +8,15 @@ use gateway_proxy::admin::{Request, Status};
 use gateway_proxy::admission::SavedStateFile;
 
 use super::{ACK, hl7, poll, stop};
-use crate::house::{House, get, start};
 use crate::pair::{TIMEOUT, order, pass};
+use crate::site::{Site, get, start};
 
 #[test]
 fn both_gateways_report_their_side_of_a_conversation() {
-    let house = House::speaking("hl7");
-    let (edge, core) = (house.report("edge"), house.report("core"));
-    let (_edge, core_process) = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::speaking("hl7");
+    let (edge, core) = (site.report("edge"), site.report("core"));
+    let (_edge, core_process) = site.start_both();
+    let (mut device, mut server) = site.connect();
     let message = hl7("MINDRAY^00A037009B077696^EUI-64");
     // In two pieces, and twice.
     for piece in [&message[..20], &message[20..], &message] {
@@ -56,14 +56,14 @@ fn both_gateways_report_their_side_of_a_conversation() {
         assert_eq!((it.check_logs(), it.starts()), (1, vec![false]));
         (it.activity.first()?.conversation.as_ref() == Some(&id)).then_some(())
     });
-    let upstream = house.server.local_addr().unwrap().to_string();
+    let upstream = site.server.local_addr().unwrap().to_string();
     assert_eq!(core.conversation(|_| true).address, upstream);
     stop(core_process);
     core.until("its end", |it| {
         (it.traffic() == [0; 3] && it.facts(fact::ADDRESS).is_empty()).then_some(())
     });
-    house.reporting(|it| it.backlog == 0 && it.answered_s.is_some() && it.error.is_none());
-    let metrics = get(house.edge_ops, "/metrics").unwrap();
+    site.reporting(|it| it.backlog == 0 && it.answered_s.is_some() && it.error.is_none());
+    let metrics = get(site.edge_ops, "/metrics").unwrap();
     assert!(
         metrics.contains("ward_reports_total{outcome=\"stored\"}"),
         "{metrics}"
@@ -73,11 +73,11 @@ fn both_gateways_report_their_side_of_a_conversation() {
 
 #[test]
 fn a_name_is_reported_when_it_is_new_or_has_changed_back() {
-    let house = House::speaking("hl7");
-    let collector = house.report("edge");
-    let _both = house.start_both();
+    let site = Site::speaking("hl7");
+    let collector = site.report("edge");
+    let _both = site.start_both();
     for name in ["A", "A", "<b>\x1b", "A", "A", &"X".repeat(4096), "LAST"] {
-        house.exchange(&hl7(name));
+        site.exchange(&hl7(name));
     }
     collector.until("the last name", |it| {
         let names = it.facts(fact::HL7_APPLICATION);
@@ -91,20 +91,20 @@ fn a_name_is_reported_when_it_is_new_or_has_changed_back() {
 #[test]
 fn a_storm_of_reconnects_loses_no_fact_and_no_byte() {
     const CONNECTIONS: usize = 5_000;
-    let house = House::speaking("hl7");
-    let collector = house.report("edge");
-    let _both = house.start_both();
+    let site = Site::speaking("hl7");
+    let collector = site.report("edge");
+    let _both = site.start_both();
     let message = |number: usize| hl7(&format!("APP-{:03}", number / 20));
     std::thread::scope(|scope| {
         for first in 0..4 {
-            let (house, message) = (&house, &message);
+            let (site, message) = (&site, &message);
             scope.spawn(move || {
                 for number in (first..CONNECTIONS).step_by(4) {
-                    let mut device = TcpStream::connect(house.route).unwrap();
+                    let mut device = TcpStream::connect(site.route).unwrap();
                     device.set_read_timeout(Some(TIMEOUT)).unwrap();
                     device.write_all(&message(number)).unwrap();
                     device.shutdown(std::net::Shutdown::Write).unwrap();
-                    let (mut server, _) = house.server.accept().unwrap();
+                    let (mut server, _) = site.server.accept().unwrap();
                     server.set_read_timeout(Some(TIMEOUT)).unwrap();
                     server.read_to_end(&mut Vec::new()).unwrap();
                     server.write_all(ACK).unwrap();
@@ -127,59 +127,58 @@ fn a_storm_of_reconnects_loses_no_fact_and_no_byte() {
 
 #[test]
 fn a_reload_starts_moves_and_ends_reporting_while_a_flow_continues() {
-    let house = House::speaking("hl7");
-    let _both = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::speaking("hl7");
+    let _both = site.start_both();
+    let (mut device, mut server) = site.connect();
     pass(&mut device, &mut server, &hl7("BEFORE"));
     pass(&mut server, &mut device, ACK);
-    assert!(!house.dir.path().join("edge/events").exists());
-    let first = house.report("edge");
-    assert_eq!(house.reload("edge"), ["+ collector: not set → set"]);
+    assert!(!site.dir.path().join("edge/events").exists());
+    let first = site.report("edge");
+    assert_eq!(site.reload("edge"), ["+ collector: not set → set"]);
     first.conversation(|it| it.address == "127.0.0.1");
     first.until("the certificate", |it| it.certificates().next().cloned());
     pass(&mut device, &mut server, b"12345");
     first.until_counted([0, 5, 0]);
-    let second = super::Collector::start(&house.authority, "collector");
+    let second = super::Collector::start(&site.authority, "collector");
     let [before, after] = [&first, &second].map(|it| it.address.to_string());
-    house.edit("edge", &before, &after);
-    house.reload("edge");
+    site.edit("edge", &before, &after);
+    site.reload("edge");
     pass(&mut server, &mut device, b"123");
     second.until_counted([0, 0, 3]);
     let table = format!("[collector]\naddress = \"{after}\"\ncounters_seconds = 1");
-    house.edit("edge", &table, "");
-    house.reload("edge");
+    site.edit("edge", &table, "");
+    site.reload("edge");
     pass(&mut device, &mut server, b"after");
     assert!(
-        house
-            .order::<Status>("edge", &Request::Status)
+        site.order::<Status>("edge", &Request::Status)
             .reporting
             .is_none()
     );
-    house.edit(
+    site.edit(
         "edge",
         "[ops]",
         "[collector]\naddress = \"nowhere\"\nlog_max_mib = 0\n[ops]",
     );
-    let (_, sentence) = house.refusal("edge", &house.reloading("edge"));
+    let (_, sentence) = site.refusal("edge", &site.reloading("edge"));
     assert!(sentence.contains("collector.address"), "{sentence}");
 }
 
 #[test]
 fn a_flow_in_plain_text_is_reported_as_such() {
-    let house = House::speaking("hl7");
-    let collector = house.report("edge");
-    let server = house.server.local_addr().unwrap();
-    house.edit(
+    let site = Site::speaking("hl7");
+    let collector = site.report("edge");
+    let server = site.server.local_addr().unwrap();
+    site.edit(
         "edge",
         "service =",
         &format!("plain = \"{server}\"\nservice ="),
     );
-    let file = SavedStateFile::new(&house.dir.path().join("edge"));
+    let file = SavedStateFile::new(&site.dir.path().join("edge"));
     let mut saved = file.load();
     saved.policies = Some(order());
     file.save(&saved).unwrap();
-    let _edge = house.start_edge();
-    house.exchange(&hl7("MON"));
+    let _edge = site.start_edge();
+    site.exchange(&hl7("MON"));
     assert!(
         collector
             .conversation(|it| it.message_kinds == ["ORU^R01"])
@@ -193,10 +192,10 @@ fn a_flow_in_plain_text_is_reported_as_such() {
 
 #[test]
 fn tls_that_passes_unchanged_has_the_version_of_its_server() {
-    let house = House::speaking("tls");
-    let collectors = [house.report("edge"), house.report("core")];
-    let _both = house.start_both();
-    let (mut device, mut server) = house.connect();
+    let site = Site::speaking("tls");
+    let collectors = [site.report("edge"), site.report("core")];
+    let _both = site.start_both();
+    let (mut device, mut server) = site.connect();
     let hello = [&[22, 3, 1, 0, 42, 2, 0, 0, 38, 3, 1][..], &[0; 36]].concat();
     pass(&mut server, &mut device, &hello);
     for collector in collectors {
@@ -207,24 +206,24 @@ fn tls_that_passes_unchanged_has_the_version_of_its_server() {
 /// Without a KMS there is no data key.
 #[test]
 fn gaps_of_the_archive_are_reported() {
-    let house = House::speaking("hl7");
-    let collector = house.report("core");
-    let dir = house.dir.path().join("archive");
+    let site = Site::speaking("hl7");
+    let collector = site.report("core");
+    let dir = site.dir.path().join("archive");
     let archive = format!(
         "[archive]\nmode = \"on\"\ndir = \"{}\"\n[tunnel]",
         dir.display()
     );
-    house.edit("core", "[tunnel]", &archive);
-    let (_edge, core) = house.start_both();
-    house.exchange(&hl7("MON"));
+    site.edit("core", "[tunnel]", &archive);
+    let (_edge, core) = site.start_both();
+    site.exchange(&hl7("MON"));
     stop(core);
-    let core = start(&house.config("core"), &[]);
+    let core = start(&site.config("core"), &[]);
     collector.until("a gap", |it| it.gaps().find(|gap| gap.bytes > 0).cloned());
     poll("the archive runs", || {
         dir.join("running").exists().then_some(())
     });
     drop(core);
-    let _core = start(&house.config("core"), &[]);
+    let _core = start(&site.config("core"), &[]);
     collector.until("the crash", |it| {
         it.gaps().find(|gap| gap.reason == "unclean-stop").cloned()
     });

@@ -14,17 +14,17 @@ use gateway_proxy::admin::{self, ReportingStatus, Request, Status};
 use rustix::process::Signal;
 use socket2::{Domain, Socket, Type};
 
-use crate::house::{Gateway, House, start};
 use crate::pair::{TIMEOUT, pass, until};
+use crate::site::{Gateway, Site, start};
 
-impl House {
+impl Site {
     /// A pair for this protocol.
     fn speaking(protocol: &str) -> Self {
-        let house = Self::new();
+        let site = Self::new();
         for id in ["edge", "core"] {
-            house.edit(id, "\"tcp\"", &format!("\"{protocol}\""));
+            site.edit(id, "\"tcp\"", &format!("\"{protocol}\""));
         }
-        house
+        site
     }
 
     /// Has a gateway report to a collector of its own, with more settings.

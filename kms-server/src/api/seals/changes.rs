@@ -101,7 +101,7 @@ async fn new_seal(call: &RequestContext, request: &AddSealRequest) -> Result<New
 
 /// The key may have been made with the vendor's tool, so its label need not be an id of Ward.
 fn is_key_label(label: &str) -> bool {
-    (1..=128).contains(&label.len()) && !label.contains(sys::talk::is_obeyed)
+    (1..=128).contains(&label.len()) && !label.contains(sys::terminal::is_obeyed)
 }
 
 /// Serves ProveSeal. Repeated for a seal that counts already, it only proves it again.

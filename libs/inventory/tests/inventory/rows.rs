@@ -253,7 +253,7 @@ fn ten_thousand_devices_are_searched_filtered_and_sorted() {
     };
     assert_eq!(snapshot.select(&search("oru^r01 RÖNTGEN")).len(), 10_000);
     let searched = begun.elapsed() - joined;
-    sys::talk::print(format_args!(
+    sys::terminal::print(format_args!(
         "join {joined:?}, search and sort {searched:?}"
     ));
     assert_eq!(ids(&snapshot, &search("make_27 sn177x")), ["mon-177"]);

@@ -1,7 +1,7 @@
 //! A report for people: its heading, and a page to print.
 
 use inventory::export::time;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::{Kind, Report, SignedReport};
 use crate::document::{Block, Column, Document, Section, Table, Text};

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use collector_api::{CollectorClient, v1};
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::summary::{content_text, remark_text};
 use crate::duration::approximate;

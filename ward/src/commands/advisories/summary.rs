@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::duration;
 use crate::output::Output;

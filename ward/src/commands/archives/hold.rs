@@ -2,7 +2,7 @@
 
 use archive::reader::HoldOrder;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::HoldArguments;
 use super::known_devices;

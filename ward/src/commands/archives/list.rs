@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use archive::reader::ObjectInfo;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::known_devices;
 use super::open::archive;

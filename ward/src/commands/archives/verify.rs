@@ -238,7 +238,7 @@ impl From<&Finding> for FindingView {
         Self {
             object_id: finding.object.map(|object| object.to_string()),
             reason: finding.error.reason().to_string(),
-            what: sys::talk::chain(&finding.error),
+            what: sys::terminal::chain(&finding.error),
         }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use common::archive_read::ArchiveRead;
 use serde::{Deserialize, Serialize};
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::LogSource;

@@ -7,7 +7,7 @@ use kms_client::Client;
 use kms_client::model::AuditFile;
 use serde::Deserialize;
 use serde_json::Value;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::TailArguments;
 use super::readers::describe;

@@ -51,7 +51,7 @@ pub(crate) fn run(global: &GlobalOptions, arguments: DownloadArguments) -> Resul
     {
         print_note(format_args!(
             "warning: the audit logs are not copied, so a restore cannot name all that it undoes: {}",
-            sys::talk::chain(&error)
+            sys::terminal::chain(&error)
         ));
     }
     print(global.format(), &DownloadView { out, files })
@@ -66,13 +66,13 @@ fn warn_of_hidden_files(target: &TargetSettings) {
                     "warning: the bucket hides {} of newer backups behind delete markers, such as \
                      {}. To restore those changes, remove the markers and repeat this command",
                     counted(hidden.len() as u64, "file"),
-                    sys::talk::visible_value(last)
+                    sys::terminal::visible_value(last)
                 ));
             }
         }
         Err(error) => print_note(format_args!(
             "warning: it is unknown whether the bucket hides newer backups: {}",
-            sys::talk::chain(&error)
+            sys::terminal::chain(&error)
         )),
     }
 }

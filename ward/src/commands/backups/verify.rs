@@ -110,7 +110,7 @@ fn either_seal<T>(
                 .and(file.sentence()));
         }
     };
-    let why = sys::talk::chain(&error);
+    let why = sys::terminal::chain(&error);
     let warning = format!("warning: the {failed} does not open this backup: {why}");
     Ok((secret, Some(warning)))
 }

@@ -249,7 +249,7 @@ fn cluster_routes(report: &mut Report, config: &Config) {
         ),
         [first, ..] => {
             let finding = format!("{} do not fit these settings", refusals.len());
-            report.warn(subject, finding, sys::talk::visible_value(first));
+            report.warn(subject, finding, sys::terminal::visible_value(first));
         }
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use common::status::Status;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 pub(super) fn gateway(config: &Path) -> Status {
     match gateway_proxy::config::file::ConfigFile::load(config) {

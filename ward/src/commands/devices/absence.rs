@@ -7,7 +7,7 @@ use inventory::{Declared, edit};
 use kms_client::Client;
 use kms_client::model::Absence;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::DeviceArguments;
 use super::known::known;

@@ -4,7 +4,7 @@ use inventory::containment::order_lines;
 use inventory::{Detail, Diagnosis, Peer, phrases};
 use kms_client::Client;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::contain::ContainmentView;
 use super::known::known;

@@ -7,7 +7,7 @@ use inventory::{Impact, NO_COLLECTOR, phrases};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::known::with_nearest;
 use super::notices::{print_notices, print_plain};

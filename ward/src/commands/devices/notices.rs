@@ -12,5 +12,5 @@ pub(crate) fn print_notices(notices: &[String], format: Format) {
 
 /// Prints a line to standard error that may have text which a device or a file chose.
 pub(super) fn print_plain(line: impl AsRef<str>) {
-    print_note(sys::talk::visible_value(line.as_ref()));
+    print_note(sys::terminal::visible_value(line.as_ref()));
 }

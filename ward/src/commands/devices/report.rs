@@ -11,7 +11,7 @@ use kms_client::Client;
 use reports::difference::{self, History, Kind, Report, SignedReport};
 use serde::Serialize;
 use spreadsheet::Account;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::import::check_any_device;
 use super::import::file::{DeviceFile, MapArguments};

@@ -11,7 +11,7 @@ use kms_client::model::{
 };
 use routes::flow_policy::plain_order_id;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::observed::ObservedView;
 use crate::output::Output;

@@ -8,7 +8,7 @@ use common::reason::Reason;
 use findings::{Choice, Decided, Findings, Outcome, Scope, decide, end_of_acceptance};
 use inventory::phrases;
 use kms_client::Client;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::values::FindingNumber;
 use crate::duration::span;

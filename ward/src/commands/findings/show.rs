@@ -3,7 +3,7 @@
 use collector_api::finding::{QUESTION, UNRATED, state};
 use collector_api::v1::{FindingAdvisory, Occurrence};
 use findings::Findings;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::values::{FindingView, day, shortened};
 use crate::error::Failure;

@@ -254,7 +254,7 @@ fn routes_lines(state: &RoutesState) -> String {
     for error in state.errors.iter().take(ERRORS_SHOWN_MAX) {
         text += &format!(
             "NOT APPLIED: {}\n",
-            sys::talk::visible_value(&error.to_string())
+            sys::terminal::visible_value(&error.to_string())
         );
     }
     if let more @ 1.. = state.errors.len().saturating_sub(ERRORS_SHOWN_MAX) {

@@ -8,7 +8,7 @@ use findings::patch::{Answer, DateOrder, Plan, WorkList, parse_day, read_answers
 use kms_client::Client;
 use serde::Serialize;
 use spreadsheet::Account;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print};

@@ -4,7 +4,7 @@ use kms_client::Client;
 use kms_client::model::{RouteChanges, RouteList};
 use routes::{EntryName, Route, Service};
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::fields::{self, Difference, Fields};
 use super::lookup::invalid;

@@ -9,7 +9,7 @@ use kms_client::Client;
 use kms_client::model::{EntryStatus, RouteChanges, RouteList, RoutesChanged};
 use routes::{CHANGE_ENTRIES_MAX, EntryName, Route};
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::outdated::{OutdatedConnections, Progress};
 use super::{contained, lookup};

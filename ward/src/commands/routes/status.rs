@@ -7,7 +7,7 @@ use common::status::Status;
 use kms_client::Client;
 use kms_client::model::EntryStatus;
 use serde::{Serialize, Serializer};
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::fields::Fields;
 use super::rollout::problem;

@@ -11,7 +11,7 @@ use clap::{Args, value_parser};
 use kms_client::Client;
 use kms_client::model::SecretValue;
 use serde::Serialize;
-use sys::talk::visible;
+use sys::terminal::visible;
 use zeroize::Zeroizing;
 
 use crate::error::Failure;

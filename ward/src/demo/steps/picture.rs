@@ -101,7 +101,10 @@ fn of_scanner() -> Filter {
 }
 
 fn failed(error: &(dyn std::error::Error + 'static)) -> Failure {
-    let sentence = format!("the image could not be stored: {}", sys::talk::chain(error));
+    let sentence = format!(
+        "the image could not be stored: {}",
+        sys::terminal::chain(error)
+    );
     Failure::new(Reason::UNAVAILABLE, sentence)
 }
 

@@ -148,7 +148,7 @@ fn all_lines(format: Format) -> Vec<String> {
     }
     for line in &lines {
         assert!(line.len() <= 7_600, "{line}");
-        assert!(!line.contains(sys::talk::is_obeyed), "{line}");
+        assert!(!line.contains(sys::terminal::is_obeyed), "{line}");
     }
     lines
 }

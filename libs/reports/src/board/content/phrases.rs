@@ -57,7 +57,7 @@ pub(super) fn join<T: AsRef<str>>(parts: &[T], conjunction: &str) -> String {
 /// Foreign text as one line of limited length, without characters that control its display.
 pub(super) fn excerpt(text: &str, chars_max: usize) -> String {
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let line = line.replace(sys::talk::is_obeyed, "\u{fffd}");
+    let line = line.replace(sys::terminal::is_obeyed, "\u{fffd}");
     match line.char_indices().nth(chars_max) {
         Some((end, _)) => format!("{}…", line[..end].trim_end()),
         None => line,

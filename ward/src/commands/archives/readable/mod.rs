@@ -236,7 +236,7 @@ impl Csv {
 }
 
 fn as_text(cell: &str) -> String {
-    inventory::export::mark_as_text(&sys::talk::visible_value(cell))
+    inventory::export::mark_as_text(&sys::terminal::visible_value(cell))
 }
 
 /// What was exported, as shown.

@@ -7,7 +7,7 @@ use protocols::charset::Charset;
 use protocols::dicom::association::Association;
 use protocols::dicom::data_set::{Element, Elements, Encoding, ITEM, inflated};
 use protocols::dicom::dimse::DimseMessage;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::{escaped, is_text};
 use crate::text::counted;

@@ -11,7 +11,7 @@ use archive::reader::ObjectInfo;
 use protocols::hl7::message::decoded_segments;
 use protocols::mqtt::packet::{Packet, Version};
 use protocols::protocol::Protocol;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::selection::{label, time_ms};
 use crate::text::counted;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use archive::reader::{Archive, Direction, ObjectInfo, Query};
 use protocols::hl7::message::may_be_order;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::ReplayArguments;
 use super::outcome::Omission;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use archive::reader::ObjectInfo;
 use common::status::Status;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 use tokio::time::{sleep, timeout};
 use zeroize::Zeroizing;
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use archive::reader::{ObjectInfo, Query};
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::error::{Failure, Reason};
 use crate::output::print_note;

@@ -6,7 +6,7 @@ use inventory::import::{Change, Mapping, MatchedBy, Outcome, Plan, PlannedRow};
 use inventory::phrases;
 use serde::Serialize;
 use spreadsheet::Account;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::output::Output;
 use crate::table_file::account_text;

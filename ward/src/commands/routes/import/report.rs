@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use routes::Service;
 use serde::Serialize;
 use spreadsheet::{Account, Sheet};
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use super::plan::{Comparison, Plan, PlannedRow};
 use crate::commands::routes::fields::{self, Difference};

@@ -15,7 +15,7 @@ use crate::authority::Authority;
 use crate::pair::{TIMEOUT, accept, until};
 
 /// A folder with the identities of an edge, a core and a device.
-pub(crate) struct House {
+pub(crate) struct Site {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) server: TcpListener,
     pub(crate) route: SocketAddr,
@@ -47,7 +47,7 @@ impl Gateway {
     }
 }
 
-impl House {
+impl Site {
     pub(crate) fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let authority = Authority::new();
@@ -56,7 +56,7 @@ impl House {
         authority.write_identity(&dir.path().join("edge/devices/mon-1"), "device", "mon-1");
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let [route, edge_ops, core_ops, tunnel] = free_ports();
-        let house = Self {
+        let site = Self {
             dir,
             server,
             route,
@@ -66,14 +66,14 @@ impl House {
             authority,
         };
         for gateway in ["edge", "core"] {
-            house.save_state(
+            site.save_state(
                 gateway,
                 Some(sys::clock::boottime()),
                 ContainLevel::None,
                 HOUR,
             );
         }
-        house.write(
+        site.write(
             "edge",
             "edge",
             edge_ops,
@@ -82,17 +82,17 @@ impl House {
              core = \"{tunnel}\"\ncore_id = \"core\"\nservice = \"lab\"\n"
             ),
         );
-        house.write(
+        site.write(
             "core",
             "core",
             core_ops,
             &format!(
                 "[tunnel]\nlisten = \"{tunnel}\"\n[[service]]\nname = \"lab\"\nprotocol = \"tcp\"\n\
              upstream = \"{}\"\ndevices = [\"mon-1\"]\n",
-                house.server.local_addr().unwrap()
+                site.server.local_addr().unwrap()
             ),
         );
-        house
+        site
     }
 
     pub(crate) fn write(&self, id: &str, role: &str, ops: SocketAddr, rest: &str) {
