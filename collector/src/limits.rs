@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-pub(crate) const MINUTE_MS: u64 = 60_000;
-pub(crate) const HOUR_MS: u64 = 60 * MINUTE_MS;
-pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
+use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
 // Connections and requests.
 

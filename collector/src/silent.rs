@@ -5,10 +5,9 @@
 
 use collector_api::v1::Refused;
 use collector_api::{event, refusal};
-use common::dates::is_future;
+use common::time::{HOUR_MS, is_future};
 
 use crate::cluster::view::{Absences, ClusterView};
-use crate::limits::HOUR_MS;
 use crate::model::{ActiveHours, Changes, Device, Observations, duration_text, own_event};
 
 /// What a check needs to know.

@@ -9,7 +9,7 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use common::status::rounded;
+use common::time::rounded;
 use routes::EntryError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -15,7 +15,6 @@ mod containment;
 pub mod crypto;
 mod limits;
 mod listener;
-pub mod nearest;
 pub mod node;
 mod quota;
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! What all lists share: their order, the count at their end, and how a location is matched.
 
-use crate::text::{counted, grouped};
+use common::text::{counted, grouped};
 
 /// Sorts by a text, as people do: without regard to case, and `mon-2` before `mon-10`. Without a
 /// key the items stay in the cluster's order.

@@ -1,4 +1,4 @@
-//! How answers look to people: tables without lines, numbers, sizes.
+//! How answers look to people: tables without lines, and identities.
 
 use comfy_table::presets::NOTHING;
 use sys::terminal::visible_value;
@@ -35,49 +35,11 @@ impl Table {
 
 const BLANKS_BETWEEN: u16 = 2;
 
-/// Milliseconds since 1970-01-01 UTC as RFC 3339, to the millisecond.
-pub(crate) fn time(ms: u64) -> String {
-    common::time::rfc3339(ms).unwrap_or_else(|| "unknown".to_owned())
-}
-
 /// An identity as it is typed, `operator:alice`, from its SPIFFE URI.
 pub(crate) fn identity(uri: &str) -> String {
     match *uri.splitn(5, '/').collect::<Vec<_>>() {
         ["spiffe:", "", _, role, id] => format!("{role}:{id}"),
         _ => uri.to_owned(),
-    }
-}
-
-/// A number in groups of three digits: `48 211`.
-pub(crate) fn grouped(number: u64) -> String {
-    match number {
-        0..1_000 => number.to_string(),
-        _ => format!("{} {:03}", grouped(number / 1_000), number % 1_000),
-    }
-}
-
-/// A number with a noun whose plural is regular: `1 key`, `1 204 keys`, `2 identities`.
-pub(crate) fn counted(number: u64, noun: &str) -> String {
-    let stem = noun.strip_suffix('y');
-    match (
-        number,
-        stem.filter(|it| !it.ends_with(['a', 'e', 'o', 'u'])),
-    ) {
-        (1, _) => format!("1 {noun}"),
-        (_, Some(stem)) => format!("{} {stem}ies", grouped(number)),
-        (_, None) => format!("{} {noun}s", grouped(number)),
-    }
-}
-
-/// A size in decimal units: `3.1 MB`.
-pub(crate) fn size(bytes: u64) -> String {
-    let units = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
-    match units.iter().find(|(unit_bytes, _)| bytes >= *unit_bytes) {
-        Some((unit_bytes, unit)) => {
-            let tenths = bytes / (unit_bytes / 10);
-            format!("{}.{} {unit}", tenths / 10, tenths % 10)
-        }
-        None => counted(bytes, "byte"),
     }
 }
 
@@ -92,22 +54,6 @@ mod tests {
         let text = table.text();
         assert_eq!(text.lines().count(), 2, "{text}");
         assert!(!text.contains('\r'), "{text}");
-    }
-
-    #[test]
-    fn numbers_are_grouped_and_sizes_have_a_unit() {
-        assert_eq!(
-            [999, 48_211, 1_000_005].map(grouped),
-            ["999", "48 211", "1 000 005"]
-        );
-        assert_eq!(
-            [1, 1_204].map(|it| counted(it, "key")),
-            ["1 key", "1 204 keys"]
-        );
-        assert_eq!(
-            [12, 1_000, 3_190_000].map(size),
-            ["12 bytes", "1.0 kB", "3.1 MB"]
-        );
     }
 
     #[test]

@@ -4,9 +4,10 @@ use std::ops::Range;
 use std::str::FromStr;
 use std::sync::LazyLock;
 
+use common::time::{timestamp, to_ms};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
-use jiff::{SignedDuration, Span, Timestamp, Zoned};
+use jiff::{SignedDuration, Span, Zoned};
 
 use crate::error::{Failure, Reason};
 
@@ -19,11 +20,6 @@ pub(crate) fn local(ms: u64) -> String {
 /// The same in a format of `strftime`.
 pub(crate) fn formatted(ms: u64, format: &str) -> String {
     formatted_in(&LOCAL_ZONE, ms, format)
-}
-
-/// Reads RFC 3339, as archives and audit logs have it, into milliseconds since 1970-01-01 UTC.
-pub(crate) fn parse_rfc3339(text: &str) -> Option<u64> {
-    u64::try_from(text.parse::<Timestamp>().ok()?.as_millisecond()).ok()
 }
 
 /// A time on the command line: a day, a time of day, or both, with or without a zone.
@@ -91,7 +87,7 @@ impl Period {
             Some((from, begins)) if from.day.is_some() && to.is_time_of_day() => to.after(begins),
             Some(_) | None => to.resolve(now, Clock::EndOfDay),
         });
-        let ms = |time: Zoned| u64::try_from(time.timestamp().as_millisecond()).unwrap_or(0);
+        let ms = |time: Zoned| to_ms(time.timestamp()).unwrap_or(0);
         let (from_ms, to_ms) = (begins.map(ms), ends.transpose()?.map(ms));
         match from_ms.zip(to_ms) {
             Some((from_ms, to_ms)) if to_ms <= from_ms => Err(format!(
@@ -273,8 +269,7 @@ fn parse_zone(text: &str) -> Option<TypedZone> {
 }
 
 fn zoned(zone: &TimeZone, ms: u64) -> Option<Zoned> {
-    let time = Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?;
-    Some(time.to_zoned(zone.clone()))
+    Some(timestamp(ms)?.to_zoned(zone.clone()))
 }
 
 fn formatted_in(zone: &TimeZone, ms: u64, format: &str) -> String {
@@ -298,6 +293,8 @@ const USAGE: &str = "write a time as 14:00, \"yesterday 14:00\", 2026-12-01, \"2
 
 #[cfg(test)]
 mod tests {
+    use common::time::parse_rfc3339;
+
     use super::*;
 
     /// The period in UTC, as typed in Berlin on 2026-12-24 at 15:00; an empty text is left out.

@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use common::decision::DecisionOutcome;
 use common::error::Error;
 use common::reason::Reason;
+use common::text::first_of;
 use kms_client::Client;
 use kms_client::model::{AccessQuery, Resource};
 use net::identity::Role;
@@ -51,7 +52,7 @@ impl Privileges {
             "--listen needs an identity that may only read, and {} may change or decrypt (by {}); \
              enrol one with `ward token create --role operator --id console --as viewer`",
             self.name(),
-            inventory::phrases::first_of(&policies, 3)
+            first_of(&policies, 3)
         );
         Err(Error::new(Reason::Denied, message))
     }

@@ -8,8 +8,8 @@ use collector_api::v1::{ImportSightingsRequest, ImportSightingsResponse};
 use common::error::Error;
 use common::networks::parse_network;
 use common::reason::Reason;
+use common::text::first_of;
 use findings::host::{Host, Retests, Scan, Sighting, Source, is_private};
-use inventory::phrases::first_of;
 use ipnet::IpNet;
 
 use super::account::Omission;
@@ -80,7 +80,8 @@ impl Import {
             return Err(invalid(format!("name at most {NETWORKS_MAX} networks")));
         }
         let networks = request.networks.iter();
-        let networks = networks.map(|it| parse_network(it).map_err(invalid));
+        let networks =
+            networks.map(|text| parse_network(text).map_err(|error| invalid(error.to_string())));
         let networks: Vec<_> = networks.collect::<Result<_, _>>()?;
         let mut import = Self::default();
         let mut store = |line, hosts| import.add_row(line, hosts, (known, &networks), now_ms);

@@ -2,6 +2,7 @@
 //! later file.
 
 use collector_api::v1::ImportSightingsRequest;
+use common::time::DAY_MS;
 use findings::Outcome;
 use findings::evaluation::retests;
 use findings::evaluation::testing::{
@@ -13,7 +14,6 @@ use serde_json::json;
 
 use super::import::{Import, Known};
 use super::list::list;
-use crate::limits::DAY_MS;
 use crate::model::{Changes, Observations};
 
 /// A site whose only host is `ct-1`, or is unknown.

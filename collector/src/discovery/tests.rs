@@ -1,12 +1,12 @@
 //! What later files do to the ports and alerts of a host.
 
 use collector_api::v1::{self, ImportSightingsRequest};
+use common::time::DAY_MS;
 use findings::host::Host;
 use findings::limits::HOST_ALERTS_MAX;
 
 use super::import::{Import, Known};
 use crate::cluster::view::ClusterView;
-use crate::limits::DAY_MS;
 use crate::model::{Changes, Observations};
 use crate::vendors::Vendors;
 

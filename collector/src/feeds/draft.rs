@@ -8,9 +8,10 @@ use collector_api::event;
 use collector_api::v1::{Event, FeedContent, UploadFeedFilesResponse};
 use common::error::Error;
 use common::reason::Reason;
+use common::time::date;
 use sys::terminal::visible_value;
 
-use super::entry::{Entry, Parsed, ParsedFile, advisory_key, count, date_ms, day, id_in, revision};
+use super::entry::{Entry, Parsed, ParsedFile, advisory_key, count, date_ms, id_in, revision};
 use super::limits::{DATE_AHEAD_MAX_MS, DOCUMENTS_MAX, FEEDS_MAX, NAME_BYTES_MAX, REMARKS_MAX};
 use crate::model::{Feed, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, own_event};
 
@@ -222,7 +223,7 @@ impl Draft {
             let newer = other.stored(&new.document, &new.name).filter(is_newer)?;
             Some(superseded(&new, newer, name))
         });
-        let ahead = || format!("it is dated {}, which is in the future", day(new_ms));
+        let ahead = || format!("it is dated {}, which is in the future", date(new_ms));
         let mut notes = Vec::from_iter(note.or_else(|| (new_ms > latest_ms).then(ahead)));
         notes.extend(self.shared_id(&new));
         notes.extend_from_slice(new.document.notes());
@@ -314,7 +315,7 @@ impl Draft {
         let former = known
             .filter(|it| it.sha256 != new.sha256)
             .max_by_key(|it| date_ms(&it.document))?;
-        let [new_day, former_day] = [&new.document, &former.document].map(|it| day(date_ms(it)));
+        let [new_day, former_day] = [&new.document, &former.document].map(|it| date(date_ms(it)));
         let (file, id, feed) = (
             visible_value(&new.name),
             visible_value(&advisory.id),
@@ -387,7 +388,7 @@ fn check_complete(new: &Document, former: &Document) -> Result<(), String> {
 }
 
 fn superseded(new: &Parsed, newer: &Parsed, feed: &str) -> String {
-    let [new_day, newer_day] = [new, newer].map(|it| day(date_ms(&it.document)));
+    let [new_day, newer_day] = [new, newer].map(|it| date(date_ms(&it.document)));
     format!(
         "it is dated {new_day} and does not apply: the feed {feed} has a newer revision of \
          {newer_day} ({})",

@@ -208,9 +208,3 @@ pub(super) fn count(content: &mut FeedContent, document: &Document, is_skipped: 
     }
     content.rows_skipped += rows.skipped;
 }
-
-/// The day of a time in UTC, such as `2026-03-12`.
-pub(super) fn day(ms: u64) -> String {
-    let time = common::time::rfc3339(ms).unwrap_or_default();
-    time.split('T').next().unwrap_or_default().to_owned()
-}

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::limits::{DAY_MS, HOUR_MS, MINUTE_MS};
+use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
 // What is stored.
 

@@ -4,8 +4,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use advisories::Document;
-use common::status::{Status, age_of};
-use inventory::phrases::counted;
+use common::status::Status;
+use common::text::counted_ungrouped;
+use common::time::age_of;
 
 use super::entry::Entry;
 use super::limits::{ATTEMPT_TIMEOUT, COPY_OLD_MS, SCAN_TIMEOUT, SCORES_OLD_MS};
@@ -32,7 +33,7 @@ impl Entry {
             .count()
             + self.unreadable.len();
         if refused > 0 {
-            let cause = format!("it has {}", counted(refused, "refused file"));
+            let cause = format!("it has {}", counted_ungrouped(refused, "refused file"));
             return Status::bad(cause, "correct or remove what is refused");
         }
         if let Some(missing) = self.gap(now_ms) {

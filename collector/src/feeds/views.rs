@@ -5,10 +5,12 @@ use std::sync::Arc;
 use advisories::{Advisory, Catalog, Document, Vulnerability};
 use collector_api::v1;
 use common::status::Status;
+use common::text::counted_ungrouped;
+use common::time::date;
 use metrics::gauge;
 
 use super::address::shown_proxy;
-use super::entry::{Entry, date_ms, day};
+use super::entry::{Entry, date_ms};
 use super::limits::{ADVISORIES_OLD_MS, SCORES_OLD_MS};
 use super::registry::Feeds;
 use crate::model::{FeedSource, Remark, duration_text};
@@ -34,7 +36,7 @@ impl Feeds {
                 warnings.push(format!(
                     "The newest {what} is of {}, {} ago, so the order of findings is out of date; \
                      add a newer one.",
-                    day(date_ms),
+                    date(date_ms),
                     duration_text(now_ms - date_ms)
                 ));
             }
@@ -132,18 +134,18 @@ fn warning(feed: &v1::Feed, now_ms: u64) -> Option<String> {
     if !feed.error.is_empty() {
         let since = match feed.last_success_ms {
             0 => String::new(),
-            ms => format!(" What it had on {} still applies.", day(ms)),
+            ms => format!(" What it had on {} still applies.", date(ms)),
         };
         Some(format!("The feed {name} fails: {}.{since}", feed.error))
     } else if refused > 0 {
-        let files = inventory::phrases::counted(refused, "refused file");
+        let files = counted_ungrouped(refused, "refused file");
         Some(format!(
             "The feed {name} has {files}; `ward advisory feeds` says why."
         ))
     } else if content.advisories > 1
         && is_older(content.newest_advisory_ms, ADVISORIES_OLD_MS, now_ms)
     {
-        let newest = day(content.newest_advisory_ms);
+        let newest = date(content.newest_advisory_ms);
         Some(format!(
             "The newest advisory of the feed {name} is of {newest}; check that it is still updated."
         ))

@@ -1,6 +1,8 @@
 //! Corrects the times of a gateway whose clock is wrong, or was when it wrote a record.
 
-use crate::limits::{CLOCK_TOLERANCE_MS, HOUR_MS, RETENTION_MS};
+use common::time::HOUR_MS;
+
+use crate::limits::{CLOCK_TOLERANCE_MS, RETENTION_MS};
 
 /// The gateway's clock as one report shows it.
 #[derive(Clone, Copy, Debug)]

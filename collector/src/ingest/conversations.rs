@@ -4,6 +4,7 @@ use collector_api::v1::{
     ConversationCounter, ConversationId, ConversationSeen, Counters, Fact, Rejected,
 };
 use collector_api::{event, fact, password};
+use common::text::counted_ungrouped;
 use kms_client::model::GatewayRole;
 
 use super::scope::Relation;
@@ -64,7 +65,7 @@ impl Ingest<'_> {
             let index = ingest.find_or_add(device, &id, time_ms);
             let stored = device.conversations[index].answers.get_or_insert_default();
             answers::add_rejections(stored, &code, count, time_ms);
-            let rejections = inventory::phrases::counted(count as usize, "rejection");
+            let rejections = counted_ungrouped(count as usize, "rejection");
             let message = format!("{rejections} between {device_id} and {service}: {code}.");
             let event = ingest.event(event::REJECTED, device_id, message);
             ingest.push(event, [service, "", &code]);

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use collector_api::v1::{Answers, ConversationId, Event, ObservedCertificate, ObservedFact};
-use common::dates::is_future;
+use common::time::{DAY_MS, HOUR_MS, is_future};
 
 use super::active_hours::ActiveHours;
 use super::passwords::Passwords;
-use crate::limits::{COUNT_MAX, DAY_MS, HOUR_MS};
+use crate::limits::COUNT_MAX;
 
 /// One device. Times are 0 for never.
 #[derive(Clone, Debug, Default)]

@@ -15,6 +15,7 @@ use std::net::IpAddr;
 
 pub(crate) use active_hours::ActiveHours;
 use collector_api::v1::Event;
+use common::time::HOUR_MS;
 pub(crate) use device::{Conversation, Device, Traffic};
 pub(crate) use feed::{
     Feed, FeedAddress, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, Validators,
@@ -22,7 +23,7 @@ pub(crate) use feed::{
 use findings::host::Host;
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
 
-use crate::limits::{HOSTS_MAX, HOUR_MS};
+use crate::limits::HOSTS_MAX;
 
 #[derive(Debug, Default)]
 pub(crate) struct Observations {

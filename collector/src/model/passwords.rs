@@ -56,8 +56,9 @@ impl Passwords {
 
 #[cfg(test)]
 mod tests {
+    use common::time::DAY_MS;
+
     use super::*;
-    use crate::limits::DAY_MS;
 
     #[test]
     fn a_password_ends_after_three_days_of_traffic_without_it_and_not_after_a_pause() {

@@ -1,6 +1,6 @@
 //! Gateways that report, their event logs, and which edge a device is or was assigned to.
 
-use common::dates::is_future;
+use common::time::is_future;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::REPORT_OVERDUE_MS;

@@ -4,6 +4,7 @@ use std::fmt;
 
 use collector_api::finding::UNRATED;
 use collector_api::{event, v1};
+use common::time::parse_rfc3339;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -87,8 +88,7 @@ impl Record {
         let mut fields: Map<String, Value> = serde_json::from_slice(line).ok()?;
         let number = fields.remove("seq")?.as_u64()?;
         let time = fields.remove("time");
-        let time = time.and_then(|it| it.as_str()?.parse::<jiff::Timestamp>().ok());
-        let time_ms = time.and_then(|it| u64::try_from(it.as_millisecond()).ok());
+        let time_ms = time.and_then(|it| parse_rfc3339(it.as_str()?));
         Some(Self {
             stream: Stream::Audit(node),
             number,

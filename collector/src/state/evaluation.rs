@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use collector_api::v1;
 use common::error::Error;
+use common::time::DAY_MS;
 use findings::Rating;
 use findings::evaluation::{Identities, Input, Register, evaluate, list, refused, totals};
 use findings::limits::OCCURRENCES_MAX;
@@ -20,7 +21,7 @@ use crate::cluster::refusals::{REFUSALS_POLL, Refusals};
 use crate::discovery;
 use crate::discovery::evidence::stored_hosts;
 use crate::limits::{
-    DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN,
+    DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN,
 };
 use crate::summary::Summaries;
 

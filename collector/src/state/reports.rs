@@ -6,13 +6,13 @@ use collector_api::limits::REPORT_BYTES_MAX;
 use collector_api::v1::{ReportRequest, ReportResponse};
 use common::error::Error;
 use common::reason::Reason;
+use common::time::DAY_MS;
 use kms_client::model::GatewayRole;
 
 use super::Collector;
 use super::writer::Writer;
 use crate::cluster::view::ClusterView;
 use crate::ingest::{self, Report, Tally};
-use crate::limits::DAY_MS;
 use crate::model::Changes;
 
 impl Collector {

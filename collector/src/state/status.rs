@@ -1,10 +1,11 @@
 //! The collector's status, its readiness and its gauges.
 
 use collector_api::{STORE_LOST, v1};
+use common::time::{DAY_MS, is_future};
 use metrics::gauge;
 
 use super::{Collector, locked};
-use crate::limits::{CLOCK_WRONG_MS, DAY_MS, DELETION_WARNING_MS};
+use crate::limits::{CLOCK_WRONG_MS, DELETION_WARNING_MS};
 use crate::model::{Reporter, duration_text};
 use crate::{siem, silent};
 
@@ -102,7 +103,7 @@ impl Collector {
 
 fn warning(reporter: &Reporter, now_ms: u64) -> Option<String> {
     let (gateway, offset_ms) = (&reporter.gateway, reporter.clock_offset_ms.unsigned_abs());
-    if common::dates::is_future(reporter.last_report_ms, now_ms) {
+    if is_future(reporter.last_report_ms, now_ms) {
         Some(format!(
             "{gateway} has not reported since the collector's clock was set back."
         ))

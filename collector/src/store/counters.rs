@@ -5,11 +5,12 @@ use std::ops::RangeInclusive;
 
 use collector_api::v1::TrafficPoint;
 use common::error::Error;
+use common::time::{DAY_MS, HOUR_MS};
 use rusqlite::{OptionalExtension, Row, Transaction};
 
 use super::Reader;
 use super::sql::{int, uint};
-use crate::limits::{COUNT_MAX, DAY_MS, HOUR_MS};
+use crate::limits::COUNT_MAX;
 use crate::model::{Conversation, Device, Traffic};
 
 impl Reader {

@@ -4,6 +4,7 @@ use collector_api::v1::{
     FindingChange, FindingTotals, ListFindingChangesRequest, ListFindingChangesResponse, Occurrence,
 };
 use common::error::Error;
+use common::time::DAY_MS;
 use findings::evaluation::{Register, Update};
 use prost::Message;
 use rusqlite::types::Value;
@@ -11,7 +12,7 @@ use rusqlite::{OptionalExtension, Row, Transaction, params, params_from_iter};
 
 use super::sql::{int, message, uint};
 use super::{Reader, Store};
-use crate::limits::{CHANGES_PAGE_BYTES_MAX, CHANGES_PAGE_MAX, DAY_MS, EVENTS_PAGE_DEFAULT};
+use crate::limits::{CHANGES_PAGE_BYTES_MAX, CHANGES_PAGE_MAX, EVENTS_PAGE_DEFAULT};
 
 impl Store {
     pub(crate) fn load_findings(&mut self) -> Result<Register, Error> {

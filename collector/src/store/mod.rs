@@ -26,13 +26,14 @@ use std::path::{Path, PathBuf};
 pub use backup::{Backup, backup};
 use common::error::Error;
 use common::reason::Reason;
+use common::time::HOUR_MS;
 pub(crate) use cursors::{Cursor, Cursors, LinePosition};
 pub(crate) use retention::Usage;
 use rusqlite::{Connection, OpenFlags, OptionalExtension, Transaction, params};
 use sys::file::Lock;
 
 use self::sql::{failed, int, uint};
-use crate::limits::{HOUR_MS, HOURS_RETENTION_MS};
+use crate::limits::HOURS_RETENTION_MS;
 use crate::model::{Changes, Meta, Observations};
 
 /// The store's file in the data directory.

@@ -10,13 +10,12 @@ use std::os::unix::fs::OpenOptionsExt;
 
 use common::confirmed_time::ClockReading;
 use common::error::Error;
+use common::time::{DAY_MS, HOUR_MS, date_and_minute};
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
 use super::Store;
 use super::sql::{failed, int, uint};
-use crate::limits::{
-    DAY_MS, DISK_HEADROOM_BYTES, HOUR_MS, HOURS_RETENTION_MS, RESERVE_BYTES, RETENTION_MS,
-};
+use crate::limits::{DISK_HEADROOM_BYTES, HOURS_RETENTION_MS, RESERVE_BYTES, RETENTION_MS};
 
 /// How much space the store uses.
 #[derive(Clone, Copy, Debug, Default)]
@@ -182,8 +181,7 @@ fn describe((detail, through_ms): (Detail, u64)) -> String {
         Detail::Events => "events",
         Detail::FindingChanges => "the history of findings",
     };
-    let time = jiff::Timestamp::from_millisecond(int(through_ms)).unwrap_or_default();
-    format!("{what} up to {}", time.strftime("%Y-%m-%d %H:%M UTC"))
+    format!("{what} up to {}", date_and_minute(through_ms))
 }
 
 const RESERVE_FILE: &str = "collector.reserve";

@@ -3,9 +3,10 @@
 use collector_api::event;
 use collector_api::v1::ListEventsRequest;
 use common::confirmed_time::ClockReading;
+use common::time::DAY_MS;
 
 use super::*;
-use crate::limits::{DAY_MS, RETENTION_MS};
+use crate::limits::RETENTION_MS;
 use crate::model::{Traffic, own_event};
 
 const NOW_MS: u64 = 20_000 * DAY_MS;

@@ -209,10 +209,10 @@ fn is_local(ip: IpAddr) -> bool {
     !bound.is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }
 
-fn each<T>(
+fn each<T, E: ToString>(
     setting: &str,
     written: &[String],
-    parse: fn(&str) -> Result<T, String>,
+    parse: fn(&str) -> Result<T, E>,
 ) -> Result<Vec<T>, ConfigError> {
     let field = format!("bounds.{setting}");
     if written.is_empty() {
@@ -221,7 +221,7 @@ fn each<T>(
         return meaningless(field, message.into());
     }
     let parsed: Result<_, _> = written.iter().map(|text| parse(text)).collect();
-    parsed.or_else(|message| meaningless(field, message))
+    parsed.or_else(|error| meaningless(field, error.to_string()))
 }
 
 fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, String> {

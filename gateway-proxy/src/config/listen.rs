@@ -35,7 +35,7 @@ pub(super) fn checked(
 pub(super) fn networks(field: &str, written: &[String]) -> Result<AllowedSources, ConfigError> {
     let networks = written.iter().map(|text| parse_network(text));
     let networks = networks.collect::<Result<Vec<_>, _>>();
-    let networks = networks.or_else(|message| meaningless(field.into(), message))?;
+    let networks = networks.or_else(|error| meaningless(field.into(), error.to_string()))?;
     let each = networks.iter().map(|network| (*network, ()));
     if let Some([(whole, ()), (part, ())]) = in_common(each.collect()) {
         let message = format!("{part} is a part of {whole}: remove it");

@@ -5,6 +5,7 @@
 use std::convert::Infallible;
 
 use archive::tap::{FlowInfo, TapFactory};
+use common::backoff::Backoff;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
@@ -61,10 +62,11 @@ impl Held<'_> {
             is_delivered: false,
         };
         let again = async {
-            let mut pause = HOLD_RETRY_INTERVAL;
+            let mut backoff = Backoff::new(HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX);
+            let mut pause = backoff.next_pause();
             loop {
                 tokio::select! {
-                    () = sleep(pause) => pause = (2 * pause).min(HOLD_RETRY_MAX),
+                    () = sleep(pause) => pause = backoff.next_pause(),
                     // All held flows at once, before the next message of the device.
                     () = reached.notified() => {}
                 }

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use common::backoff::jitter;
+use common::backoff::{Backoff, jitter};
 use common::ids::{DeviceId, GatewayId};
 use metrics::gauge;
 use serde::{Deserialize, Serialize};
@@ -293,7 +293,7 @@ pub(super) struct HealthState {
 #[derive(Debug)]
 struct Outage {
     since: Instant,
-    pause: Duration,
+    backoff: Backoff,
     /// When it is probed again.
     again: Instant,
 }
@@ -348,17 +348,15 @@ impl HealthState {
         let next = |pause: Duration| now + pause.mul_f64(0.75 + jitter / 2.0);
         match &mut self.away {
             None => {
+                let mut backoff = Backoff::new(CORE_RETRY_INTERVAL, CORE_RETRY_MAX);
                 self.away = Some(Outage {
                     since: now,
-                    pause: CORE_RETRY_INTERVAL,
-                    again: next(CORE_RETRY_INTERVAL),
+                    again: next(backoff.next_pause()),
+                    backoff,
                 });
                 return true;
             }
-            Some(away) if now >= away.again => {
-                away.pause = (away.pause * 2).min(CORE_RETRY_MAX);
-                away.again = next(away.pause);
-            }
+            Some(away) if now >= away.again => away.again = next(away.backoff.next_pause()),
             // It failed together with what is known already.
             Some(_) => {}
         }

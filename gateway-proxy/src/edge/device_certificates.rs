@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use common::backoff::Backoff;
 use common::error::Error;
 use common::generation::Generation;
 use common::ids::{DeviceId, GatewayId};
@@ -282,17 +283,15 @@ async fn renew_when_due<F: Future<Output = ()>>(
     is_due: impl Fn() -> bool,
     renew: impl Fn() -> F,
 ) {
-    let mut pause = often;
+    let mut backoff = Backoff::new(often, CERTIFICATE_RETRY_MAX);
     loop {
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(backoff.next_pause()).await;
         if is_due() {
             renew().await;
         }
-        pause = if is_due() {
-            (pause * 2).min(CERTIFICATE_RETRY_MAX)
-        } else {
-            often
-        };
+        if !is_due() {
+            backoff.reset();
+        }
     }
 }
 

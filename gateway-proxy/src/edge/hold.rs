@@ -5,9 +5,8 @@
 //!
 //! What a core has accepted already waits there.
 
-use std::time::Duration;
-
 use archive::tap::FlowInfo;
+use common::backoff::Backoff;
 use tokio::time::{Instant, sleep};
 
 use super::core_selector::CoreSelector;
@@ -24,7 +23,8 @@ pub(super) struct Hold<'a> {
     guard: &'a FlowGuard,
     /// Since when, and how many bytes.
     left: Option<(Instant, u64)>,
-    pause: Duration,
+    /// A count, which is smaller than a `Backoff`: every flow has this.
+    tries: u32,
 }
 
 impl<'a> Hold<'a> {
@@ -33,7 +33,7 @@ impl<'a> Hold<'a> {
             info,
             guard,
             left: None,
-            pause: HOLD_RETRY_INTERVAL,
+            tries: 0,
         }
     }
 
@@ -71,8 +71,10 @@ impl<'a> Hold<'a> {
         if is_late {
             return false;
         }
+        self.tries += 1;
+        let pause = Backoff::new(HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX).pause_after(self.tries);
         let waited = async {
-            let (was_there, until) = (cores.is_any_there(), Instant::now() + self.pause);
+            let (was_there, until) = (cores.is_any_there(), Instant::now() + pause);
             while Instant::now() < until && (was_there || !cores.is_any_there()) {
                 sleep(HOLD_RETRY_INTERVAL).await;
             }
@@ -84,7 +86,6 @@ impl<'a> Hold<'a> {
             () = fd_pressure::begins() => false,
             () = waited => true,
         };
-        self.pause = (2 * self.pause).min(HOLD_RETRY_MAX);
         is_needed
     }
 

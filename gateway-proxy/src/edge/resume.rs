@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use common::backoff::Backoff;
 use common::ids::FlowId;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -166,13 +167,12 @@ impl TunnelSource for ResumeClient {
             cores.probe_others(&self.pool, begun.into_std());
         }
         Box::pin(async move {
-            let mut pause = RESUME_RETRY_INTERVAL;
+            let mut backoff = Backoff::new(RESUME_RETRY_INTERVAL, RESUME_RETRY_MAX);
             while self.not_before < until {
                 // Also after a successful attempt: tunnels that are lost at once must not keep two
                 // gateways busy.
                 sleep_until(self.not_before).await;
-                self.not_before = Instant::now() + pause;
-                pause = (2 * pause).min(RESUME_RETRY_MAX);
+                self.not_before = Instant::now() + backoff.next_pause();
                 // Evaluated before the attempt: when both cores are reachable again, after an
                 // interruption of the edge's own network, the one that has the flow still gets its
                 // request.

@@ -5,6 +5,8 @@ use std::io::ErrorKind;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::backoff::Backoff;
+
 use super::dial::DialError;
 use crate::admission::refusal::RejectReason;
 use crate::config::ReverseRoute;
@@ -14,10 +16,10 @@ use crate::tunnel::TunnelError;
 #[derive(Debug, Default)]
 pub(super) struct ReverseRouteStatus(Mutex<State>);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct State {
     problem: Option<ReverseRouteProblem>,
-    pause: Duration,
+    backoff: Backoff,
     /// When it is tried again. What fails before that failed together.
     again: Option<Instant>,
 }
@@ -85,6 +87,16 @@ impl ReverseRouteStatus {
     }
 }
 
+impl Default for State {
+    fn default() -> Self {
+        Self {
+            problem: None,
+            backoff: Backoff::new(OFFER_RETRY_INTERVAL, OFFER_RETRY_MAX),
+            again: None,
+        }
+    }
+}
+
 impl State {
     /// Returns whether that is news, and how long to wait.
     fn record_failure(&mut self, problem: ReverseRouteProblem, now: Instant) -> (bool, Duration) {
@@ -96,9 +108,9 @@ impl State {
         match self.again {
             Some(again) if now < again => (is_news, again.duration_since(now)),
             Some(_) | None => {
-                self.pause = (self.pause * 2).clamp(OFFER_RETRY_INTERVAL, OFFER_RETRY_MAX);
-                self.again = Some(now + self.pause);
-                (is_news, self.pause)
+                let pause = self.backoff.next_pause();
+                self.again = Some(now + pause);
+                (is_news, pause)
             }
         }
     }

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use collector_api::{CollectorClient, v1};
+use common::backoff::Backoff;
 use tokio::time::{sleep, timeout};
 
 use super::answers::Answers;
@@ -28,7 +29,7 @@ pub(super) async fn run(shared: &Shared, client: &CollectorClient) {
 
 async fn send_loop(shared: &Shared, client: &CollectorClient) {
     let (mut answered_at, mut has_warned) = (sys::clock::monotonic(), false);
-    let mut retry_interval = REPORT_RETRY_INTERVAL;
+    let mut backoff = Backoff::new(REPORT_RETRY_INTERVAL, REPORT_INTERVAL);
     loop {
         let is_last = shared.closed.is_cancelled();
         let sent = send(shared, client).await;
@@ -38,7 +39,8 @@ async fn send_loop(shared: &Shared, client: &CollectorClient) {
         }
         match sent {
             Ok(backlog) => {
-                (answered_at, retry_interval) = (sys::clock::monotonic(), REPORT_RETRY_INTERVAL);
+                answered_at = sys::clock::monotonic();
+                backoff.reset();
                 if std::mem::take(&mut has_warned) {
                     tracing::info!("events are reported again");
                 }
@@ -54,9 +56,8 @@ async fn send_loop(shared: &Shared, client: &CollectorClient) {
                 }
                 shared
                     .closed
-                    .run_until_cancelled(sleep(retry_interval))
+                    .run_until_cancelled(sleep(backoff.next_pause()))
                     .await;
-                retry_interval = (2 * retry_interval).min(REPORT_INTERVAL);
             }
         }
     }

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use common::backoff::Backoff;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 use tokio::time::sleep;
@@ -26,10 +27,13 @@ pub enum StallLimit {
 /// error stays in the socket: without it, the next read finds a clean end behind the last byte.
 pub async fn acknowledged(tcp: &TcpStream) {
     let taken = async {
-        let mut pause = Duration::from_millis(1);
+        // A count, which is smaller than a `Backoff`: this is part of every flow's future.
+        let mut checks = 0;
         while sys::tcp::progress(tcp).is_ok_and(|it| it.in_flight || it.waiting) {
+            checks += 1;
+            let pause =
+                Backoff::new(Duration::from_millis(1), CHECK_INTERVAL / 4).pause_after(checks);
             sleep(pause).await;
-            pause = (2 * pause).min(CHECK_INTERVAL / 4);
         }
     };
     tokio::select! {

@@ -3,6 +3,7 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 
+use common::backoff::Backoff;
 use common::ids::{DeviceId, ServiceName};
 use socket2::SockRef;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
@@ -57,7 +58,7 @@ impl Listener {
     /// The next connection. An error of one connection is not the listener's; when the process is
     /// out of descriptors, the wait gives others time to close.
     pub(crate) async fn next(&self) -> IncomingConnection {
-        let mut pause = ACCEPT_PAUSE;
+        let mut backoff = Backoff::new(ACCEPT_PAUSE, ACCEPT_PAUSE_MAX);
         loop {
             match self.tcp.accept().await {
                 Ok((tcp, source)) => return self.accepted(tcp, source),
@@ -67,8 +68,7 @@ impl Listener {
                     if let Some(Line { left_out }) = FAILED.next(error.raw_os_error()) {
                         tracing::warn!(%error, left_out, "connection not accepted");
                     }
-                    tokio::time::sleep(pause).await;
-                    pause = (pause * 2).min(ACCEPT_PAUSE_MAX);
+                    tokio::time::sleep(backoff.next_pause()).await;
                 }
             }
         }

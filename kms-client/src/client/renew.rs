@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, PoisonError};
 use std::time::Instant;
 
+use common::backoff::Backoff;
 use common::error::Error;
 use common::reason::Reason;
 use net::identity::{Identity, IdentityDir};
@@ -43,12 +44,13 @@ impl Client {
     /// Renews each certificate before half of its lifetime has passed. Never returns: run it as a
     /// task of a long-running process.
     pub async fn renewal_loop(&self) -> Infallible {
-        let mut pause = RENEWAL_CHECK;
+        let mut backoff = Backoff::new(2 * RENEWAL_CHECK, RENEWAL_RETRY_MAX);
         loop {
-            pause = if self.renew_when_due().await {
+            let pause = if self.renew_when_due().await {
+                backoff.reset();
                 RENEWAL_CHECK
             } else {
-                (pause * 2).min(RENEWAL_RETRY_MAX)
+                backoff.next_pause()
             };
             sleep(pause).await;
         }

@@ -3,7 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use common::time::rfc3339;
+use common::time::rfc3339_or_unknown;
 use serde::Serialize;
 use serde::ser::{SerializeStruct, Serializer};
 
@@ -48,7 +48,7 @@ object!(Key, |key| {
 object!(KeyVersionInfo, |version| {
     version: version.version.0,
     state: version.state.as_str(),
-    created: time(version.created_ms),
+    created: rfc3339_or_unknown(version.created_ms),
 });
 
 /// The rotation of a key at this moment.
@@ -56,9 +56,9 @@ struct RotationOf<'a>(&'a Key, &'a KeyRotation);
 
 object!(RotationOf<'_>, |rotation| {
     every_s: rotation.1.period.as_secs(),
-    next: time(rotation.1.due_ms),
+    next: rfc3339_or_unknown(rotation.1.due_ms),
     overdue: rotation.0.is_rotation_overdue(sys::clock::wall_ms()),
-    last: rotation.0.last_rotation_ms().map(time),
+    last: rotation.0.last_rotation_ms().map(rfc3339_or_unknown),
 });
 
 object!(Alias, |alias| {
@@ -75,7 +75,7 @@ object!(ImportParameters, |parameters| {
     suite: ImportParameters::SUITE,
     public_key: hex::encode(parameters.public_key),
     info: hex::encode(parameters.info()),
-    expires: time(parameters.expires_ms),
+    expires: rfc3339_or_unknown(parameters.expires_ms),
 });
 
 object!(Inventory, |inventory| {
@@ -95,7 +95,7 @@ object!(Containment, |order| {
     services: order.services,
     epoch: order.epoch,
     // Empty when nothing was ever ordered.
-    ordered: if order.ordered_ms == 0 { String::new() } else { time(order.ordered_ms) },
+    ordered: if order.ordered_ms == 0 { String::new() } else { rfc3339_or_unknown(order.ordered_ms) },
     by: order.by,
     case_id: order.case_id,
 });
@@ -143,8 +143,8 @@ object!(Rewrap, |rewrap| {
     target_version: rewrap.target.0,
     rate: rewrap.rate,
     state: rewrap.state.as_str(),
-    started: time(rewrap.started_ms),
-    ended: rewrap.ended_ms.map(time),
+    started: rfc3339_or_unknown(rewrap.started_ms),
+    ended: rewrap.ended_ms.map(rfc3339_or_unknown),
     by: rewrap.by,
     done: rewrap.done(),
     left: rewrap.left(),
@@ -203,7 +203,7 @@ struct ArchiveAt<'a>(&'a KnownArchive, u64);
 object!(ArchiveAt<'_>, |archive| {
     gateway: archive.0.gateway_id,
     serves: archive.0.serves,
-    reported: archive.0.reported_ms.map(time),
+    reported: archive.0.reported_ms.map(rfc3339_or_unknown),
     age_s: archive.0.age(archive.1).map(|age| age.as_secs()),
     known: archive.0.is_current(archive.1),
     damaged_side_cars: archive.0.damaged,
@@ -221,8 +221,8 @@ object!(Seal, |seal| {
     threshold: seal.threshold,
     count: seal.count,
     key_label: seal.key_label,
-    added: time(seal.added_ms),
-    proved: seal.proved_ms.map(time),
+    added: rfc3339_or_unknown(seal.added_ms),
+    proved: seal.proved_ms.map(rfc3339_or_unknown),
     pending: seal.pending,
     opens_at: seal.opens_at,
 });
@@ -238,24 +238,24 @@ object!(KeyRingStatus, |ring| {
 
 object!(ManualSeal, |seal| {
     by: seal.by,
-    sealed: time(seal.sealed_ms),
+    sealed: rfc3339_or_unknown(seal.sealed_ms),
 });
 
 object!(Backup, |backup| {
     backup_id: backup.id,
     index: backup.index,
-    created: time(backup.created_ms),
+    created: rfc3339_or_unknown(backup.created_ms),
     location: backup.location,
     scheduled: backup.scheduled,
     bytes: backup.bytes,
     seals: backup.seals,
-    verified: backup.verified_ms.map(time),
+    verified: backup.verified_ms.map(rfc3339_or_unknown),
     increments: backup.increments,
     through_index: backup.through_index,
 });
 
 object!(BackupStatus, |status| {
-    verified_through: status.verified_through_ms.map(time),
+    verified_through: status.verified_through_ms.map(rfc3339_or_unknown),
     verified_age_s: status.verified_age(sys::clock::wall_ms()).map(|age| age.as_secs()),
     unsaved_changes: status.unsaved_changes,
     unsaved_keys: status.unsaved_keys,
@@ -271,8 +271,8 @@ object!(Destruction, |destruction| {
     version: destruction.version.map(|version| version.0),
     stage: destruction.stage.as_str(),
     scheduled_by: destruction.scheduled_by,
-    due: time(destruction.due_ms),
-    deleted: destruction.deleted_ms.map(time),
+    due: rfc3339_or_unknown(destruction.due_ms),
+    deleted: destruction.deleted_ms.map(rfc3339_or_unknown),
     pending_nodes: destruction.pending_nodes,
     unconfirmed_nodes: destruction.unconfirmed_nodes,
     backups: destruction.backups,
@@ -291,10 +291,6 @@ object!(DestructionCertificate, |certificate| {
 fn archives(census: &Census) -> Vec<ArchiveAt<'_>> {
     let archives = census.archives.iter();
     archives.map(|it| ArchiveAt(it, census.now_ms)).collect()
-}
-
-fn time(ms: u64) -> String {
-    rfc3339(ms).unwrap_or_else(|| "unknown".to_owned())
 }
 
 #[cfg(test)]

@@ -6,8 +6,9 @@
 
 use std::sync::Arc;
 
+use common::text::nearest;
+
 use crate::api::context::NodeContext;
-use crate::nearest::nearest;
 use crate::policy::{Named, PolicySet, PolicyText};
 use crate::raft::Replica;
 use crate::state::Role;

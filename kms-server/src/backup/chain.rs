@@ -342,8 +342,7 @@ pub(crate) fn remove(target: &Target, name: &str) -> io::Result<()> {
 
 /// `ward-20261224T031500Z-ID`.
 pub(crate) fn scheduled_name(id: &BackupId, now_ms: u64) -> String {
-    let time = jiff::Timestamp::from_millisecond(i64::try_from(now_ms).unwrap_or_default());
-    let time = time.unwrap_or_default().strftime("%Y%m%dT%H%M%SZ");
+    let time = common::time::in_utc(now_ms, "%Y%m%dT%H%M%SZ");
     format!("ward-{time}-{}", hex::encode(id))
 }
 

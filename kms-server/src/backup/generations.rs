@@ -8,7 +8,7 @@ use std::io;
 use std::path::Path;
 
 use common::generation::Generation;
-use common::status::age_of;
+use common::time::age_of;
 
 use super::Target;
 use super::chain::{FULL, INCREMENT, mark_prefix};

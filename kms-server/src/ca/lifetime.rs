@@ -1,5 +1,6 @@
 //! How long certificates are valid.
 
+use common::time::DAY_MS;
 use net::identity::Role;
 
 /// The authority itself. A new one overlaps with the old: the state holds several certificates.
@@ -7,8 +8,6 @@ pub(super) const AUTHORITY_MS: u64 = 20 * 365 * DAY_MS;
 /// How long before its issuance a certificate is valid, so that peers with slow clocks accept it at
 /// once.
 pub(super) const BACKDATE_MS: u64 = 60 * 60 * 1_000;
-
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The lifetime of a new certificate.
 ///

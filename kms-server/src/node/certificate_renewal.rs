@@ -6,7 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::dates::is_future;
+use common::backoff::Backoff;
+use common::time::is_future;
 use net::identity::{Identity, IdentityDir};
 use rustls_pki_types::CertificateDer;
 
@@ -28,7 +29,7 @@ pub(super) async fn renewal_loop(
     directory: &IdentityDir,
     configs: &TlsConfigs,
 ) {
-    let (mut pause, mut retry) = (INTERVAL, INTERVAL);
+    let (mut pause, mut backoff) = (INTERVAL, Backoff::new(INTERVAL, RETRY_MAX));
     let (mut begun_at, mut earliest_ms) = (sys::clock::monotonic(), u64::MAX);
     loop {
         tokio::select! {
@@ -56,11 +57,11 @@ pub(super) async fn renewal_loop(
             Err(error) => tracing::warn!(%error, "the node's certificate was not renewed yet"),
         }
         if renewed.is_ok() && !is_due(node) {
-            retry = INTERVAL;
+            backoff.reset();
         } else {
             // Each attempt has an audit record, so they become less frequent. If the leader's clock
             // is behind this node's, a new certificate is due again at once.
-            (pause, retry) = (retry, (retry * 2).min(RETRY_MAX));
+            pause = backoff.next_pause();
         }
     }
 }

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use common::backoff::Backoff;
 use envelope::id::KeyId;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::time::MissedTickBehavior;
@@ -114,7 +115,7 @@ fn due(node: &NodeContext, now_ms: u64) -> Vec<DueRotation> {
 /// Keys whose rotation failed, and when each may be tried again, with growing pauses. Only keys
 /// that are due, so at most `DUE_KEYS_MAX`.
 #[derive(Default)]
-struct Failed(BTreeMap<KeyId, (Instant, Duration)>);
+struct Failed(BTreeMap<KeyId, (Instant, Backoff)>);
 
 impl Failed {
     fn may_try(&self, key_id: &KeyId, now: Instant) -> bool {
@@ -122,9 +123,9 @@ impl Failed {
     }
 
     fn note(&mut self, key_id: KeyId, now: Instant) {
-        let former = self.0.get(&key_id).map(|(_, pause)| *pause);
-        let pause = former.map_or(PAUSE, |pause| (pause * 2).min(PAUSE_MAX));
-        self.0.insert(key_id, (now + pause, pause));
+        let first = (now, Backoff::new(PAUSE, PAUSE_MAX));
+        let (again, backoff) = self.0.entry(key_id).or_insert(first);
+        *again = now + backoff.next_pause();
     }
 }
 

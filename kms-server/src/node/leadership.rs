@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use common::backoff::Backoff;
+
 use crate::api::cluster::fitness::better_leader;
 use crate::api::context::NodeContext;
 use crate::raft::peer::LeaderFitness;
@@ -10,16 +12,17 @@ use crate::raft::peer::LeaderFitness;
 /// Checks until the node stops, with growing pauses if the transfer fails: without a healthier
 /// voter this node continues to lead, because containment must remain possible.
 pub(super) async fn step_down_when_unfit(node: &NodeContext) {
-    let mut pause = INTERVAL;
+    let mut backoff = Backoff::new(INTERVAL, PAUSE_MAX);
     let mut complained = false;
     loop {
         tokio::select! {
             () = node.stopping.cancelled() => return,
-            () = tokio::time::sleep(pause) => {}
+            () = tokio::time::sleep(backoff.next_pause()) => {}
         }
         let (sealed, fitness) = (node.crypto.is_sealed(), node.fitness());
         if !node.leads() || fitness == LeaderFitness::Fit {
-            (pause, complained) = (INTERVAL, false);
+            backoff.reset();
+            complained = false;
             continue;
         }
         match better_leader(node, fitness).await {
@@ -38,11 +41,9 @@ pub(super) async fn step_down_when_unfit(node: &NodeContext) {
             }
         }
         // A sealed leader serves nothing: any other node that can lead takes over.
-        pause = if sealed {
-            INTERVAL
-        } else {
-            (pause * 2).min(PAUSE_MAX)
-        };
+        if sealed {
+            backoff.reset();
+        }
     }
 }
 

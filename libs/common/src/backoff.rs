@@ -22,10 +22,17 @@ impl Backoff {
 
     /// Returns the next pause, which is twice as long as the last one.
     pub fn next_pause(&mut self) -> Duration {
-        let next = |last: Duration| (last * 2).min(self.max);
+        let next = |last: Duration| last.saturating_mul(2).min(self.max);
         let pause = self.last.map_or(self.first, next);
         self.last = Some(pause);
         pause
+    }
+
+    /// The pause after so many failures in a row, for callers that count them.
+    #[must_use]
+    pub fn pause_after(&self, failures: u32) -> Duration {
+        let factor = 2_u32.saturating_pow(failures.saturating_sub(1));
+        self.first.saturating_mul(factor).min(self.max)
     }
 
     /// Changes the limit of the next pauses.
@@ -65,5 +72,17 @@ mod tests {
         };
         assert_eq!(pauses(6), [100, 200, 400, 800, 1_000, 1_000]);
         assert_eq!(pauses(2), [100, 200]);
+    }
+
+    #[test]
+    fn counted_failures_have_the_same_pauses_and_nothing_overflows() {
+        for max in [Duration::from_secs(60), Duration::MAX] {
+            let mut backoff = Backoff::new(Duration::from_secs(1), max);
+            for failures in 1..=20 {
+                assert_eq!(backoff.pause_after(failures), backoff.next_pause());
+            }
+            assert!(backoff.pause_after(u32::MAX) <= max);
+            assert_eq!((0..100).map(|_| backoff.next_pause()).last(), Some(max));
+        }
     }
 }

@@ -9,7 +9,6 @@ pub mod backoff;
 #[warn(missing_docs)]
 pub mod case_id;
 pub mod confirmed_time;
-pub mod dates;
 #[warn(missing_docs)]
 pub mod decision;
 #[warn(missing_docs)]
@@ -28,4 +27,5 @@ pub mod secret;
 #[warn(missing_docs)]
 pub mod signature;
 pub mod status;
+pub mod text;
 pub mod time;

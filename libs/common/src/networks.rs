@@ -5,6 +5,8 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
+use crate::error::Error;
+
 /// Where connections may come from: everywhere, unless networks are named.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AllowedSources(Vec<IpNet>);
@@ -13,23 +15,26 @@ pub struct AllowedSources(Vec<IpNet>);
 ///
 /// # Errors
 /// What to write instead.
-pub fn parse_network(text: &str) -> Result<IpNet, String> {
-    const EXPECTED: &str = "write an address or a network, such as 10.20.0.7 or 10.20.0.0/24";
+pub fn parse_network(text: &str) -> Result<IpNet, Error> {
+    let malformed =
+        || Error::invalid("write an address or a network, such as 10.20.0.7 or 10.20.0.0/24");
     let (address, prefix) = match text.split_once('/') {
         Some((address, prefix)) => (address, Some(prefix)),
         None => (text, None),
     };
-    let address: IpAddr = address.parse().map_err(|_| EXPECTED)?;
+    let address: IpAddr = address.parse().map_err(|_| malformed())?;
     let width = if address.is_ipv4() { 32 } else { 128 };
-    let prefix = prefix.map_or(Ok(width), str::parse).map_err(|_| EXPECTED)?;
-    let network = IpNet::new(address, prefix);
-    let network = network.map_err(|_| format!("{text} has more than {width} bits"))?;
+    let prefix = prefix
+        .map_or(Ok(width), str::parse)
+        .map_err(|_| malformed())?;
+    let network = IpNet::new(address, prefix)
+        .map_err(|_| Error::invalid(format!("{text} has more than {width} bits")))?;
     let first = network.network();
     if first != address {
-        return Err(format!(
+        return Err(Error::invalid(format!(
             "{text} begins at {first}: write {first}/{prefix} for that whole network, or \
              {address} for one host"
-        ));
+        )));
     }
     Ok(network)
 }
@@ -159,7 +164,7 @@ mod tests {
             ("2001:db8::1/32", "write 2001:db8::/32"),
             ("1.2.3.4/0", "write 0.0.0.0/0"),
         ] {
-            let refused = parse_network(text).unwrap_err();
+            let refused = parse_network(text).unwrap_err().to_string();
             assert!(refused.contains(remedy), "{text:?}: {refused}");
         }
     }

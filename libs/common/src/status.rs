@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::dates::is_future;
+use crate::time::rounded;
 
 /// Whether something works, and how that is known.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -132,27 +132,10 @@ impl fmt::Display for Status {
     }
 }
 
-/// The age of a recorded time. `None` for 0, which means never, and for a date in the future.
-#[must_use]
-pub fn age_of(time_ms: u64, now_ms: u64) -> Option<Duration> {
-    let is_known = time_ms != 0 && !is_future(time_ms, now_ms);
-    is_known.then(|| Duration::from_millis(now_ms.saturating_sub(time_ms)))
-}
-
-/// A duration in its largest useful unit, such as `4 s` or `2 min`.
-#[must_use]
-pub fn rounded(duration: Duration) -> String {
-    match duration.as_secs() {
-        seconds @ 0..120 => format!("{seconds} s"),
-        seconds @ 120..7_200 => format!("{} min", seconds / 60),
-        seconds @ 7_200..172_800 => format!("{} h", seconds / 3_600),
-        seconds => format!("{} days", seconds / 86_400),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::{HOUR_MS, age_of};
 
     const NOW_MS: u64 = 1_800_000_000_000;
 
@@ -168,7 +151,7 @@ mod tests {
         assert_eq!(answered_at(NOW_MS - 61_000), old);
         let never = Status::unknown("nothing shows that it answered");
         assert_eq!(answered_at(0), never);
-        assert_eq!(answered_at(NOW_MS + 3_600_000), never);
+        assert_eq!(answered_at(NOW_MS + HOUR_MS), never);
     }
 
     #[test]

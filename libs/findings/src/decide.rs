@@ -8,13 +8,14 @@ use collector_api::v1::{Finding, Occurrence};
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
+use common::time::{DAY_MS, timestamp};
 use jiff::tz::TimeZone;
 use kms_client::Client;
 use serde::Serialize;
 
 use crate::decision::{Decision, Outcome, Target, Who};
 use crate::documents::{check_length, write};
-use crate::limits::{DAY_MS, NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
 /// What a person has entered.
 #[derive(Debug, Clone)]
@@ -253,8 +254,4 @@ fn document(finding: &Finding, choice: &Choice) -> Decision {
         vulnerabilities: known.into_iter().collect(),
         targets: Vec::new(),
     }
-}
-
-fn timestamp(ms: u64) -> Option<jiff::Timestamp> {
-    jiff::Timestamp::from_millisecond(ms.try_into().ok()?).ok()
 }

@@ -63,10 +63,7 @@ impl Decision {
     /// When it ends, in milliseconds since 1970; 0 if it has no readable end.
     #[must_use]
     pub fn until_ms(&self) -> u64 {
-        let until = self.until.parse::<jiff::Timestamp>().ok();
-        until
-            .and_then(|it| it.as_millisecond().try_into().ok())
-            .unwrap_or(0)
+        common::time::parse_rfc3339(&self.until).unwrap_or(0)
     }
 }
 

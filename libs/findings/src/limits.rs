@@ -1,6 +1,6 @@
 //! Limits and periods of findings, hosts, decisions and patches.
 
-pub const DAY_MS: u64 = 24 * 3_600_000;
+use common::time::DAY_MS;
 
 /// How many days before its end an acceptance is reminded of, the earliest first.
 pub const REMINDER_DAYS: [u32; 2] = [14, 3];

@@ -1,9 +1,10 @@
 //! What needs attention, the most urgent first. Empty when nothing does.
 
+use common::text::counted_ungrouped;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{ARCHIVE_GAP_WARNING_MS, ATTENTION_DEVICES_MAX, CERTIFICATE_WARNING_MS};
-use crate::phrases::{self, counted};
+use crate::phrases;
 use crate::row::{Protection, Row, Source, State};
 use crate::snapshot::Snapshot;
 
@@ -92,7 +93,7 @@ impl Snapshot {
         Some(Attention {
             kind,
             urgent,
-            message: format!("{title}: {}", counted(rows.len(), noun)),
+            message: format!("{title}: {}", counted_ungrouped(rows.len(), noun)),
             count: rows.len(),
             ids: first.map(|row| row.id.clone()).collect(),
         })

@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 
 use common::case_id::RETIRED;
-use common::status::rounded;
+use common::text::first_of;
+use common::time::rounded;
 use kms_client::model::{
     BypassedRoute, ContainLevel, Containment, EntryStatus, GatewayCondition, Route,
 };
 use routes::{FIREWALL_UNCONFIRMED, RULES_NOT_LOADED};
 use serde::Serialize;
-
-use crate::phrases::first_of;
 
 /// An order or a release, for people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use collector_api::{CollectorClient, v1};
 use common::error::Error;
+use common::text::first_of;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
@@ -120,7 +121,7 @@ impl Impact {
             sentences.push(format!("It still reaches {}.", self.continues.join(", ")));
         }
         if !self.past_ward.is_empty() {
-            let peers = crate::phrases::first_of(&self.past_ward, 3);
+            let peers = first_of(&self.past_ward, 3);
             sentences.push(format!("Its traffic past Ward, to {peers}, does not stop."));
         }
         sentences.push(match (&*row.contact, row.declared.get(Field::Owner)) {
@@ -156,6 +157,6 @@ fn with_kinds(row: &Row, service: &str) -> String {
     if kinds.is_empty() {
         service.to_owned()
     } else {
-        format!("{service} ({})", crate::phrases::first_of(&kinds, 3))
+        format!("{service} ({})", first_of(&kinds, 3))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-pub const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+use common::time::DAY_MS;
 
 /// A device is new for so long after it was first seen.
 pub const NEW_MS: u64 = 7 * DAY_MS;

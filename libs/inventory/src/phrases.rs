@@ -1,29 +1,15 @@
 //! Phrases that lists, diagnoses and reports share.
 
-use std::time::Duration;
-
-use common::status::rounded;
-use jiff::Timestamp;
+use common::text::first_of;
+use common::time::timestamp;
 use jiff::tz::TimeZone;
 
 use crate::row::Peer;
 
-/// How long ago a time is, such as `4 s` or `2 min`; `never` for 0.
-#[must_use]
-pub fn age(time_ms: u64, now_ms: u64) -> String {
-    if time_ms == 0 {
-        return "never".to_owned();
-    }
-    rounded(Duration::from_millis(now_ms.saturating_sub(time_ms)))
-}
-
 /// A time in this machine's zone: `05:12` on the day of `now_ms`, otherwise with its date.
 #[must_use]
 pub fn clock(time_ms: u64, now_ms: u64) -> String {
-    let local = |ms: u64| {
-        let time = Timestamp::from_millisecond(ms.try_into().ok()?).ok()?;
-        Some(time.to_zoned(TimeZone::system()))
-    };
+    let local = |ms| Some(timestamp(ms)?.to_zoned(TimeZone::system()));
     let Some(time) = local(time_ms) else {
         return "an unknown time".to_owned();
     };
@@ -31,22 +17,6 @@ pub fn clock(time_ms: u64, now_ms: u64) -> String {
         time.strftime("%H:%M").to_string()
     } else {
         time.strftime("%Y-%m-%d %H:%M").to_string()
-    }
-}
-
-/// A count with its noun, such as `1 device` or `2 devices`.
-#[must_use]
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
-/// The first `shown` names, and how many more there are.
-#[must_use]
-pub fn first_of<T: AsRef<str>>(names: &[T], shown: usize) -> String {
-    let first: Vec<_> = names.iter().take(shown).map(AsRef::as_ref).collect();
-    match names.len() - first.len() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
     }
 }
 

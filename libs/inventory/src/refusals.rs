@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use collector_api::{event::REJECTED, refusal, v1};
-use common::dates::is_future;
+use common::time::is_future;
 
 use crate::row::Row;
 

@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use collector_api::{fact, v1};
+use common::time::DAY_MS;
 use envelope::id::KeyId;
 use kms_client::model::{Containment, Device, DeviceState, EntryStatus, Route};
 
-use crate::limits::DAY_MS;
 use crate::{Declared, Field, Fields, Gateway, Observed, Row, Snapshot, Stored};
 
 /// The collector's clock.

@@ -1,6 +1,6 @@
 //! Limits of the report. Together they bound every row to less than a page.
 
-use inventory::limits::DAY_MS;
+use common::time::DAY_MS;
 
 pub(crate) const TREND_MONTHS_MAX: usize = 12;
 

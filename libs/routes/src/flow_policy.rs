@@ -188,8 +188,7 @@ impl Rules {
         )];
         // Cedar starts a parser for each moment, which takes longer than the rest.
         if self.depends_on_time {
-            let now = jiff::Timestamp::from_millisecond(i64::try_from(flow.now_ms).ok()?).ok()?;
-            let now = RestrictedExpression::new_datetime(format!("{now:.3}"));
+            let now = RestrictedExpression::new_datetime(common::time::rfc3339(flow.now_ms)?);
             context.push(("now".to_owned(), now));
         }
         let context = Context::from_pairs(context).ok()?;

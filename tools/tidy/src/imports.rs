@@ -53,6 +53,12 @@ const RESERVED: &[Reserved] = &[
         why: "stores are read and written through `s3::S3Store`",
     },
     Reserved {
+        names: &["strsim"],
+        // The names of products are compared by rules of their own.
+        homes: &["libs/common/src/text.rs", "libs/advisories/src/name/"],
+        why: "`common::text::nearest` finds the name that was meant",
+    },
+    Reserved {
         names: &["rusqlite"],
         homes: &["collector/src/store/", "collector/tests/"],
         why: "SQL stays in the collector's store",

@@ -6,6 +6,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::Path;
 
+use common::time::rfc3339_or_unknown;
 use serde::{Deserialize, Serialize};
 
 use super::{LogVisitor, broken, io_failure};
@@ -57,7 +58,7 @@ impl<W: Write> Exporter<W> {
         };
         exporter.section(&Section::Export {
             ward_audit_export: FORMAT,
-            time: crate::text::time(sys::clock::wall_ms()),
+            time: rfc3339_or_unknown(sys::clock::wall_ms()),
         })?;
         Ok(exporter)
     }

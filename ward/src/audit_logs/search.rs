@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
+use common::time::parse_rfc3339;
 use kms_client::Client;
 use kms_server::audit::AnchorsDocument;
 use memchr::memmem::Finder;
@@ -14,7 +15,6 @@ use serde::Deserialize;
 use super::{LogSource, bound_to, broken, folders, io_failure, members};
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
-use crate::time::parse_rfc3339;
 
 /// Which logs were searched, by node id.
 #[derive(Default)]
@@ -202,6 +202,8 @@ const LINE_BYTES_MAX: usize = 64 << 20;
 
 #[cfg(test)]
 mod tests {
+    use common::time::rfc3339_or_unknown;
+
     use super::*;
 
     /// Which of the files that end at these hours are read for an hour's first minute.
@@ -209,7 +211,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let name = |at: usize| format!("audit-{:016x}.jsonl", at + 1);
         for (at, end) in ends.iter().enumerate() {
-            let time = crate::text::time(end * 3_600_000);
+            let time = rfc3339_or_unknown(end * 3_600_000);
             let text = format!("{}\n{{\"time\":\"{time}\"}}\n", "x".repeat(9_000));
             std::fs::write(dir.path().join(name(at)), text).unwrap();
         }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use inventory::{Class, Declared, Row, Snapshot, criticality_rank, edit, phrases};
+use common::text::{counted, first_of, nearest};
+use inventory::{Class, Declared, Row, Snapshot, criticality_rank, edit};
 use kms_client::Client;
-use kms_server::nearest::nearest;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -15,7 +15,7 @@ use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
 use crate::output::{Output, print, print_note};
-use crate::text::{Table, counted};
+use crate::text::Table;
 
 /// What to do with classes.
 #[derive(Debug, Subcommand)]
@@ -218,7 +218,7 @@ impl Output for ClassView<'_> {
         let (fingerprint, name) = (self.fingerprint, visible_value(&self.class.name));
         let count = counted(self.devices.len() as u64, "device");
         let colon = if self.devices.is_empty() { "" } else { ": " };
-        let devices = format!("{count}{colon}{}", phrases::first_of(&self.devices, 5));
+        let devices = format!("{count}{colon}{}", first_of(&self.devices, 5));
         match self.revision {
             0 => format!("{fingerprint} has no name; {devices}\n"),
             _ => format!("{fingerprint} is {name}; {devices}\n"),

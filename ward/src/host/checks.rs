@@ -6,10 +6,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Duration;
 
+use common::time::rfc3339_or_unknown;
 use net::identity::IdentityDir;
 
 use crate::report::Report;
-use crate::text::time;
 
 /// Checks that a folder exists, is writable, and belongs to its owner alone. Answers whether it
 /// exists.
@@ -63,12 +63,12 @@ pub(crate) fn identity(report: &mut Report, dir: &Path) {
         );
     }
     let (facts, now_ms) = (identity.facts(), sys::clock::wall_ms());
-    let (id, until) = (identity.id(), time(facts.not_after_ms));
+    let (id, until) = (identity.id(), rfc3339_or_unknown(facts.not_after_ms));
     if facts.is_expired(now_ms) {
         let remedy = "check the clock; a running process renews it as soon as it reaches the KMS";
         report.warn("certificate", format!("{id} ended at {until}"), remedy);
     } else if now_ms < facts.not_before_ms {
-        let begins = time(facts.not_before_ms);
+        let begins = rfc3339_or_unknown(facts.not_before_ms);
         let remedy = "set this machine's clock; it is before the certificate";
         report.warn("certificate", format!("{id} begins at {begins}"), remedy);
     } else if facts.is_due_for_renewal(now_ms) {

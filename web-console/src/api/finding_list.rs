@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use collector_api::v1::{Finding, FindingTotals};
 use common::error::Error;
-use findings::limits::{DAY_MS, REMINDER_DAYS};
+use common::time::DAY_MS;
+use findings::limits::REMINDER_DAYS;
 use serde::Serialize;
 
 use super::page::{Rows, page, record_view};

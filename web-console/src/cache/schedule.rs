@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use common::backoff::Backoff;
 use inventory::{Declared, Gateway, GatewayRow, Row, Snapshot, State};
 use kms_client::model::EntryStatus;
 
@@ -13,39 +14,35 @@ use crate::limits::{
 
 pub(super) struct Schedule {
     read_at: Duration,
-    pause: Duration,
-    unsettled_age_max: Duration,
+    pauses: Backoff,
+    unsettled_ages: Backoff,
 }
 
 impl Schedule {
     pub(super) fn new(now: Duration) -> Self {
         Self {
             read_at: now,
-            pause: Duration::ZERO,
-            unsettled_age_max: DECLARED_AGE_MIN,
+            pauses: Backoff::new(DECLARED_PAUSE_MIN, DECLARED_PAUSE_MAX),
+            unsettled_ages: Backoff::new(DECLARED_AGE_MIN, DECLARED_AGE_MAX),
         }
     }
 
     /// How long to wait for a change before reading without one.
     pub(super) fn age_max(&mut self, is_settled: bool) -> Duration {
         if is_settled {
-            self.unsettled_age_max = DECLARED_AGE_MIN;
+            self.unsettled_ages.reset();
             return DECLARED_AGE_MAX;
         }
-        let age_max = self.unsettled_age_max;
-        self.unsettled_age_max = (age_max * 2).min(DECLARED_AGE_MAX);
-        age_max
+        self.unsettled_ages.next_pause()
     }
 
     /// How long to wait between a change and the read.
     pub(super) fn pause_after_change(&mut self, now: Duration) -> Duration {
-        self.unsettled_age_max = DECLARED_AGE_MIN;
-        self.pause = if now < self.read_at + DECLARED_QUIET_AFTER {
-            (self.pause * 2).clamp(DECLARED_PAUSE_MIN, DECLARED_PAUSE_MAX)
-        } else {
-            DECLARED_PAUSE_MIN
-        };
-        self.pause
+        self.unsettled_ages.reset();
+        if now >= self.read_at + DECLARED_QUIET_AFTER {
+            self.pauses.reset();
+        }
+        self.pauses.next_pause()
     }
 
     pub(super) fn set_read(&mut self, now: Duration) {

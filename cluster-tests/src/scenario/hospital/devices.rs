@@ -5,14 +5,11 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use collector_api::fact;
 use collector_api::v1::{ConversationId, Fact};
+use common::time::{HOUR_MS, MINUTE_MS};
 use kms_client::model::{Inventory, NewDevice};
 use routes::Route;
 
 use super::catalogue::{FIRST_MODELS, MODELS, Model, SERVICES, SHARES, Service};
-
-pub(super) const MINUTE_MS: u64 = 60_000;
-pub(super) const HOUR_MS: u64 = 60 * MINUTE_MS;
-pub(super) const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// What has happened to a device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,9 +6,10 @@ use std::time::Duration;
 use collector_api::refusal;
 use collector_api::v1::record::Event;
 use collector_api::v1::{self, Activity, ConversationCounter, ConversationSeen};
+use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
 use super::catalogue::Service;
-use super::devices::{Case, DAY_MS, Device, HOUR_MS, MINUTE_MS};
+use super::devices::{Case, Device};
 use super::gateway::SimulatedGateway;
 
 /// A record that is due at a time, with its device.

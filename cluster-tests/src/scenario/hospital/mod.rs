@@ -13,6 +13,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use collector_api::CollectorClient;
+use common::time::DAY_MS;
 pub use devices::Case;
 use futures::{StreamExt, stream};
 use kms_client::Client;
@@ -21,7 +22,7 @@ use routes::{CHANGE_ENTRIES_MAX, ROUTES_MAX, RouteReport, Service};
 use sys::task::AbortOnDrop;
 
 use self::catalogue::{CORES, SERVICES};
-use self::devices::{DAY_MS, Device, edge_id};
+use self::devices::{Device, edge_id};
 use self::gateway::SimulatedGateway;
 
 /// How large the hospital is.

@@ -4,14 +4,13 @@ use cluster_tests::process::service::signal;
 use cluster_tests::scenario::hospital::gateway::{connect, enroll};
 use collector_api::{fact, v1};
 use common::reason::Reason;
+use common::time::HOUR_MS;
 use kms_client::model::RouteChanges;
 use net::identity::Role;
 use routes::Service;
 use rustix::process::Signal;
 
-use crate::collector::site::{
-    HOUR_MS, Site, conversation, facts, folder, log_traffic, seen, until,
-};
+use crate::collector::site::{Site, conversation, facts, folder, log_traffic, seen, until};
 
 #[tokio::test]
 async fn an_edge_reports_only_about_what_it_serves_or_served() {

@@ -3,10 +3,9 @@
 use collector_api::v1::record::Event;
 use collector_api::{event, fact, v1};
 use common::reason::Reason;
+use common::time::{DAY_MS, HOUR_MS};
 
-use crate::collector::site::{
-    DAY_MS, HOUR_MS, Site, conversation, facts, folder, log_traffic, seen,
-};
+use crate::collector::site::{Site, conversation, facts, folder, log_traffic, seen};
 
 #[tokio::test]
 async fn siblings_share_a_fingerprint_that_an_update_does_not_change() {

@@ -3,8 +3,9 @@
 use collector_api::event;
 use collector_api::v1::EventsLost;
 use collector_api::v1::record::Event;
+use common::time::{DAY_MS, HOUR_MS};
 
-use crate::collector::site::{DAY_MS, HOUR_MS, Site, folder, log_traffic, seen, until};
+use crate::collector::site::{Site, folder, log_traffic, seen, until};
 
 #[tokio::test]
 async fn repeats_count_once_and_restored_logs_and_gaps_are_named() {

@@ -2,9 +2,10 @@
 
 use collector_api::{event, v1};
 use common::document::DocumentKind;
+use common::time::HOUR_MS;
 use kms_client::model::{Absence, Absences, ContainLevel, ContainOrder};
 
-use crate::collector::site::{HOUR_MS, Site, conversation, folder, log_traffic, until};
+use crate::collector::site::{Site, conversation, folder, log_traffic, until};
 
 const DAY: u64 = 24;
 const WEEK: u64 = 7 * DAY;

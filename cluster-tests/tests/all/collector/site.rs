@@ -10,13 +10,11 @@ use cluster_tests::scenario::hospital::gateway::{SimulatedGateway, connect};
 use cluster_tests::stack::{Plan, Stack};
 use collector_api::v1::record::Event;
 use collector_api::{CollectorClient, v1};
+use common::time::HOUR_MS;
 use kms_client::Client;
 use kms_client::model::{GatewayRole, NewDevice};
 use tempfile::TempDir;
 pub(crate) use testkit::wait::until_async as until;
-
-pub(crate) const HOUR_MS: u64 = 3_600_000;
-pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
 
 pub(crate) struct Site {
     pub(crate) stack: Stack,

@@ -6,9 +6,10 @@ use std::process::Command;
 
 use cluster_tests::scenario::hospital::gateway::SimulatedGateway;
 use collector_api::event;
+use common::time::HOUR_MS;
 use testkit::skip;
 
-use crate::collector::site::{HOUR_MS, Site, folder, log_traffic};
+use crate::collector::site::{Site, folder, log_traffic};
 
 const DEVICES: usize = 100;
 const HOURS: u64 = 29 * 24;

@@ -4,9 +4,10 @@ use std::path::Path;
 use std::process::Command;
 
 use collector_api::event;
+use common::time::HOUR_MS;
 use testkit::skip;
 
-use crate::collector::site::{HOUR_MS, Site, folder, log_traffic, until};
+use crate::collector::site::{Site, folder, log_traffic, until};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_during_reports_has_one_moment() {

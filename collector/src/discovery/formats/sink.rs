@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
+use common::time::is_future;
 use findings::host::{Sighting, Source, Watched};
 use jiff::Timestamp;
 use jiff::tz::Offset;
@@ -128,7 +129,7 @@ impl<'a> Sink<'a> {
                 "its time is more than a day in the future: check the clocks",
             ));
         }
-        if common::dates::is_future(time_ms, self.now_ms) {
+        if is_future(time_ms, self.now_ms) {
             self.assume("times up to a day in the future mean now");
         }
         Ok(time_ms.min(self.now_ms))
@@ -159,6 +160,6 @@ impl<'a> Sink<'a> {
             self.assume("times without an offset are in UTC");
             Some(time)
         })?;
-        time.as_millisecond().try_into().ok()
+        common::time::to_ms(time)
     }
 }

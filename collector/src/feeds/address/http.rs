@@ -214,7 +214,7 @@ fn refusal(response: &Response) -> FetchError {
 fn retry_after_ms(value: &str, now_ms: u64) -> Option<u64> {
     let until = || {
         let date = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(value);
-        let date_ms = u64::try_from(date.ok()?.as_millisecond()).ok()?;
+        let date_ms = common::time::to_ms(date.ok()?)?;
         Some(date_ms.saturating_sub(now_ms))
     };
     let seconds = value.parse::<u64>().ok();

@@ -1,7 +1,9 @@
 //! Finds the documents of an address, and requests only those that may have changed.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
+use common::backoff::Backoff;
 use url::Url;
 
 use super::http::{FetchError, Http};
@@ -218,9 +220,9 @@ impl Poller {
 
 /// The pause after so many failures in a row, at least 1; `jitter` is from 0 to 1.
 pub(crate) fn pause_ms(every_ms: u64, failures: u32, error: &FetchError, jitter: f64) -> u64 {
-    let factor = 2_u64.saturating_pow(failures.saturating_sub(1));
-    let doubled_ms = every_ms.min(BACKOFF_FIRST_MS).saturating_mul(factor);
-    let pause_ms = doubled_ms.min(BACKOFF_MAX_MS) as f64 * (1.0 + jitter / 4.0);
+    let first = Duration::from_millis(every_ms.min(BACKOFF_FIRST_MS));
+    let pause = Backoff::new(first, Duration::from_millis(BACKOFF_MAX_MS)).pause_after(failures);
+    let pause_ms = pause.as_millis() as f64 * (1.0 + jitter / 4.0);
     // The part that works is not requested less often.
     let longest_ms = if error.is_partial { every_ms } else { u64::MAX };
     (pause_ms as u64)

@@ -8,11 +8,11 @@ mod times;
 use std::sync::Arc;
 
 use collector_api::v1::{ConversationCounter, ConversationId, ConversationSeen, Counters};
+use common::time::{DAY_MS, HOUR_MS};
 use tempfile::TempDir;
 
 use super::*;
 use crate::cluster::view::Enrolled;
-use crate::limits::{DAY_MS, HOUR_MS};
 
 const START_MS: u64 = 20_000 * DAY_MS + 12 * HOUR_MS;
 

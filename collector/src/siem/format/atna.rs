@@ -4,6 +4,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use common::text::escape_markup;
 
 use super::atna_codes::{self, APPLICATION_ACTIVITY, AUDIT_LOG_USED, Code, SECURITY_ALERT};
 use super::budget::Budget;
@@ -11,7 +12,7 @@ use super::summary::{Access, Summary, plain};
 use crate::siem::record::{Record, Severity};
 
 pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> String {
-    let text = |text: &str| escape(&budget.text(text));
+    let text = |text: &str| escape_markup(&budget.text(text));
     let (id, kind) = atna_codes::of(record, summary);
     let mut xml = r#"<?xml version="1.0" encoding="UTF-8"?><AuditMessage>"#.to_owned();
     xml += &identification(record, summary, (id, kind), budget);
@@ -110,7 +111,8 @@ fn identification(
     };
     let time = common::time::rfc3339(record.time_ms);
     let time = time.as_deref().unwrap_or("1970-01-01T00:00:00.000Z");
-    let [code, message] = [&summary.code, &summary.message].map(|it| escape(&budget.text(it)));
+    let [code, message] =
+        [&summary.code, &summary.message].map(|it| escape_markup(&budget.text(it)));
     let second = kind.map(|it| format!("<EventTypeCode {}/>", standard(it)));
     let kind = coded(&code, WARD, &code);
     [
@@ -142,20 +144,6 @@ fn coded(code: &str, scheme: &str, meaning: &str) -> String {
 fn detail(name: &str, value: &str) -> String {
     let value = STANDARD.encode(value);
     format!(r#"<ParticipantObjectDetail type="{name}" value="{value}"/>"#)
-}
-
-/// For attributes and for content.
-fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' | '<' | '>' | '"' | '\'' | '\t' | '\n' | '\r' => {
-                escaped += &format!("&#{};", u32::from(letter));
-            }
-            _ => escaped.push(letter),
-        }
-    }
-    escaped
 }
 
 const SECURITY_RESOURCE: &str = r#" ParticipantObjectTypeCodeRole="13""#;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use collector_api::v1::FileRemark;
 use common::backoff::jitter;
-use inventory::phrases::counted;
+use common::text::counted_ungrouped;
 use tokio::time::{sleep, timeout};
 
 use crate::feeds::address::{FetchError, Link, Listing, Poller, pause_ms, shown};
@@ -65,7 +65,10 @@ impl Follower {
                 if problems.is_empty() {
                     return Ok(names);
                 }
-                let (problems, others) = (problems.join("; "), counted(names.len(), "document"));
+                let (problems, others) = (
+                    problems.join("; "),
+                    counted_ungrouped(names.len(), "document"),
+                );
                 let error = FetchError::new(format!("{problems}; the rest was read ({others})"));
                 return Err(FetchError {
                     is_partial: true,

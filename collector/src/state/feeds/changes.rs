@@ -6,7 +6,7 @@ use std::path::Path;
 use collector_api::{event, v1};
 use common::error::Error;
 use common::reason::Reason;
-use inventory::phrases::counted;
+use common::text::counted_ungrouped;
 use sys::terminal::visible_value;
 
 use crate::feeds::limits::{BATCH_FILES_MAX, PATH_BYTES_MAX};
@@ -39,7 +39,7 @@ impl Collector {
             draft.entry()?.feed.status.last_success_ms = draft.now_ms;
             let response = draft.add(files)?;
             let read = count - response.remarks.iter().filter(|it| it.refused).count();
-            let files = counted(read, "file");
+            let files = counted_ungrouped(read, "file");
             let message = format!("{caller} has added {files} of {origin} to the feed {name}.");
             draft.event = Some((event::FEED_ADDED, message));
             if read == 0 {

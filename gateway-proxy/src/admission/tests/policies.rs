@@ -120,7 +120,7 @@ fn unreadable_policies_leave_the_former_ones_in_force() {
 /// A moment that comes soon, as policies write it.
 fn soon() -> String {
     let soon = sys::clock::wall_ms() + 1_500;
-    let soon = jiff::Timestamp::from_millisecond(soon.cast_signed()).unwrap();
+    let soon = common::time::timestamp(soon).unwrap();
     format!("datetime(\"{soon:.3}\")")
 }
 

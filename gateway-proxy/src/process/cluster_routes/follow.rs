@@ -3,7 +3,9 @@
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use common::backoff::Backoff;
 use common::generation::Generation;
 use common::ids::DeviceId;
 use common::reason::Reason;
@@ -35,13 +37,14 @@ pub(in crate::process) async fn follow_loop(
     events: mpsc::Sender<impl From<RouteEvent>>,
 ) {
     let (mut known, mut assigned, mut is_kms_older) = (None, HashSet::new(), false);
-    let (mut changing, mut wait) = (Vec::new(), ROUTE_CHECK_INTERVAL);
+    let mut changing = Vec::new();
+    let mut backoff = Backoff::new(2 * ROUTE_CHECK_INTERVAL, Duration::MAX);
     loop {
         let generation = client.generation();
         // A restored cluster may use the same revision for another table.
         let revision = known.and_then(|(of, revision)| (of == generation).then_some(revision));
         // Reports of other gateways end no wait, so they are polled for while some are missing.
-        wait = wait.saturating_mul(2);
+        let wait = backoff.next_pause();
         let changing_after = (!changing.is_empty()).then_some(wait);
         match client.route_update(revision, changing_after).await {
             // It is not known which of them has answered.
@@ -50,7 +53,7 @@ pub(in crate::process) async fn follow_loop(
             Ok(update) => {
                 changing.clone_from(&update.changing);
                 if let Some(table) = &update.table {
-                    wait = ROUTE_CHECK_INTERVAL;
+                    backoff.reset();
                     known = Some((generation, table.revision));
                     let before = std::mem::replace(&mut assigned, assignments(&table.routes));
                     let new = assigned.difference(&before).collect();

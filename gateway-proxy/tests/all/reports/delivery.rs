@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use collector_api::{fact, v1};
+use common::time::HOUR_MS;
 use prost::Message;
 
 use super::collector::{Collector, LIFETIME, Mode};
@@ -12,8 +13,6 @@ use super::{ACK, hl7, poll, stop};
 use crate::pair::pass;
 use crate::site::{Gateway, PROGRAM, Site, start};
 use crate::upgrade::Successor;
-
-const HOUR_MS: u64 = 3_600_000;
 
 fn segments(site: &Site) -> Vec<PathBuf> {
     let files = std::fs::read_dir(site.dir.path().join("edge/events/0")).unwrap();

@@ -1,6 +1,6 @@
 //! Turns the state of a backup into the first state of a new generation.
 
-use common::dates::{is_future, is_set};
+use common::time::{is_future, is_set};
 
 use crate::commands::{Command, FirstIdentity, SetTimeBack};
 use crate::{

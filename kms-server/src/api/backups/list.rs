@@ -1,9 +1,9 @@
 //! ListBackups, ConfirmBackup and DeleteBackup, and what the cluster's status says of backups.
 
-use common::dates::is_future;
 use std::sync::Arc;
 
 use common::reason::Reason;
+use common::time::is_future;
 use ward_proto::admin::v1::{
     Backup, ConfirmBackupRequest, ConfirmBackupResponse, DeleteBackupRequest, DeleteBackupResponse,
     ListBackupsRequest, ListBackupsResponse,

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::dates::is_future;
+use common::time::is_future;
 use ward_proto::v1::BackupStatus;
 
 use crate::api::context::NodeContext;

@@ -63,10 +63,7 @@ pub(super) fn with_end(
         RequestAttributes::None,
     )?;
     let ends_ms = call.now_ms().saturating_add(request.ttl_ms);
-    let ends = i64::try_from(ends_ms)
-        .ok()
-        .map(jiff::Timestamp::from_millisecond);
-    let Some(Ok(ends)) = ends else {
+    let Some(ends) = common::time::timestamp(ends_ms) else {
         return Err(ApiError::internal("the cluster's clock is out of range"));
     };
     let text = format!(

@@ -64,7 +64,7 @@ fn sources(route: &Route) -> Result<(), String> {
         );
     }
     let networks = route.from.iter().map(|it| Ok((parse_network(it)?, ())));
-    let networks = networks.collect::<Result<_, String>>();
+    let networks = networks.collect::<common::error::Result<_>>();
     match in_common(networks.map_err(|why| format!("`from`: {why}"))?) {
         Some([(whole, ()), (part, ())]) => {
             Err(format!("`from`: {part} is a part of {whole}; remove it"))

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use common::backoff::Backoff;
 use common::ids::DeviceId;
 
 use super::data_keys::DataKeyProvider;
@@ -18,10 +19,10 @@ use super::limits::{MISSING_KEY_PAUSE, MISSING_KEY_PAUSE_MAX, MISSING_KEYS_REQUE
 pub(super) struct MissingKeys(Mutex<HashMap<DeviceId, Search>>);
 
 /// When a device's data key is requested next. Times are of `CLOCK_BOOTTIME`.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Search {
     next: Duration,
-    pause: Duration,
+    backoff: Backoff,
     /// The last check has requested it; the next one checks whether it arrived.
     is_requested: bool,
 }
@@ -30,7 +31,7 @@ impl MissingKeys {
     pub(super) fn add(&self, device: &DeviceId) {
         let mut searches = self.lock();
         if !searches.contains_key(device) {
-            searches.insert(device.clone(), Search::default());
+            searches.insert(device.clone(), Search::new());
         }
     }
 
@@ -80,12 +81,19 @@ impl MissingKeys {
 }
 
 impl Search {
+    fn new() -> Self {
+        Self {
+            next: Duration::ZERO,
+            backoff: Backoff::new(MISSING_KEY_PAUSE, MISSING_KEY_PAUSE_MAX),
+            is_requested: false,
+        }
+    }
+
     /// There was no data key.
     fn schedule_next(&mut self, now: Duration) {
         self.is_requested = !self.is_requested;
         if !self.is_requested {
-            self.pause = (self.pause * 2).clamp(MISSING_KEY_PAUSE, MISSING_KEY_PAUSE_MAX);
-            self.next = now + self.pause;
+            self.next = now + self.backoff.next_pause();
         }
     }
 }

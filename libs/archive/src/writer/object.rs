@@ -275,7 +275,6 @@ pub(super) fn name_of(direction: Direction) -> &'static str {
 
 /// Writes a time as RFC 3339 in UTC with milliseconds.
 fn rfc3339(at_ms: u64) -> impl Display {
-    let at_ms = i64::try_from(at_ms).unwrap_or(i64::MAX);
-    let time = Timestamp::from_millisecond(at_ms).unwrap_or(Timestamp::MAX);
+    let time = common::time::timestamp(at_ms).unwrap_or(Timestamp::MAX);
     fmt::from_fn(move |out| write!(out, "{time:.3}"))
 }

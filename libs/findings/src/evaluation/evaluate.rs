@@ -7,16 +7,17 @@ use collector_api::finding::{QUESTION, change, state};
 use collector_api::v1::{Finding, FindingAdvisory, Occurrence, PatchStatus};
 use common::confirmed_time::ClockReading;
 use common::status::Status;
+use common::time::{DAY_MS, date_and_minute};
 use inventory::Row;
 use inventory::phrases::make;
 
 use super::register::{Change, Entry, Register, Update};
 use super::rule::{Detection, Input, Rule};
-use super::transition::{Detected, Step, advance, date, resolve};
+use super::transition::{Detected, Step, advance, resolve};
 use super::{identities, product, rating, resolution, rules};
 use crate::decision::Outcome;
 use crate::in_force::same_version;
-use crate::limits::{DAY_MS, OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
+use crate::limits::{OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
 use crate::patch::Patches;
 
 /// The detections of one finding, by device id.
@@ -325,7 +326,7 @@ impl Evaluation<'_> {
             (Some(it), _) => format!(
                 "The advisory or an answer has changed; {} is now that of {}.",
                 it.id,
-                date(it.updated_ms)
+                date_and_minute(it.updated_ms)
             ),
         }
     }

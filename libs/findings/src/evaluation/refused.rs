@@ -7,13 +7,12 @@ use std::collections::BTreeMap;
 
 use collector_api::finding::state;
 use common::confirmed_time::ClockReading;
+use common::time::{DAY_MS, date, parse_rfc3339};
 use inventory::{Row, State};
-use jiff::Timestamp;
 use kms_client::client::RefusedIdentity;
 
 use super::register::Register;
 use super::rule::Rule;
-use crate::limits::DAY_MS;
 
 /// An identity whose former key was used.
 pub struct Refused {
@@ -71,19 +70,17 @@ fn evidence(call: &RefusedIdentity, time_ms: u64) -> String {
         "" => "at the collector".to_owned(),
         address => format!("from {address}"),
     };
-    let time = Timestamp::from_millisecond(time_ms.try_into().unwrap_or(0)).unwrap_or_default();
     format!(
         "its {} key was used {source} on {}",
         call.cause,
-        time.strftime("%Y-%m-%d")
+        date(time_ms)
     )
 }
 
 /// The day since 1970 that [`evidence`] ends with.
 pub(super) fn day_in(evidence: &str) -> Option<u64> {
-    let (_, date) = evidence.rsplit_once(' ')?;
-    let midnight: Timestamp = format!("{date}T00:00:00Z").parse().ok()?;
-    Some(u64::try_from(midnight.as_millisecond()).ok()? / DAY_MS)
+    let (_, day) = evidence.rsplit_once(' ')?;
+    Some(parse_rfc3339(&format!("{day}T00:00:00Z"))? / DAY_MS)
 }
 
 const OPEN_DAYS: u64 = 7;

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use inventory::phrases::{counted, first_of};
+use common::text::{counted_ungrouped, first_of};
+use common::time::{DAY_MS, date};
 
 use super::rule::Input;
-use super::rules::evidence::{date, is_recent};
+use super::rules::evidence::is_recent;
 use crate::host::Source;
-use crate::limits::{DAY_MS, LOG_PAUSE_MAX_MS, UNUSED_MS};
+use crate::limits::{LOG_PAUSE_MAX_MS, UNUSED_MS};
 
 /// Sentences about what no source covers.
 pub(super) fn missing(input: &Input<'_>) -> Vec<String> {
@@ -35,7 +36,7 @@ pub(super) fn missing(input: &Input<'_>) -> Vec<String> {
             .is_some_and(|seen| is_recent(input, seen.last_seen_ms))
     });
     if let count @ 1.. = unseen.count() {
-        let devices = counted(count, "device");
+        let devices = counted_ungrouped(count, "device");
         sentences.push(format!(
             "Not known: the traffic of {devices} that no gateway has seen in 30 days."
         ));

@@ -11,6 +11,7 @@ use advisories::{Catalog, Document};
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{self, Finding, ListFindingsRequest};
 use common::confirmed_time::ClockReading;
+use common::time::DAY_MS;
 use inventory::{Field, Peer, Row, Snapshot, State, Stored};
 use serde_json::json;
 
@@ -24,7 +25,6 @@ use crate::evaluation::rule::Input;
 use crate::evaluation::{list, totals};
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
-use crate::limits::DAY_MS;
 use crate::patch::Patches;
 
 #[derive(Default)]
@@ -101,7 +101,7 @@ impl Site {
     pub fn decide(&mut self, number: u64, outcome: Outcome, who: Who, version: &str) {
         self.elapsed_ms += 1;
         let finding = &self.register.entries[&number].finding;
-        let until = jiff::Timestamp::from_millisecond((self.now_ms() + 30 * DAY_MS) as i64);
+        let until = common::time::timestamp(self.now_ms() + 30 * DAY_MS);
         let known = finding.advisory.clone().unwrap_or_default().vulnerabilities;
         let value = Decision {
             outcome,

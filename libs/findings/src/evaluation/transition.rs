@@ -2,10 +2,11 @@
 
 use collector_api::finding::{change, state};
 use collector_api::v1::{DecisionInForce, Occurrence};
+use common::time::{DAY_MS, date_and_minute};
 
 use crate::decision::Outcome;
 use crate::in_force::same_version;
-use crate::limits::{DAY_MS, REMINDER_DAYS};
+use crate::limits::REMINDER_DAYS;
 
 /// The kind of a change, and its sentence.
 pub(super) type Step = (&'static str, String);
@@ -113,7 +114,7 @@ fn decided(occurrence: &Occurrence) -> Option<Step> {
         reason,
         ..
     } = decision;
-    let until = date(decision.until_ms);
+    let until = date_and_minute(decision.until_ms);
     match &*occurrence.state {
         state::ACCEPTED => {
             let text = format!("Accepted until {until} by {author}, owner {owner}: {reason}");
@@ -138,7 +139,7 @@ fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<Decision
         let text = format!(
             "The acceptance of {} has ended on {}.",
             ended.owner,
-            date(ended.until_ms)
+            date_and_minute(ended.until_ms)
         );
         return (change::EXPIRED, text);
     } else {
@@ -149,7 +150,7 @@ fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<Decision
 
 fn reminder(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
     let decision = occurrence.decision.as_ref()?;
-    let (owner, until) = (&decision.owner, date(decision.until_ms));
+    let (owner, until) = (&decision.owner, date_and_minute(decision.until_ms));
     let is_due = occurrence.reminded_days != 0 && occurrence.reminded_days != former.reminded_days;
     is_due.then(|| {
         (
@@ -186,10 +187,4 @@ fn patch_changed(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
         }
     }
     Some((change::UPDATED, text))
-}
-
-/// A time for the history.
-pub(super) fn date(ms: u64) -> String {
-    let time = jiff::Timestamp::from_millisecond(ms.try_into().unwrap_or(0)).unwrap_or_default();
-    time.strftime("%Y-%m-%d %H:%M UTC").to_string()
 }

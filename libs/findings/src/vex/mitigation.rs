@@ -1,10 +1,11 @@
 //! Decides whether Ward mitigates a vulnerability on a device (ADR 0062). In doubt it does not.
 
 use collector_api::v1::FindingVulnerability;
+use common::time::DAY_MS;
 
 use super::evidence::bypasses_tunnel;
 use super::subject::{Subject, time};
-use crate::limits::{DAY_MS, EVIDENCE_DAYS};
+use crate::limits::EVIDENCE_DAYS;
 
 /// Why Ward does not mitigate a vulnerability.
 #[derive(Debug, thiserror::Error)]

@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use collector_api::v1;
-use common::status::{Status, rounded};
+use common::status::Status;
+use common::text::counted_ungrouped;
+use common::time::{DAY_MS, age, rounded};
 
 use super::diagnosis::{Cause, Diagnosis};
 use crate::limits::{
-    ANSWER_WAIT, CHANGE_OVER_MS, DAY_MS, LATELY_MAX, LATELY_MIN, LATELY_WITHOUT_PAUSE,
-    REPORT_DELAY_MS,
+    ANSWER_WAIT, CHANGE_OVER_MS, LATELY_MAX, LATELY_MIN, LATELY_WITHOUT_PAUSE, REPORT_DELAY_MS,
 };
-use crate::phrases::{self, age, counted};
+use crate::phrases;
 use crate::row::{Peer, Row, RowRoute};
 
 /// One conversation of a device.
@@ -250,7 +251,7 @@ impl Exchange<'_> {
 
     /// Such as `3 rejections, the last 4 s ago (HTTP 503)`.
     fn rejections(&self, answers: &v1::Answers) -> String {
-        let count = counted(answers.rejections.max(1) as usize, "rejection");
+        let count = counted_ungrouped(answers.rejections.max(1) as usize, "rejection");
         let ago = age(answers.rejected_ms, self.now_ms);
         format!(
             "{count} reported, the last {ago} ago ({})",

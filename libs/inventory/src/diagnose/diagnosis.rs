@@ -1,6 +1,7 @@
 //! The answer to "does it get through?".
 
-use common::status::{Evidence, Status, rounded};
+use common::status::{Evidence, Status};
+use common::time::rounded;
 use serde::Serialize;
 
 /// One line why, and one what to do. Both may have text that a device chose.

@@ -7,6 +7,8 @@ mod reasons;
 mod refusal;
 mod unknown_source;
 
+use common::text::first_of;
+use common::time::age;
 use kms_client::model::ContainLevel;
 use routes::{ADDRESS_MISSING, NO_FIREWALL_RULES, lacks_firewall_rules};
 
@@ -17,7 +19,7 @@ use self::unknown_source::UnknownSource;
 use crate::declared::{Gateway, NO_DATA_KEY};
 use crate::gateway_row::GatewayRow;
 use crate::limits::{ARCHIVE_GAP_RECENT_MS, PEER_CURRENT_MS, REPORT_AGE_MAX_MS};
-use crate::phrases::{self, age};
+use crate::phrases;
 use crate::refusals::{Refusals, is_of_server};
 use crate::row::{Protection, Row, State};
 
@@ -246,7 +248,7 @@ impl Diagnoser<'_> {
         if others.is_empty() {
             return Some(first);
         }
-        let note = format!("Not confirmed: {}.", phrases::first_of(&others, 3));
+        let note = format!("Not confirmed: {}.", first_of(&others, 3));
         Some(first.with_note(
             &note,
             "If it should be sending to those, check at their servers.",

@@ -2,6 +2,7 @@
 //! between two transmissions has not noticed their failure yet.
 
 use collector_api::refusal::CORE_UNREACHABLE;
+use common::time::age;
 use kms_client::model::GatewayRole;
 use routes::ADDRESS_LOST;
 
@@ -9,7 +10,7 @@ use super::answers::Exchange;
 use super::diagnosis::{Cause, Diagnosis};
 use super::refusal;
 use crate::gateway_row::GatewayRow;
-use crate::phrases::{age, clock};
+use crate::phrases::clock;
 use crate::refusals::Refusals;
 
 /// One conversation, and what is known of its path.

@@ -4,11 +4,12 @@ use std::net::IpAddr;
 
 use collector_api::{refusal, v1};
 use common::networks::parse_network;
+use common::time::DAY_MS;
 use routes::FROM_ANY;
 
 use super::diagnosis::{Cause, Diagnosis};
 use super::reasons::{REASONS, UNKNOWN};
-use crate::limits::{DAY_MS, ROUTE_ROLLOUT_MS, SAME_REFUSAL_MS};
+use crate::limits::{ROUTE_ROLLOUT_MS, SAME_REFUSAL_MS};
 use crate::phrases;
 use crate::row::{Row, RowRoute};
 

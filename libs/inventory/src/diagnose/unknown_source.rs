@@ -5,10 +5,10 @@
 
 use collector_api::v1;
 use common::status::Status;
+use common::time::DAY_MS;
 
 use super::diagnosis::{Cause, Diagnosis};
 use super::refusal;
-use crate::limits::DAY_MS;
 use crate::refusals::{Refusals, UnknownSources};
 use crate::row::Row;
 

@@ -7,6 +7,8 @@ pub use spreadsheet::write::{mark_as_text, table, without_text_marks};
 
 pub use self::cyclonedx::cyclonedx;
 pub use self::netbox::netbox;
+use common::time::timestamp;
+
 use crate::field::Field;
 use crate::row::Row;
 
@@ -98,7 +100,6 @@ fn declared_make(row: &Row) -> [&str; 2] {
 
 /// RFC 3339 in UTC, to the second; empty for never.
 pub fn time(ms: u64) -> String {
-    let seconds = i64::try_from(ms / 1_000).ok().filter(|_| ms > 0);
-    let time = seconds.and_then(|it| jiff::Timestamp::from_second(it).ok());
+    let time = timestamp(ms - ms % 1_000).filter(|_| ms > 0);
     time.map(|time| time.to_string()).unwrap_or_default()
 }

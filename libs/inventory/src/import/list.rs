@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use common::text::first_of;
 use spreadsheet::cell::{has_digit, quoted, shape};
 use spreadsheet::{Account, Sheet, line_list};
 
@@ -12,7 +13,6 @@ use super::plan::{Outcome, Plan, PlannedRow};
 use super::record::{Form, Record};
 use super::status;
 use crate::field::{Field, MOST_CRITICAL};
-use crate::phrases::first_of;
 
 /// The rows of a table, read by a mapping.
 #[derive(Debug)]

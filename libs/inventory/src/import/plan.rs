@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use common::error::Error;
+use common::text::counted_ungrouped;
 use serde::{Serialize, Serializer};
 use spreadsheet::cell;
 
@@ -10,7 +11,6 @@ use super::mapping::Target;
 use super::record::{Form, KEYS, Record, comparable, key_text};
 use super::replacement::{Overwrite, warning};
 use crate::field::{Field, Fields};
-use crate::phrases::counted;
 use crate::row::Row;
 use crate::snapshot::Snapshot;
 
@@ -114,7 +114,7 @@ impl Plan {
     pub fn summary(&self) -> String {
         let count = |outcome| self.with(outcome).count();
         let [same, new, differ] = [Outcome::Match, Outcome::New, Outcome::Differs].map(count);
-        let rows = counted(self.rows.len(), "row");
+        let rows = counted_ungrouped(self.rows.len(), "row");
         let mut text = format!("{rows}: {same} match, {new} new, {differ} differ");
         if let skipped @ 1.. = count(Outcome::Skipped) {
             text += &format!(", {skipped} skipped");

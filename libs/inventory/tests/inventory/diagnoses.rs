@@ -1,7 +1,7 @@
 //! One line why, and one what to do.
 
 use collector_api::{refusal as reasons, v1};
-use inventory::limits::DAY_MS;
+use common::time::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal};
 use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
 use kms_client::model::{ContainLevel, DeviceState};

@@ -1,7 +1,7 @@
 //! The join, searches, attention, and the effect of a containment.
 
 use collector_api::{fact, refusal as reasons};
-use inventory::limits::DAY_MS;
+use common::time::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal, stored};
 use inventory::{
     AttentionKind, Class, Field, Impact, Observed, Protection, Query, Snapshot, Sort, Source, State,

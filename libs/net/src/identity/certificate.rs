@@ -8,9 +8,9 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer;
 
 use super::spiffe::SpiffeId;
-use common::dates;
 use common::error::Error;
 use common::reason::Reason;
+use common::time;
 
 /// The parts of a certificate that Ward decides by.
 ///
@@ -59,7 +59,7 @@ impl CertificateInfo {
     pub fn is_due_for_renewal(&self, now_ms: u64) -> bool {
         let lifetime_ms = self.not_after_ms.saturating_sub(self.not_before_ms);
         now_ms > self.not_before_ms.saturating_add(lifetime_ms / 5 * 2)
-            || dates::is_set(now_ms) && dates::is_future(self.not_before_ms, now_ms)
+            || time::is_set(now_ms) && time::is_future(self.not_before_ms, now_ms)
     }
 }
 

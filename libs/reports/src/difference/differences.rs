@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use collector_api::{event, v1};
+use common::text::{counted_ungrouped, first_of};
 use inventory::import::{Outcome, Plan, PlannedRow};
-use inventory::phrases::{self, counted};
+use inventory::phrases;
 use inventory::{Field, Row, Snapshot, State};
 
 use super::{Difference, History, Kind, Report};
@@ -238,12 +239,12 @@ fn caveats(
     if snapshot.is_observed && !silent.is_empty() {
         caveats.push(format!(
             "gateways that do not report: {}",
-            phrases::first_of(&silent, 10)
+            first_of(&silent, 10)
         ));
     }
     let absent = snapshot.rows.iter().filter(|it| it.state == State::Absent);
     if let count @ 1.. = absent.count() {
-        let devices = counted(count, "device");
+        let devices = counted_ungrouped(count, "device");
         caveats.push(format!(
             "absent as planned, and not counted as missing: {devices}"
         ));
@@ -253,7 +254,7 @@ fn caveats(
     if !lines.is_empty() {
         caveats.push(format!(
             "unreadable lines of the file: {}",
-            phrases::first_of(&lines, 10)
+            first_of(&lines, 10)
         ));
     }
     caveats

@@ -2,9 +2,9 @@
 
 use collector_api::{event, v1};
 use common::reason::Reason;
+use common::time::DAY_MS;
 use inventory::Field;
 use inventory::import::{DeviceList, Mapping, Overwrite, Plan, is_known_column};
-use inventory::limits::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation};
 use net::identity::{Identity, Role};
 use net::testing::{Authority, Validity};

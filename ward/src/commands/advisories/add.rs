@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use collector_api::CollectorClient;
+use common::text::counted;
 
 use super::address::{self, AddressArguments};
 use super::upload;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, print};
-use crate::text::counted;
 
 /// What to add.
 #[derive(Args, Debug)]

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use clap::Args;
 use collector_api::{CollectorClient, v1};
+use common::text::counted;
 
 use super::summary::{Kind, Summary};
 use crate::duration;
 use crate::error::{Failure, Reason};
 use crate::output::print_note;
-use crate::text::counted;
 
 /// How the collector requests an address.
 #[derive(Args, Debug)]

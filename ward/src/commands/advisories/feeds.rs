@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use collector_api::{CollectorClient, v1};
+use common::text::counted;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -11,7 +12,7 @@ use super::summary::{content_text, remark_text};
 use crate::duration::approximate;
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
-use crate::text::{Table, counted};
+use crate::text::Table;
 
 /// What to remove.
 #[derive(Args, Debug)]

@@ -6,13 +6,14 @@ use std::collections::HashMap;
 use clap::Args;
 use collector_api::finding::{ADVISORY, QUESTION, UNRATED, state};
 use collector_api::{CollectorClient, v1};
+use common::text::grouped;
+use common::time::date;
 use serde::Serialize;
 
-use super::summary::day;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
 use crate::output::{Format, Output, print, print_note};
-use crate::text::{Table, grouped};
+use crate::text::Table;
 
 /// Which advisories.
 #[derive(Args, Debug)]
@@ -137,7 +138,7 @@ impl Output for Listed {
             let title: String = advisory.title.chars().take(TITLE_CHARS_MAX).collect();
             table.row([
                 advisory.id.clone(),
-                day(advisory.updated_ms),
+                date(advisory.updated_ms),
                 score(advisory.cvss, advisory.known_exploited),
                 grouped(view.affected_devices),
                 grouped(view.question_devices),
@@ -163,7 +164,7 @@ fn describe(view: &AdvisoryView) -> String {
         advisory.title,
         advisory.publisher,
         if advisory.withdrawn { "withdrawn " } else { "" },
-        day(advisory.updated_ms),
+        date(advisory.updated_ms),
         advisory.feeds.join(", ")
     );
     if !advisory.url.is_empty() {

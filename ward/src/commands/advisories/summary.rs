@@ -5,12 +5,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
+use common::text::{counted, grouped};
+use common::time::date;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
 use crate::duration;
 use crate::output::Output;
-use crate::text::{counted, grouped};
 
 /// What was read, and what follows from it.
 #[derive(Serialize)]
@@ -186,7 +187,7 @@ pub(super) fn content_text(content: &v1::FeedContent) -> String {
     let dated = dated.filter_map(|(what, ms)| {
         Some(match ms? {
             0 => what.to_owned(),
-            ms => format!("{what} of {}", day(ms)),
+            ms => format!("{what} of {}", date(ms)),
         })
     });
     let mut parts: Vec<_> = dated.collect();
@@ -206,12 +207,6 @@ pub(super) fn remark_text(remark: &v1::FileRemark) -> String {
     };
     let line = format!("  {label}: {}: {}", remark.file, remark.message);
     visible_value(&line).into_owned()
-}
-
-/// The day of a document's date, in UTC as publishers state it.
-pub(super) fn day(ms: u64) -> String {
-    let time = crate::text::time(ms);
-    time.split('T').next().unwrap_or_default().to_owned()
 }
 
 /// Of the files that are left out for one reason.

@@ -1,6 +1,7 @@
 //! `ward archive gaps`: what was forwarded and is not in the archive. Needs no KMS.
 
 use archive::reader::GapInfo;
+use common::time::rfc3339_or_unknown;
 use envelope::segment::{GapCause, Range, UNKNOWN_OFFSET};
 use serde::Serialize;
 
@@ -8,7 +9,6 @@ use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Format, json_lines, text_lines};
-use crate::text::time;
 
 /// Lists the gaps, in the order they were recorded.
 pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
@@ -48,8 +48,8 @@ impl From<GapInfo> for GapView {
             flow: (!whole_flows).then(|| flow.to_string()),
             flows: gap.flows,
             cause: cause_name(gap.cause),
-            from: time(gap.from_ms),
-            to: time(gap.to_ms),
+            from: rfc3339_or_unknown(gap.from_ms),
+            to: rfc3339_or_unknown(gap.to_ms),
             to_service,
             to_device,
         }

@@ -1,6 +1,7 @@
 //! `ward archive hold` and `release`: whether anything of a device may be deleted. Needs no KMS.
 
 use archive::reader::HoldOrder;
+use common::time::rfc3339_or_unknown;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -10,7 +11,6 @@ use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print, print_note};
-use crate::text::time;
 
 /// Holds the device, or releases it; the gateway applies this as soon as it returns.
 pub(crate) fn run(
@@ -22,7 +22,7 @@ pub(crate) fn run(
     let user = || format!("uid:{}", rustix::process::getuid().as_raw());
     let by = arguments.by.filter(|by| !by.trim().is_empty());
     let order = HoldOrder {
-        time: time(sys::clock::wall_ms()),
+        time: rfc3339_or_unknown(sys::clock::wall_ms()),
         held,
         device: arguments.device.to_string(),
         by: in_line(&by.unwrap_or_else(user), "_"),

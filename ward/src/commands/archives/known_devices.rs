@@ -1,7 +1,7 @@
 //! Warns that an archive has no object of the named device: mostly a typing error.
 
 use archive::reader::{Archive, Filter};
-use kms_server::nearest::nearest;
+use common::text::nearest;
 
 use crate::output::print_note;
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use archive::kms::{AnchoredArchive, AnchoredArchives};
 use archive::reader::{Anchor, Archive, LedgerReport};
+use common::time::rfc3339_or_unknown;
 use envelope::segment::segment_name;
 use kms_client::Client;
 use serde::Serialize;
@@ -11,7 +12,6 @@ use tokio::time::sleep;
 
 use super::VerifyArchiveArguments;
 use crate::error::{Failure, Reason};
-use crate::text::time;
 
 /// What was found, as shown. Segments are named as their files are.
 #[derive(Serialize)]
@@ -251,7 +251,7 @@ impl AnchorView {
             gateway_id: Some(anchored.gateway_id.clone()).filter(|id| !id.is_empty()),
             ledger,
             entries: mine.map_or(0, |it| it.chain.entries),
-            at: mine.map(|it| time(it.anchored_ms)),
+            at: mine.map(|it| rfc3339_or_unknown(it.anchored_ms)),
             unanchored,
             others: others.map(OtherView::from).collect(),
             demanded: arguments.gateway.is_some(),
@@ -314,7 +314,7 @@ impl From<&AnchoredArchive> for OtherView {
         Self {
             archive_id: archive.archive_id.to_string(),
             entries: archive.chain.entries,
-            at: time(archive.anchored_ms),
+            at: rfc3339_or_unknown(archive.anchored_ms),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use archive::reader::ObjectInfo;
 use clap::{Args, ValueEnum};
+use common::text::counted;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -15,7 +16,6 @@ use super::selection::{SelectionArguments, time_ms};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Format, json_lines, text_lines};
-use crate::text::counted;
 use crate::time::formatted;
 
 /// Which objects, and in which order.

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use archive::reader::ObjectInfo;
 use common::error::Error;
 use common::reason::Reason as KmsReason;
+use common::text::counted;
 use serde::{Serialize, Serializer};
 
 use crate::error::{Failure, Reason};
-use crate::text::counted;
 
 /// Those objects, by device and key version.
 #[derive(Default)]

@@ -2,6 +2,7 @@
 //! KMS.
 
 use archive::reader::{Counts, Stats};
+use common::time::rfc3339_or_unknown;
 use serde::Serialize;
 
 use super::hold::HoldView;
@@ -9,7 +10,7 @@ use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print};
-use crate::text::{Table, time};
+use crate::text::Table;
 
 /// Counts by the indexes of the segments.
 pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
@@ -73,14 +74,14 @@ impl StatsView {
             segments,
             objects,
             bytes,
-            from: from_ms.map(time),
-            to: to_ms.map(time),
+            from: from_ms.map(rfc3339_or_unknown),
+            to: to_ms.map(rfc3339_or_unknown),
             devices: devices.collect(),
             deleted: CountsView {
                 segments: stats.deleted.segments,
                 objects: stats.deleted.objects,
                 bytes: stats.deleted.bytes,
-                up_to: stats.deleted.to_ms.map(time),
+                up_to: stats.deleted.to_ms.map(rfc3339_or_unknown),
             },
             holds,
         }

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use clap::Args;
 use common::archive_read::ArchiveRead;
+use common::text::counted;
+use common::time::parse_rfc3339;
 use serde::{Deserialize, Serialize};
 use sys::terminal::visible_value;
 
@@ -16,8 +18,7 @@ use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
 use crate::route::DeviceName;
-use crate::text::counted;
-use crate::time::{Period, TypedTime, formatted, local, parse_rfc3339};
+use crate::time::{Period, TypedTime, formatted, local};
 
 /// Whose archive, and when it was read.
 #[derive(Args, Debug)]

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use common::text::counted;
 use kms_server::backup::{Backup, TargetSettings, audit_parts};
 use kms_server::{Config, NodeError};
 use serde::Serialize;
@@ -10,7 +11,6 @@ use serde::Serialize;
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print, print_note};
-use crate::text::counted;
 
 /// From where, and to where.
 #[derive(Args, Debug)]

@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use common::text::{counted, grouped, size};
+use common::time::rfc3339_or_unknown;
 use kms_server::backup::{Backup, BackupError, SealSummary};
 use net::identity::spki_sha256;
 use serde::Serialize;
@@ -10,7 +12,6 @@ use crate::arguments::GlobalOptions;
 use crate::client::identity_dir;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
-use crate::text::{counted, grouped, size, time};
 
 /// Shows a backup; fails afterwards if it is another cluster's, or an increment is unusable.
 pub(crate) fn run(global: &GlobalOptions, path: &Path) -> Result<(), Failure> {
@@ -114,14 +115,14 @@ impl FileView {
             ca_sha256: hex::encode(authority_sha256(backup)?),
             generation: header.generation().number(),
             index: header.index,
-            created: time(header.created_ms),
+            created: rfc3339_or_unknown(header.created_ms),
             keys: manifest.keys,
             devices: manifest.devices,
             bytes: backup.full.bytes,
             seals: header.seals.iter().map(seal).collect(),
             increments: backup.increments.len(),
             through_index: backup.last().index,
-            through: time(backup.last().created_ms),
+            through: rfc3339_or_unknown(backup.last().created_ms),
         })
     }
 

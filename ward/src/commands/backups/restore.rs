@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 
 use common::generation::Generation;
+use common::text::{counted, grouped};
+use common::time::rfc3339_or_unknown;
 use kms_server::backup::{Backup, BackupError};
 use kms_server::node::Undone;
 use kms_server::seal::{SealSecret, SealSettings};
@@ -17,7 +19,6 @@ use crate::commands::join::{FirstNodeArguments, RestoreArguments};
 use crate::error::{Failure, Reason};
 use crate::host::ProcessFolder;
 use crate::output::{Output, print};
-use crate::text::{counted, grouped, time};
 
 /// Restores a backup into a folder that is no node's.
 pub(crate) async fn run(
@@ -60,7 +61,7 @@ pub(crate) async fn run(
         operator_id: arguments.node.operator,
         generation: restored.generation.number(),
         index: restored.index,
-        through: time(restored.time_ms),
+        through: rfc3339_or_unknown(restored.time_ms),
         keys: restored.keys,
         devices: restored.devices,
         added_seal: restored.added_seal,

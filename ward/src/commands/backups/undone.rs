@@ -1,8 +1,9 @@
 //! The account of what a restore undid, as `ward init --restore` prints and saves it.
 
+use common::text::counted;
 use kms_server::node::{ReadLog, Undone, UndoneChange};
 
-use crate::text::{counted, identity};
+use crate::text::identity;
 
 /// The changes in at most `lines_max` lines, and how far they are known.
 pub(super) fn text(undone: &Undone, lines_max: usize) -> String {

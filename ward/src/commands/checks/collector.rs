@@ -4,11 +4,11 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use collector::{Config, LOCK_FILE, Vendors, check_destination, check_store};
+use common::text::size;
 use net::identity::{IdentityDir, Role};
 
 use crate::host::checks::{self, Process};
 use crate::report::Report;
-use crate::text::size;
 
 /// Checks the settings, and everything they name. Binds each port for a moment; changes nothing.
 pub(crate) fn report(path: &Path) -> Report {

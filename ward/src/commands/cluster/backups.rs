@@ -1,10 +1,10 @@
 //! The state of the backups, as `ward cluster status` words it.
 
 use common::status::Status;
+use common::text::counted;
 use kms_client::model::BackupStatus;
 
 use crate::duration::approximate;
-use crate::text::counted;
 
 /// One line, and one for each warning.
 pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {

@@ -1,6 +1,7 @@
 //! `ward cluster confirm-time`.
 
 use clap::Args;
+use common::time::{parse_rfc3339, rfc3339_or_unknown};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -8,8 +9,7 @@ use crate::client::client;
 use crate::commands::confirm::is_at_terminal;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print, print_note, prompt};
-use crate::text::time;
-use crate::time::{local, parse_rfc3339};
+use crate::time::local;
 
 /// What time it is.
 #[derive(Args, Debug)]
@@ -41,7 +41,7 @@ pub(crate) async fn run(
         }
     }
     client.confirm_time(time_ms).await?;
-    let confirmed = time(time_ms);
+    let confirmed = rfc3339_or_unknown(time_ms);
     print(global.format(), &ConfirmedView { confirmed })
 }
 

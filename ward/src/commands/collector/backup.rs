@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use collector::{Backup, Config};
+use common::text::{counted, size};
 
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
-use crate::text::{counted, size};
 
 /// Which store, and where to.
 #[derive(Args, Debug)]

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
-use common::status::{Status, age_of};
+use common::status::Status;
+use common::text::{grouped, size};
+use common::time::age_of;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -11,7 +13,7 @@ use crate::client::client;
 use crate::duration::approximate;
 use crate::error::Failure;
 use crate::output::{Output, print};
-use crate::text::{Table, grouped, size};
+use crate::text::Table;
 use crate::time::local;
 
 pub(super) async fn run(

@@ -1,7 +1,9 @@
 //! `ward device describe` and `diagnose`.
 
+use common::text::{counted, first_of, size};
+use common::time::age;
 use inventory::containment::order_lines;
-use inventory::{Detail, Diagnosis, Peer, phrases};
+use inventory::{Detail, Diagnosis, Peer};
 use kms_client::Client;
 use serde::Serialize;
 use sys::terminal::visible_value;
@@ -13,7 +15,7 @@ use super::observed::ObservedView;
 use super::{contain, plaintext};
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
-use crate::text::{Table, counted, size};
+use crate::text::Table;
 use crate::time::{formatted, local};
 
 /// Prints all that is known of a device.
@@ -167,9 +169,9 @@ fn conversations(detail: &Detail) -> String {
                 if is_reverse { " (connects to it)" } else { "" }
             ),
             peer.protocol.clone(),
-            phrases::first_of(&through.message_kinds, 4),
+            first_of(&through.message_kinds, 4),
             path.join(" → "),
-            phrases::age(peer.last_seen_ms, detail.now_ms),
+            age(peer.last_seen_ms, detail.now_ms),
             volume.unwrap_or_default(),
             peer.protection.label().to_owned(),
             rejections.unwrap_or_default(),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use common::text::counted;
 use inventory::{Query, Row, Snapshot, State};
 use kms_client::model::ContainLevel;
 
@@ -11,7 +12,6 @@ use crate::duration;
 use crate::error::{Failure, Reason};
 use crate::listing::is_in_location;
 use crate::output::print_note;
-use crate::text::counted;
 
 /// Filters; a row must pass all that are given.
 #[derive(Args, Debug)]

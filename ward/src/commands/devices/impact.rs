@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use inventory::{Impact, NO_COLLECTOR, phrases};
+use common::text::first_of;
+use inventory::{Impact, NO_COLLECTOR};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
@@ -37,7 +38,7 @@ pub(super) async fn announce(client: &Client, ids: &[String], order: &ContainOrd
 
 /// Asks whether the devices shall be contained.
 pub(super) fn confirm(ids: &[String]) -> Result<(), Failure> {
-    let ids = phrases::first_of(ids, 5);
+    let ids = first_of(ids, 5);
     let answer = prompt(&format!("Contain {}? [y/N] ", visible_value(&ids)))?;
     match &*answer.trim().to_lowercase() {
         "y" | "yes" => Ok(()),

@@ -1,8 +1,8 @@
 //! Suggests the device with the most similar id where the cluster does not know the one typed.
 
 use common::reason::Reason as KmsReason;
+use common::text::nearest;
 use kms_client::Client;
-use kms_server::nearest::nearest;
 
 use crate::error::{Failure, Reason};
 

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use clap::{Args, ValueEnum};
-use inventory::{Field, Row, Snapshot, State, phrases};
+use common::text::counted;
+use common::time::age;
+use inventory::{Field, Row, Snapshot, State};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, Device};
 use routes::flow_policy::plain_order_id;
@@ -17,7 +19,7 @@ use super::view::{DeviceView, state_text};
 use crate::error::Failure;
 use crate::listing::{self, count_line};
 use crate::output::{Format, Output, print};
-use crate::text::{Table, counted};
+use crate::text::Table;
 use crate::time::local;
 
 /// Which devices, in which order.
@@ -186,7 +188,7 @@ impl DeviceList<'_> {
                 self.state(row),
                 shortened(&row.what),
                 row.seen_by.clone(),
-                phrases::age(row.last_seen_ms, self.snapshot.now_ms),
+                age(row.last_seen_ms, self.snapshot.now_ms),
                 shortened(&row.talks_to),
                 row.protected.to_owned(),
                 row.place.clone(),

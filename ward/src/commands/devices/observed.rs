@@ -1,10 +1,9 @@
 //! The JSON of what was observed of a device or an unknown host. Times are RFC 3339, or null.
 
 use collector_api::v1;
+use common::time::rfc3339_or_unknown;
 use inventory::{Compared, Detail, Peer, Protection, Row, Source, State};
 use serde::Serialize;
-
-use crate::text::time;
 
 /// What was observed, and what follows from it.
 #[derive(Serialize)]
@@ -203,5 +202,5 @@ fn certificate(observed: &v1::ObservedCertificate) -> CertificateView {
 }
 
 fn known(time_ms: u64) -> Option<String> {
-    (time_ms > 0).then(|| time(time_ms))
+    (time_ms > 0).then(|| rfc3339_or_unknown(time_ms))
 }

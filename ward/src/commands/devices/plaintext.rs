@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use common::reason::Reason as KmsReason;
+use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::Policy;
 use routes::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
@@ -16,7 +17,6 @@ use crate::commands::policies::grant::quoted;
 use crate::commands::policies::warn_of_early_end;
 use crate::error::Failure;
 use crate::output::{Output, print_note};
-use crate::text::time;
 
 #[derive(Serialize)]
 pub(super) struct PlainView {
@@ -41,7 +41,7 @@ pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<P
         let ttl = arguments.ttl.unwrap_or(Duration::ZERO);
         let put = client.put_ending_policy(&policy, &text, ttl).await?;
         warn_of_early_end(&put, Some(ttl));
-        put.ends_ms.map(time).unwrap_or_default()
+        put.ends_ms.map(rfc3339_or_unknown).unwrap_or_default()
     };
     Ok(PlainView {
         device_id: device.to_owned(),

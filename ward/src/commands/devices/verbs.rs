@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use common::text::nearest;
 use inventory::{Fields, Row, edit};
 use kms_client::Client;
 use kms_client::model::{Inventory, NewDevice};
-use kms_server::nearest::nearest;
 
 use super::known::known;
 use super::{

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
+use common::text::{counted, grouped};
 use findings::vex::{self, Publisher, Subjects, Vex};
 use kms_client::Client;
 use serde::Serialize;
@@ -11,7 +12,6 @@ use super::known::known;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note, stored};
 use crate::route::DeviceName;
-use crate::text::{counted, grouped};
 
 /// Which devices, and where to.
 #[derive(Args, Debug)]

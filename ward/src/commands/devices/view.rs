@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use common::status::Status;
+use common::time::rfc3339_or_unknown;
 use inventory::containment::action;
 use inventory::{Field, Fields, Row, State};
 use kms_client::model::{
@@ -15,7 +16,6 @@ use sys::terminal::visible_value;
 
 use super::observed::ObservedView;
 use crate::output::Output;
-use crate::text::time;
 use crate::time::local;
 
 /// A device with the order in force, as shown.
@@ -168,8 +168,8 @@ impl From<&Absence> for AbsenceView {
         let (from, to) = (local(period_ms.start), local(period_ms.end));
         let colon = if reason.is_empty() { "" } else { ": " };
         Self {
-            from: time(period_ms.start),
-            to: time(period_ms.end),
+            from: rfc3339_or_unknown(period_ms.start),
+            to: rfc3339_or_unknown(period_ms.end),
             reason: reason.clone(),
             text: format!("from {from} to {to}{colon}{reason}"),
         }
@@ -201,7 +201,7 @@ impl From<Device> for DeviceView {
             key: format!("device/{}", device.id),
             key_id: device.key_id.to_string(),
             gateway: device.gateway.unwrap_or_default(),
-            enrolled: time(device.enrolled_ms),
+            enrolled: rfc3339_or_unknown(device.enrolled_ms),
             device_id: device.id,
             inventory: device.inventory,
             document: None,
@@ -277,7 +277,11 @@ impl DeviceView {
     pub(super) fn in_plain(mut self, orders: Option<&BTreeMap<String, u64>>) -> Self {
         let until = orders.and_then(|orders| orders.get(&plain_order_id(&self.device_id)));
         self.plain_until_ms = until.copied();
-        self.plain_until = orders.map(|_| self.plain_until_ms.map(time).unwrap_or_default());
+        self.plain_until = orders.map(|_| {
+            self.plain_until_ms
+                .map(rfc3339_or_unknown)
+                .unwrap_or_default()
+        });
         self
     }
 

@@ -1,11 +1,10 @@
 //! What `ward discovery import` prints of a file, or of one part of a long log.
 
 use collector_api::v1::{ImportAccount, ImportRows, ImportSightingsResponse};
-use inventory::phrases::first_of;
+use common::text::{counted, first_of, grouped};
 use serde::Serialize;
 
 use crate::output::Output;
-use crate::text::{counted, grouped};
 
 #[derive(Serialize)]
 pub(super) struct Summary<'a> {

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use common::reason::Reason;
+use common::text::{counted, first_of};
+use common::time::rfc3339_or_unknown;
 use findings::{Choice, Decided, Findings, Outcome, Scope, decide, end_of_acceptance};
-use inventory::phrases;
 use kms_client::Client;
 use sys::terminal::visible_value;
 
@@ -14,7 +15,6 @@ use super::values::FindingNumber;
 use crate::duration::span;
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
-use crate::text::{counted, time};
 use crate::time::{Period, TypedTime, local};
 
 /// Which finding, for which devices, and why.
@@ -87,7 +87,7 @@ pub(super) async fn run(
         if error.reason() == Reason::ApprovalRequired && choice.outcome == Outcome::Accepted {
             Failure::from(error).and(format_args!(
                 "on another day, repeat it with --until {}",
-                time(choice.until_ms)
+                rfc3339_or_unknown(choice.until_ms)
             ))
         } else {
             Failure::from(error)
@@ -182,10 +182,7 @@ impl Output for Decided {
             Outcome::Withdrawn => "has no decision any more on".to_owned(),
         };
         let ids = &self.devices;
-        let (count, ids) = (
-            counted(ids.len() as u64, "device"),
-            phrases::first_of(ids, 5),
-        );
+        let (count, ids) = (counted(ids.len() as u64, "device"), first_of(ids, 5));
         let later = if self.applies_to_later_devices {
             "; also later ones of the same kind and version"
         } else {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use common::document::DocumentKind;
+use common::text::{counted, first_of};
 use findings::{Decision, Named, Target, Who, load};
 use inventory::phrases;
 use kms_client::Client;
@@ -14,7 +15,7 @@ use crate::duration::span;
 use crate::error::Failure;
 use crate::listing::count_line;
 use crate::output::{Format, Output, print, print_note};
-use crate::text::{Table, counted};
+use crate::text::Table;
 
 /// Which decisions.
 #[derive(Args, Debug)]
@@ -76,7 +77,7 @@ impl Output for DecisionList {
 
 fn target(target: &Target) -> String {
     let who = match &target.who {
-        Who::Devices(ids) => phrases::first_of(ids, 3),
+        Who::Devices(ids) => first_of(ids, 3),
         Who::Class(fingerprint) => format!("class {fingerprint}"),
         Who::Model { vendor, model } => format!("every {}", phrases::make(vendor, model)),
     };

@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use collector_api::finding::state;
 use collector_api::v1::{Finding, FindingTotals, ListFindingsRequest};
+use common::text::{counted, grouped};
 use findings::Findings;
 use findings::limits::REMINDER_DAYS;
 use kms_client::Client;
@@ -16,7 +17,7 @@ use crate::duration::span;
 use crate::error::Failure;
 use crate::listing::count_line;
 use crate::output::{Format, Output, print};
-use crate::text::{Table, counted, grouped};
+use crate::text::Table;
 
 /// Which findings.
 #[derive(Args, Debug)]

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use common::text::counted;
 use gateway_proxy::admin::{
     self, AdminResponse, Fault, MemoryState, ReportingStatus, Request, RoutesState, Status,
 };
@@ -84,7 +85,7 @@ fn reload_note(mut changes: impl Iterator<Item = ChangeKind>, open: usize) -> Op
         format!(
             "a connection keeps the server and the rules that it was opened with; `ward gateway \
              flows` lists this gateway's {}",
-            crate::text::counted(open as u64, "open connection")
+            counted(open as u64, "open connection")
         )
     })
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, ValueEnum};
+use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::{KnownIdentity, OperatorRole};
 use serde::Serialize;
@@ -13,7 +14,7 @@ use crate::duration::{self, approximate};
 use crate::error::Failure;
 use crate::listing::{self, count_line};
 use crate::output::{Format, Output, print};
-use crate::text::{Table, time};
+use crate::text::Table;
 use crate::time::local;
 
 /// Which identities, in which order.
@@ -116,8 +117,8 @@ impl<'a> IdentityView<'a> {
             id: &known.id,
             roles: &known.operator_roles,
             state,
-            issued: known.issued_ms.map(time),
-            expires: known.not_after_ms.map(time),
+            issued: known.issued_ms.map(rfc3339_or_unknown),
+            expires: known.not_after_ms.map(rfc3339_or_unknown),
             known,
             age: known.issued_ms.map(since),
             remaining,

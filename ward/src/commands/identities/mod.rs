@@ -4,9 +4,9 @@ mod list;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
+use common::text::nearest;
 use kms_client::Client;
 use kms_client::model::{KnownIdentity, OperatorRole};
-use kms_server::nearest::nearest;
 use net::identity::Role;
 use serde::Serialize;
 

@@ -1,5 +1,6 @@
 //! `ward token create`: an invitation, and the command that whoever is invited types.
 
+use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::OperatorRole;
 use net::identity::Role;
@@ -11,7 +12,6 @@ use crate::commands::identities::roles_text;
 use crate::commands::{TokenArguments, TokenRole};
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
-use crate::text::time;
 use crate::time::local;
 
 /// Makes the token and shows it, once.
@@ -55,7 +55,7 @@ pub(crate) async fn create(
         endpoint,
         ca_sha256: hex::encode(created.token.ca_spki_sha256),
         token: &token,
-        expires: time(created.expires_ms),
+        expires: rfc3339_or_unknown(created.expires_ms),
         expires_ms: created.expires_ms,
     };
     print(global.format(), &view)

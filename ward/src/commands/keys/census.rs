@@ -1,5 +1,6 @@
 //! `ward key census`: what archives hold under which version of a key, and how well that is known.
 
+use common::text::counted;
 use kms_client::Client;
 use kms_client::model::{Census, KeySelector, KnownArchive, LostVersion};
 use serde::Serialize;
@@ -8,7 +9,7 @@ use super::rewrap;
 use crate::commands::CensusArguments;
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
-use crate::text::{Table, counted};
+use crate::text::Table;
 
 /// Does what was typed after `ward key census`.
 pub(super) async fn run(

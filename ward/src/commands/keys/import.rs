@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use common::signature::KeyType;
+use common::time::rfc3339_or_unknown;
 use envelope::import::IMPORT_ID_BYTES;
 use envelope::secret::SecretBytes;
 use kms_client::Client;
@@ -20,7 +21,6 @@ use super::KeyTypeArgument;
 use crate::duration::join_ttl;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
-use crate::text::time;
 
 /// Which material becomes which key.
 #[derive(Args, Debug)]
@@ -192,7 +192,7 @@ impl Output for ImportParameters {
             Self::SUITE,
             hex::encode(self.public_key),
             hex::encode(self.info()),
-            time(self.expires_ms)
+            rfc3339_or_unknown(self.expires_ms)
         )
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use common::reason::Reason as KmsReason;
+use common::text::{counted, grouped};
 use futures::{StreamExt, stream};
 use kms_client::Client;
 use kms_client::model::{DeviceState, Key, KeyState, KeyType};
@@ -16,7 +17,7 @@ use crate::commands::backup_wait;
 use crate::duration::approximate;
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
-use crate::text::{Table, counted, grouped};
+use crate::text::Table;
 
 /// Rotates the old keys, and prints what became of each. Fails when any rotation did.
 pub(super) async fn rotate(

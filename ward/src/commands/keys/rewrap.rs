@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use common::status::Status;
+use common::time::rfc3339_or_unknown;
 use indicatif::ProgressBar;
 use kms_client::Client;
 use kms_client::model::{GatewayRewrap, KeySelector, Rewrap, RewrapState};
@@ -12,7 +13,6 @@ use serde::Serialize;
 
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
-use crate::text::time;
 
 /// Which keys.
 #[derive(Args, Debug)]
@@ -165,9 +165,9 @@ struct JobView {
 /// One line about a job of this key.
 pub(super) fn summary(rewrap: &Rewrap, key: &str) -> String {
     let when = match rewrap.ended_ms {
-        Some(ended_ms) => format!("ended {}", time(ended_ms)),
+        Some(ended_ms) => format!("ended {}", rfc3339_or_unknown(ended_ms)),
         None => {
-            let (started, rate) = (time(rewrap.started_ms), rewrap.rate);
+            let (started, rate) = (rfc3339_or_unknown(rewrap.started_ms), rewrap.rate);
             format!("since {started}, at most {rate} a second")
         }
     };

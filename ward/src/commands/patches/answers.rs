@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
+use common::text::{counted, grouped};
 use findings::patch::{Answer, DateOrder, Plan, WorkList, parse_day, read_answers};
 use kms_client::Client;
 use serde::Serialize;
@@ -14,7 +15,6 @@ use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print};
 use crate::route::DeviceName;
 use crate::table_file::{self, ReadArguments};
-use crate::text::{counted, grouped};
 
 /// Which fix, on which devices, in which state.
 #[derive(Args, Debug)]

@@ -7,10 +7,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use common::text::nearest;
 use gateway_proxy::config::file::ConfigFile;
 use kms_client::Client;
 use kms_client::model::RouteList;
-use kms_server::nearest::nearest;
 use kms_server::policy::{Named, PolicySet, PolicyText};
 
 use crate::arguments::GlobalOptions;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use common::dates::is_future;
+use common::time::{is_future, parse_rfc3339, rfc3339_or_unknown};
 use kms_client::Client;
 use kms_client::model::Policy;
 use net::identity::Role;
@@ -20,7 +20,7 @@ use crate::client::client;
 use crate::duration;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, line, print, print_note, stored};
-use crate::text::{Table, time};
+use crate::text::Table;
 
 /// What to do with policies.
 #[derive(Debug, Subcommand)]
@@ -204,9 +204,7 @@ impl std::str::FromStr for TimeArgument {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let unknown = || "write it as 2026-12-24T18:00:00Z, or with an offset".to_owned();
-        let time: jiff::Timestamp = text.parse().map_err(|_| unknown())?;
-        let time = u64::try_from(time.as_millisecond());
-        time.map(Self).map_err(|_| unknown())
+        parse_rfc3339(text).map(Self).ok_or_else(unknown)
     }
 }
 
@@ -298,8 +296,8 @@ pub(super) fn warn_of_early_end(policy: &Policy, ttl: Option<Duration>) {
             "warning: the cluster's time is {} and this host's {}. At a gateway with this host's \
              time, the policy ends that much earlier or is not in force at all. Set the clocks \
              that are wrong, and repeat this",
-            time(start_ms),
-            time(now_ms)
+            rfc3339_or_unknown(start_ms),
+            rfc3339_or_unknown(now_ms)
         ));
     }
 }
@@ -358,7 +356,7 @@ impl Output for Policy {
     fn text(&self) -> String {
         let until = self
             .ends_ms
-            .map(|ends_ms| format!(", until {}", time(ends_ms)));
+            .map(|ends_ms| format!(", until {}", rfc3339_or_unknown(ends_ms)));
         format!(
             "policy {} is in force, revision {}{}\n",
             self.id,
@@ -381,7 +379,9 @@ impl Output for Vec<Policy> {
             table.row([
                 policy.id.clone(),
                 policy.revision.to_string(),
-                policy.ends_ms.map_or_else(|| "never".to_owned(), time),
+                policy
+                    .ends_ms
+                    .map_or_else(|| "never".to_owned(), rfc3339_or_unknown),
             ]);
         }
         table.text()

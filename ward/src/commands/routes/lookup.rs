@@ -1,7 +1,7 @@
 //! Finds the route, service or edge that a command means, or says which ones there are.
 
+use common::text::nearest;
 use kms_client::model::{EntryStatus, GatewayRole, RouteList};
-use kms_server::nearest::nearest;
 use routes::{Route, Service};
 
 use crate::error::{Failure, Reason};

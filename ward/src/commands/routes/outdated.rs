@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use common::text::counted;
 use kms_client::model::{GatewayRole, RouteList};
 use routes::{EntryName, RouteProgress};
 use serde::Serialize;
-
-use crate::text::counted;
 
 /// What gateways have reported, by their ids.
 pub(super) type Progress = BTreeMap<String, RouteProgress>;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use common::reason::Reason as KmsReason;
+use common::text::counted;
 use kms_client::Client;
 use kms_client::model::{EntryStatus, RouteChanges, RouteList, RoutesChanged};
 use routes::{CHANGE_ENTRIES_MAX, EntryName, Route};
@@ -17,7 +18,6 @@ use crate::commands::backup_wait;
 use crate::commands::gateways::health::firewall_warnings;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print_note};
-use crate::text::counted;
 
 /// How long to wait for the gateways, and what they do with open connections.
 #[derive(Args, Clone, Copy, Debug)]

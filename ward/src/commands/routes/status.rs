@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use clap::ValueEnum;
 use common::status::Status;
+use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::EntryStatus;
 use serde::{Serialize, Serializer};
@@ -13,7 +14,7 @@ use super::fields::Fields;
 use super::rollout::problem;
 use crate::commands::gateways::health;
 use crate::output::print_note;
-use crate::text::{identity, time};
+use crate::text::identity;
 
 /// The state of a route or service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
@@ -104,7 +105,7 @@ fn status_json<S: Serializer>(status: &&EntryStatus, out: S) -> Result<S::Ok, S:
         pending: &status.pending,
         errors: errors.collect(),
         revision: status.revision,
-        changed: time(status.changed_ms),
+        changed: rfc3339_or_unknown(status.changed_ms),
         changed_by: &status.changed_by,
     };
     view.serialize(out)

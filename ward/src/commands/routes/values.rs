@@ -122,7 +122,7 @@ fn source(text: &str) -> Result<String, String> {
                 "host names are not looked up: write the device's IP address, such as 10.20.0.64"
                     .into()
             }
-            _ => problem,
+            _ => problem.to_string(),
         },
     )
 }

@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
+use common::text::{counted, grouped};
 use indicatif::ProgressBar;
 use kms_client::Client;
 use kms_client::model::{KeyRingStatus, RotationStage, Seals};
@@ -10,7 +11,6 @@ use kms_client::model::{KeyRingStatus, RotationStage, Seals};
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::print_note;
-use crate::text::{counted, grouped};
 
 /// Shows the progress until the rotation has ended, or waits only for members that do not answer:
 /// as a bar on a terminal, else as a line for each stage.

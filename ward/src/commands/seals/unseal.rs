@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use common::text::counted;
 use kms_server::{Config, NodeError};
 use serde::Serialize;
 
@@ -11,7 +12,6 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
 use crate::output::{Output, print};
-use crate::text::counted;
 use crate::{runtime, shares};
 
 /// Which of the two.

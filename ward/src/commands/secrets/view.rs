@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use common::time::rfc3339_or_unknown;
 use kms_client::model::{PasswordRules, Secret, SecretWritten};
 use serde::Serialize;
 
 use crate::duration::approximate;
 use crate::listing::count_line;
 use crate::output::Output;
-use crate::text::{Table, time};
+use crate::text::Table;
 use crate::time::local;
 
 #[derive(Serialize)]
@@ -61,7 +62,7 @@ impl SecretView {
         let (version, written_ms) = newest.map_or((0, 0), |it| (it.version, it.written_ms));
         let versions = secret.versions.into_iter().map(|it| VersionView {
             version: it.version,
-            written: time(it.written_ms),
+            written: rfc3339_or_unknown(it.written_ms),
             written_ms: it.written_ms,
             author: it.author,
             generated: it.generated,

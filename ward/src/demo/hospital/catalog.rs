@@ -66,7 +66,7 @@ pub(super) const DEVICES: [Device; 20] = [
 
 /// CSAF documents by their ids. They have no CVE ids, which could be real ones.
 pub(super) fn advisories() -> [(&'static str, Value); 3] {
-    let now = jiff::Timestamp::from_millisecond(sys::clock::wall_ms().cast_signed());
+    let now = common::time::timestamp(sys::clock::wall_ms());
     let released = now.unwrap_or_default().to_string();
     [
         (

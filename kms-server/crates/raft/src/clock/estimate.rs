@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use common::dates::is_set;
+use common::time::is_set;
 use kms_server_state::Counters;
 use kms_server_state::commands::SetTimeBack;
 

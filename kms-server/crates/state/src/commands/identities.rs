@@ -1,6 +1,6 @@
 //! Join tokens, the identities that are made of them, and certificates.
 
-use common::dates::is_future;
+use common::time::is_future;
 use serde::{Deserialize, Serialize};
 
 use super::gateways::revoked_record;

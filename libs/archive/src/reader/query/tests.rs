@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use common::time::MINUTE_MS;
 use envelope::id::{DataKeyId, FlowId, ObjectId, SegmentId};
 use envelope::object::Prologue;
 use envelope::segment::{
@@ -11,8 +12,6 @@ use envelope::segment::{
 
 use super::*;
 use crate::reader::{Archive, scan};
-
-const MINUTE_MS: u64 = 60_000;
 
 /// An object whose id is its minute; without `ended` it continues in another entry.
 fn begin(device: &str, minute: u64, ended: bool) -> Vec<u8> {

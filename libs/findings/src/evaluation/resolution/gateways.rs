@@ -3,12 +3,13 @@
 use collector_api::fact;
 use collector_api::v1::Conversation;
 use common::status::Status;
+use common::time::{DAY_MS, date};
 use inventory::{Peer, Row, State};
 
 use super::case::{Case, ended};
 use crate::evaluation::refused::day_in;
-use crate::evaluation::rules::evidence::{date, direction, is_recent};
-use crate::limits::{DAY_MS, FACT_IN_USE_MS, PASSWORD_UNUSED_MS, UNUSED_MS};
+use crate::evaluation::rules::evidence::{direction, is_recent};
+use crate::limits::{FACT_IN_USE_MS, PASSWORD_UNUSED_MS, UNUSED_MS};
 
 pub(super) fn plaintext(case: &Case<'_>, row: &Row) -> Status {
     by_conversation(case, row, "used the tunnel", |_, latest| {

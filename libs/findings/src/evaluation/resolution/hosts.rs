@@ -3,13 +3,14 @@
 
 use collector_api::alert;
 use common::status::Status;
+use common::time::date;
 use inventory::Row;
 use kms_client::model::GatewayRole;
 
 use super::case::{Case, ended, port_of};
 use crate::evaluation::register::Register;
 use crate::evaluation::rule::Rule;
-use crate::evaluation::rules::evidence::{date, is_recent};
+use crate::evaluation::rules::evidence::is_recent;
 use crate::host::{Host, Peer, Port, Retests, Source, StoredHost};
 use crate::limits::UNUSED_MS;
 

@@ -1,8 +1,9 @@
 //! A device whose traffic of the last week is not all in the archive.
 
+use common::time::date;
 use inventory::limits::ARCHIVE_GAP_WARNING_MS;
 
-use super::evidence::{date, detection, observed};
+use super::evidence::{detection, observed};
 use crate::evaluation::rule::{Detection, Input};
 use crate::severity::Severity;
 

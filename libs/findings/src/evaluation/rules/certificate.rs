@@ -1,11 +1,11 @@
 //! A certificate of a device, of its listener or of its server that ends within 30 days. Those of
 //! tunnels are renewed by Ward.
 
+use common::time::{DAY_MS, date};
 use inventory::limits::CERTIFICATE_WARNING_MS;
 
-use super::evidence::{date, detection, observed};
+use super::evidence::{detection, observed};
 use crate::evaluation::rule::{Detection, Input};
-use crate::limits::DAY_MS;
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

@@ -120,9 +120,3 @@ pub(in crate::evaluation) fn direction(peer: &Peer) -> String {
 pub(super) fn port(address: &str) -> Option<u16> {
     address.rsplit_once(':')?.1.parse().ok()
 }
-
-/// The day of a time, in UTC.
-pub(in crate::evaluation) fn date(time_ms: u64) -> String {
-    let time = jiff::Timestamp::from_millisecond(time_ms.try_into().unwrap_or(0));
-    time.unwrap_or_default().strftime("%Y-%m-%d").to_string()
-}

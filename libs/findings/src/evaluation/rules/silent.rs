@@ -1,8 +1,9 @@
 //! A device that has always sent, and does not.
 
+use common::time::date;
 use inventory::{MOST_CRITICAL, State};
 
-use super::evidence::{date, detection, observed};
+use super::evidence::{detection, observed};
 use crate::evaluation::rule::{Detection, Input};
 use crate::severity::Severity;
 

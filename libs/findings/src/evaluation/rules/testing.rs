@@ -3,10 +3,11 @@
 pub(super) use collector_api::v1;
 pub(super) use inventory::{Peer, Row, Snapshot, State};
 
+use common::time::DAY_MS;
+
 use crate::evaluation::rule::Input;
 pub(super) use crate::evaluation::rule::Rule;
 pub(super) use crate::evaluation::testing::{device, direct};
-use crate::limits::DAY_MS;
 
 pub(super) const TODAY: u64 = 100;
 

@@ -1,6 +1,8 @@
 //! A port that a scan found open, and that carried no data in 30 days of Zeek's logs.
 
-use super::evidence::{date, detection, hosts};
+use common::time::date;
+
+use super::evidence::{detection, hosts};
 use crate::evaluation::rule::{Detection, Input};
 use crate::limits::UNUSED_MS;
 use crate::severity::Severity;

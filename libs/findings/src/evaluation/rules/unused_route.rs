@@ -3,9 +3,10 @@
 use std::collections::HashMap;
 
 use collector_api::v1::Reporter;
+use common::time::date;
 use inventory::{Row, RowRoute, State};
 
-use super::evidence::{date, detection};
+use super::evidence::detection;
 use crate::evaluation::rule::{Detection, Input};
 use crate::limits::UNUSED_MS;
 use crate::severity::Severity;

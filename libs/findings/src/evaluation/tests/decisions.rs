@@ -1,11 +1,12 @@
 //! When a decision applies, and when it stops applying.
 
 use collector_api::v1::ObservedDevice;
+use common::time::DAY_MS;
 use inventory::{Field, State};
 
 use crate::decision::{Outcome, Who};
 use crate::evaluation::testing::{Site, devices, model};
-use crate::limits::{DAY_MS, RESOLVED_RETENTION_MS};
+use crate::limits::RESOLVED_RETENTION_MS;
 
 const NOTHING: [&str; 0] = [];
 

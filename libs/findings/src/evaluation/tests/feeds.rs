@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use advisories::{Advisory, Document};
+use common::time::DAY_MS;
 use serde_json::json;
 
 use crate::decision::Outcome;
 use crate::evaluation::testing::{Site, devices};
-use crate::limits::DAY_MS;
 
 /// F-1 is accepted on a pump.
 fn site() -> Site {

@@ -1,6 +1,7 @@
 //! A finding stays open when its evidence goes away, and is resolved by other evidence.
 
 use collector_api::v1;
+use common::time::DAY_MS;
 use inventory::{GatewayRow, Row, RowRoute, State};
 
 use crate::evaluation::refused::Refused;
@@ -8,7 +9,6 @@ use crate::evaluation::resolution;
 use crate::evaluation::rule::Rule;
 use crate::evaluation::rules::testing::talking;
 use crate::evaluation::testing::{Site, assert_resolved, assert_unresolved, device};
-use crate::limits::DAY_MS;
 
 /// `ct-1` as it talks now, with TLS and a name and a certificate of its own.
 fn in_order(site: &Site, change: fn(&mut v1::Conversation, &mut v1::ObservedDevice)) -> Row {

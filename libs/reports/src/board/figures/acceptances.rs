@@ -6,7 +6,7 @@ use std::ops::Range;
 use collector_api::finding::state;
 use collector_api::v1::Finding;
 use common::confirmed_time::TOLERANCE_MS;
-use findings::limits::DAY_MS;
+use common::time::DAY_MS;
 use findings::{Decision, Outcome};
 use inventory::Stored;
 use serde::Serialize;

@@ -4,6 +4,7 @@ mod acceptances;
 mod devices;
 mod weaknesses;
 
+use common::time::DAY_MS;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
@@ -13,7 +14,6 @@ pub(super) use self::weaknesses::{PatchCounts, Weakness};
 use super::month::Month;
 use super::sources::Sources;
 use crate::limits::{FEED_AGE_DAYS_MAX, TREND_MONTHS_MAX, WORST_ROWS_MAX};
-use findings::limits::DAY_MS;
 
 /// The figures of one month, and of the day on which they are made.
 #[derive(Debug, Clone, Serialize)]

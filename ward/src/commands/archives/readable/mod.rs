@@ -15,6 +15,7 @@ use std::path::Path;
 
 use archive::reader::ObjectInfo;
 use common::archive_read::Purpose;
+use common::text::counted;
 use envelope::id::FlowId;
 use protocols::dicom::dimse::DimseMessage;
 use protocols::mqtt::packet::Version;
@@ -31,7 +32,6 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print, print_note};
-use crate::text::counted;
 use crate::time::formatted;
 
 /// Writes the folder; exit code 0 means that it has all that the archive has of the selection.

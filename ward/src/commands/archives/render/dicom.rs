@@ -1,5 +1,6 @@
 //! DICOM as lines for people: a tag a line, and what an association proposes or accepts.
 
+use common::text::counted;
 use dicom_core::Tag;
 use dicom_core::dictionary::{DataDictionary, DataDictionaryEntry};
 use dicom_dictionary_std::StandardDataDictionary;
@@ -10,7 +11,6 @@ use protocols::dicom::dimse::DimseMessage;
 use sys::terminal::visible_value;
 
 use super::{escaped, is_text};
-use crate::text::counted;
 
 /// The lines of whole messages or of an A-ASSOCIATE; `None` for anything else.
 pub(super) fn lines(bytes: &[u8]) -> Option<Vec<String>> {

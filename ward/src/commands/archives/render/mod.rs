@@ -8,13 +8,13 @@ mod tests;
 use std::iter::once;
 
 use archive::reader::ObjectInfo;
+use common::text::counted;
 use protocols::hl7::message::decoded_segments;
 use protocols::mqtt::packet::{Packet, Version};
 use protocols::protocol::Protocol;
 use sys::terminal::visible_value;
 
 use super::selection::{label, time_ms};
-use crate::text::counted;
 use crate::time::local;
 
 type Lines<'a> = Box<dyn Iterator<Item = String> + 'a>;

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use common::text::counted;
 use protocols::hl7::message::{Message, frame_length};
 use tokio::time::timeout;
 
@@ -11,7 +12,6 @@ use super::answers::{Answers, Ending, Outstanding};
 use super::connection::{Connection, Receiver, timed_out, unexpected};
 use super::outcome::{Omission, Outcome, SendError};
 use crate::error::Failure;
-use crate::text::counted;
 
 /// The sender of one replay.
 pub(super) struct Hl7Sender<'a> {

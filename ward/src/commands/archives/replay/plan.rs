@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use archive::reader::{Archive, Direction, ObjectInfo, Query};
+use common::text::{counted, grouped};
+use common::time::parse_rfc3339;
 use protocols::hl7::message::may_be_order;
 use serde::Serialize;
 use sys::terminal::visible_value;
@@ -14,8 +16,7 @@ use crate::commands::archives::known_devices;
 use crate::commands::archives::selection::{Selection, label, period, time_ms};
 use crate::error::{Failure, Reason};
 use crate::output::Output;
-use crate::text::{counted, grouped};
-use crate::time::{local, parse_rfc3339};
+use crate::time::local;
 
 /// What is to be sent, in the order of the archive; all of one protocol.
 pub(super) struct Plan {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use archive::reader::ObjectInfo;
 use common::status::Status;
+use common::text::counted;
 use serde::Serialize;
 use sys::terminal::visible_value;
 use tokio::time::{sleep, timeout};
@@ -24,7 +25,6 @@ use crate::commands::archives::reading::Decryptor;
 use crate::commands::archives::selection::{label, time_ms};
 use crate::error::{Failure, Reason};
 use crate::output::{Format, json, line_at_once, print_note};
-use crate::text::counted;
 use crate::time::local;
 
 /// Sends everything, or up to the first error answer.

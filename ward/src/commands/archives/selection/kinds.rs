@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use archive::reader::{ObjectInfo, Query};
+use common::text::counted;
 use sys::terminal::visible_value;
 
 use crate::error::{Failure, Reason};
 use crate::output::print_note;
-use crate::text::counted;
 
 /// Selects objects by their kind, and counts the others.
 pub(crate) struct KindFilter {

@@ -6,14 +6,15 @@ pub(super) mod kinds;
 use archive::reader::{Archive, Direction, GapInfo, ObjectInfo, Query};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
+use common::text::grouped;
+use common::time::parse_rfc3339;
 use protocols::protocol::Protocol;
 
 use self::kinds::KindFilter;
 use crate::error::{Failure, Reason};
 use crate::output::print_note;
 use crate::route::DeviceName;
-use crate::text::grouped;
-use crate::time::{Period, TypedTime, local, parse_rfc3339};
+use crate::time::{Period, TypedTime, local};
 
 /// Which objects.
 #[derive(Args, Debug)]

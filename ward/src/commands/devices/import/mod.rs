@@ -6,8 +6,9 @@ mod view;
 use std::path::PathBuf;
 
 use clap::Args;
+use common::text::counted_ungrouped;
+use inventory::Snapshot;
 use inventory::import::{self, Outcome, Overwrite, Plan};
-use inventory::{Snapshot, phrases};
 use kms_client::Client;
 
 use self::file::{DeviceFile, MapArguments};
@@ -93,7 +94,7 @@ pub(super) async fn run(
     written.map_err(|error| Failure::from(error).of(again))?;
     match plan.with(Outcome::Unreadable).count() {
         count @ 1.. if !arguments.dry_run => {
-            let rows = phrases::counted(count, "unreadable row");
+            let rows = counted_ungrouped(count, "unreadable row");
             let sentence = format!("left out: {rows}; correct the file, and import it again");
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use common::text::first_of;
 use inventory::import::{Change, Mapping, MatchedBy, Outcome, Plan, PlannedRow};
-use inventory::phrases;
 use serde::Serialize;
 use spreadsheet::Account;
 use sys::terminal::visible_value;
@@ -82,7 +82,7 @@ impl Output for ImportView<'_> {
             table.text()
         };
         if let others @ [_, ..] = &self.plan.not_in_file[..] {
-            text += &format!("Not in the file: {}.\n", phrases::first_of(others, 5));
+            text += &format!("Not in the file: {}.\n", first_of(others, 5));
         }
         let summary = self.plan.summary();
         text + &format!("{}. {}\n", visible_value(&summary), self.ending())

@@ -2,8 +2,8 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use common::text::nearest;
 use inventory::import::is_status_column;
-use kms_server::nearest::nearest;
 use routes::Route;
 use spreadsheet::{Row, cell, conversions};
 

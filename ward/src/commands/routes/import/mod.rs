@@ -10,6 +10,7 @@ mod tests;
 use std::path::PathBuf;
 
 use clap::Args;
+use common::text::counted;
 use kms_client::Client;
 use routes::CHANGE_ENTRIES_MAX;
 use spreadsheet::{Options, Origin, Sheet};
@@ -23,7 +24,6 @@ use super::rollout::{Change, WaitArgument};
 use crate::error::Failure;
 use crate::output::{Format, print, print_note};
 use crate::table_file::{self, ReadArguments};
-use crate::text::counted;
 
 /// Which file.
 #[derive(Args, Debug)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use common::text::{counted, grouped};
 use routes::Service;
 use serde::Serialize;
 use spreadsheet::{Account, Sheet};
@@ -12,7 +13,6 @@ use crate::commands::routes::fields::{self, Difference};
 use crate::commands::routes::rollout::Rollout;
 use crate::output::Output;
 use crate::table_file::account_text;
-use crate::text::{counted, grouped};
 
 /// The result of an import, or of its dry run.
 #[derive(Serialize)]

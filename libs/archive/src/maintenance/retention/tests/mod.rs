@@ -13,6 +13,7 @@ mod vanishing;
 use std::time::Duration;
 
 use common::confirmed_time::ClockReading;
+use common::time::DAY_MS;
 use protocols::protocol::Protocol;
 
 use super::RetentionClock;
@@ -20,8 +21,6 @@ use super::work::RetentionWorker;
 use crate::reader::Direction;
 use crate::writer::tests::fixture::{TestArchive, message};
 use crate::writer::{RetentionRule, RetentionRules};
-
-pub(crate) const DAY_MS: u64 = 86_400_000;
 
 /// Expires what these devices sent after so many days, and nothing else.
 pub(crate) fn expire_after_days(devices: &[(&str, u64)]) -> RetentionRules {

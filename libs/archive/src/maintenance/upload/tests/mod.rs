@@ -19,13 +19,12 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use common::reason::Reason;
+use common::time::DAY_MS;
 
 use super::UploadTarget;
 use super::record::FileKind;
 use super::work::UploadWorker;
-use crate::maintenance::retention::tests::{
-    DAY_MS, archived, expire_after_days, files, run_retention,
-};
+use crate::maintenance::retention::tests::{archived, expire_after_days, files, run_retention};
 use crate::reader::{Archive, Filter, Part, Store, StoreSettings, StructureReport};
 use crate::writer::tests::fixture::{TestArchive, block_on};
 use crate::writer::{RetentionRules, UploadSettings};
