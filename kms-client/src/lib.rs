@@ -85,3 +85,6 @@ pub use net::{identity, tls};
 #[cfg(feature = "flow-policy")]
 pub use routes::flow_policy;
 pub use sys::alloc::WipingAllocator;
+/// The bodies of documents, for Ward's own programs. They get further fields in any version.
+#[doc(hidden)]
+pub use ward_proto::documents::v1 as documents;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use collector_api::fact;
-use ward_proto::documents::v1::Class;
+use kms_client::documents::Class;
 
 use crate::declared::Stored;
 use crate::row::Row;

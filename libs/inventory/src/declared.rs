@@ -6,13 +6,13 @@ use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
+use kms_client::documents::Class;
 use kms_client::model::{
     Absence, Absences, CollectorEndpoint, Device, Document, EntryStatus, GatewayCondition,
     GatewayRole, KeyState, Route, Service,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use ward_proto::documents::v1::Class;
 
 use crate::field::{DeviceDocument, Fields, standard_criticality};
 

@@ -8,9 +8,9 @@ use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
+use kms_client::documents::Class;
 use kms_client::model::{Absence, Absences, Device};
 use serde::Serialize;
-use ward_proto::documents::v1::Class;
 
 use crate::class::first_written_ms;
 use crate::declared::{Stored, fields_of};

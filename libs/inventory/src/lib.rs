@@ -42,9 +42,9 @@ pub use field::{
 };
 pub use gateway_row::GatewayRow;
 pub use impact::Impact;
+pub use kms_client::documents::Class;
 pub use observed::{Observed, collector_client};
 pub use query::{Query, Sort};
 pub use refusals::Refusals;
 pub use row::{Compared, Peer, Protection, Revisions, Row, RowRoute, Source, State};
 pub use snapshot::Snapshot;
-pub use ward_proto::documents::v1::Class;

@@ -1,9 +1,9 @@
 //! One device or unknown host: what was declared beside what was observed.
 
 use collector_api::v1;
+use kms_client::documents::Class;
 use kms_client::model::{Absence, Containment};
 use serde::{Deserialize, Serialize};
-use ward_proto::documents::v1::Class;
 
 use crate::field::{Field, Fields, criticality_rank, normal_mac};
 

@@ -80,10 +80,10 @@ impl Field {
 
     /// Its name in the tool's text, such as `asset number`.
     #[must_use]
-    pub fn words(self) -> &'static str {
-        static WORDS: LazyLock<[String; Field::COUNT]> =
+    pub fn spaced_name(self) -> &'static str {
+        static NAMES: LazyLock<[String; Field::COUNT]> =
             LazyLock::new(|| Field::ALL.map(|field| field.as_str().replace('_', " ")));
-        &WORDS[self as usize]
+        &NAMES[self as usize]
     }
 
     /// Whether the device's document stores it, and not the cluster's record of the device.

@@ -7,9 +7,9 @@ use std::str::FromStr;
 use common::document::DocumentKind;
 use common::error::Error;
 use kms_client::Client;
+use kms_client::documents::ColumnMapping;
 use ring::digest::{SHA256, digest};
 use spreadsheet::{Row, Sheet};
-use ward_proto::documents::v1::ColumnMapping;
 
 use super::names::{self, DEVICE, PHONE, SUBLOCATION, normal, rank};
 use crate::declared::Stored;

@@ -247,7 +247,7 @@ impl DeviceView {
         // The released text has the kind first.
         document.sort_by_key(|(field, _)| **field != Field::Kind);
         for (field, value) in document {
-            rows.push((field.words(), value));
+            rows.push((field.spaced_name(), value));
         }
         let absences = self.activity.iter().flat_map(|it| &it.absences);
         rows.extend(absences.map(|absence| ("absent", &*absence.text)));
