@@ -16,7 +16,7 @@ use crate::api::error::ApiError;
 use crate::api::refusals;
 use crate::api::request::{RequestContext, principal, record_text};
 use crate::limits::PEER_STATUS_TIMEOUT;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 
 /// Serves ReviewAccess. A refusal and a permitted import are audited. Permitted reports and queries
 /// are not: they recur every few seconds.
@@ -137,8 +137,7 @@ pub(crate) async fn own_privileges(
 }
 
 fn authorize(call: &RequestContext, action: Action) -> Result<(), ApiError> {
-    call.authorize(action, Resource::Cluster, RequestAttributes::None)
-        .map(drop)
+    call.authorize_on_cluster(action).map(drop)
 }
 
 const REVIEWED: [Action; 3] = [

@@ -85,15 +85,14 @@ pub(crate) async fn archives(
 async fn authorize(call: &RequestContext) -> Result<(), ApiError> {
     let action = Action::ReadAudit;
     let mut record = call.record(action.name(), &format!("node-{}", call.node.id));
-    let permitted = match call.barrier().await {
-        Ok(_barrier) => call.authorize_recorded(
+    let permitted = call.barrier().await.and_then(|_barrier| {
+        call.authorize_recorded(
             &mut record,
             action,
             Resource::Cluster,
             RequestAttributes::None,
-        ),
-        Err(failure) => Err(failure),
-    };
+        )
+    });
     if permitted.is_ok() && call.node.audit_readers.is_known(&record.principal) {
         return Ok(());
     }

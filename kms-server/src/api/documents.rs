@@ -11,7 +11,7 @@ use crate::api::context::NodeContext;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::page::Page;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute};
 use crate::api::request::RequestContext;
 use crate::limits::PAGE_BYTES_MAX;
 use crate::policy::{Action, RequestAttributes, Resource};
@@ -29,10 +29,9 @@ pub(crate) async fn list(
     }
     call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
         .await?;
-    let mut record = call.record(action.name(), &format!("document/{kind}/{}", request.name));
+    let record = call.record(action.name(), &format!("document/{kind}/{}", request.name));
     let facts = RequestAttributes::Document { kind };
-    let permitted = call.authorize_recorded(&mut record, action, Resource::Cluster, facts);
-    let (_authorized, _durable) = call.finish(record, permitted).await?;
+    call.authorize_local_read(record, action, facts).await?;
 
     let applied = convert::applied(call.node.replica.applied_index());
     let page = Page::new(0, request.page_token);
@@ -156,9 +155,9 @@ async fn write(
     body: Option<&[u8]>,
 ) -> Result<Applied, ApiError> {
     let verb = body.map_or("DeleteDocument", |_| "PutDocument");
-    let mut record = call.record(verb, &format!("document/{key}"));
+    let record = call.record(verb, &format!("document/{key}"));
     // A conflict in apply may be with a rotation; deciding again compares the revision anew.
-    let made = propose(call, intent, OnConflict::Retry, &mut record, |_barrier| {
+    let made = execute(call, intent, OnConflict::Retry, record, |_barrier| {
         let facts = RequestAttributes::Document { kind: &key.kind };
         let authorized = call.authorize(Action::PutDocument, Resource::Cluster, facts)?;
         let former = call.node.replica.read(|index| index.document(key).cloned());
@@ -179,9 +178,8 @@ async fn write(
             author: call.caller.id.id().to_owned(),
         };
         Ok((authorized, Command::WriteDocument(command)))
-    });
-    let made = made.await;
-    let (made, _durable) = call.finish(record, made).await?;
+    })
+    .await?;
     Ok(made)
 }
 

@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 use crate::api::cluster::announce_gateway;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
-use crate::api::forwarded_write::{ForwardedResult, ForwardedWrite};
+use crate::api::forwarded_write::{ForwardedCaller, ForwardedResult, ForwardedWrite};
 use crate::api::gateways::{anchor, containment, orders};
 use crate::api::identities::{issue, join};
 use crate::api::request::RequestContext;
@@ -27,15 +27,20 @@ async fn call_handler(
     node: &Arc<NodeContext>,
     write: ForwardedWrite,
 ) -> Result<(ForwardedResult, u64), ApiError> {
+    let call = |caller: ForwardedCaller| -> Result<RequestContext, ApiError> {
+        Ok(RequestContext::on_behalf(
+            node,
+            caller.verified()?,
+            caller.peer,
+        ))
+    };
     match write {
         ForwardedWrite::IssueCertificate(caller, request) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let (certificate, index) = issue::on_leader(&call, &request).await?;
+            let (certificate, index) = issue::on_leader(&call(caller)?, &request).await?;
             Ok((ForwardedResult::Certificate(certificate), index))
         }
         ForwardedWrite::AnnounceGateway(caller, announcement) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let index = announce_gateway::on_leader(&call, &announcement).await?;
+            let index = announce_gateway::on_leader(&call(caller)?, &announcement).await?;
             Ok((ForwardedResult::Announced, index))
         }
         ForwardedWrite::Join(attempt) => {
@@ -43,35 +48,27 @@ async fn call_handler(
             Ok((ForwardedResult::Joined(joined), index))
         }
         ForwardedWrite::AcknowledgeContainment(caller, acknowledgement) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let index = containment::on_leader(&call, &acknowledgement).await?;
+            let index = containment::on_leader(&call(caller)?, &acknowledgement).await?;
             Ok((ForwardedResult::Acknowledged, index))
         }
         ForwardedWrite::ReportArchive(caller, report) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let index = report::on_leader(&call, report).await?;
+            let index = report::on_leader(&call(caller)?, report).await?;
             Ok((ForwardedResult::Reported, index))
         }
         ForwardedWrite::ReportOrders(caller, command) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            Ok((
-                ForwardedResult::Reported,
-                orders::on_leader(&call, command).await?,
-            ))
+            let index = orders::on_leader(&call(caller)?, command).await?;
+            Ok((ForwardedResult::Reported, index))
         }
         ForwardedWrite::ReportRoutes(caller, report) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let index = follow::on_leader(&call, report, None).await?;
+            let index = follow::on_leader(&call(caller)?, report, None).await?;
             Ok((ForwardedResult::Reported, index))
         }
         ForwardedWrite::ReportRouteProgress(caller, report, progress) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let index = follow::on_leader(&call, report, Some(progress)).await?;
+            let index = follow::on_leader(&call(caller)?, report, Some(progress)).await?;
             Ok((ForwardedResult::Reported, index))
         }
         ForwardedWrite::AnchorArchive(caller, ledger) => {
-            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let index = anchor::on_leader(&call, ledger).await?;
+            let index = anchor::on_leader(&call(caller)?, ledger).await?;
             Ok((ForwardedResult::Reported, index))
         }
     }

@@ -97,7 +97,12 @@ impl Middleware {
         let span = match verb.mode {
             // They are most of all requests, and their audit records name them.
             Mode::KeyUse => tracing::debug_span!("request", verb = verb.name),
-            Mode::Read | Mode::Status | Mode::Write | Mode::Task => {
+            Mode::Read
+            | Mode::Status
+            | Mode::Forward
+            | Mode::Write
+            | Mode::Task
+            | Mode::WrittenOut => {
                 tracing::info_span!("request", verb = verb.name)
             }
         };

@@ -11,7 +11,7 @@ use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
 use crate::limits::CONFLICT_RETRIES_MAX;
-use crate::policy::{Action, Authorized, RequestAttributes, Resource};
+use crate::policy::{Action, Authorized};
 use crate::raft::{Applied, ProposeError, ReadBarrier};
 use crate::state::commands::{Approved, Command, RejectRequest};
 use crate::state::{Idempotency, Outcome, Proposal, Refusal};
@@ -105,6 +105,39 @@ pub(crate) enum OnConflict {
 /// The command, and the proof that the policies permit it.
 type Decision = Result<(Authorized, Command), ApiError>;
 
+/// The whole of a usual write: proposes as [`propose`] does, and makes `record` durable, whatever
+/// the result.
+///
+/// # Errors
+/// As [`propose_recorded`], or AUDIT_UNAVAILABLE.
+pub(crate) async fn execute(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    on_conflict: OnConflict,
+    mut record: AuditRecord,
+    decide: impl FnMut(&ReadBarrier) -> Decision,
+) -> Result<Applied, ApiError> {
+    let made = propose(call, intent, on_conflict, &mut record, decide).await;
+    let (made, _durable) = call.finish(record, made).await?;
+    Ok(made)
+}
+
+/// As [`execute`], for a command that needs nothing but the permission for `action` on the cluster.
+///
+/// # Errors
+/// As [`execute`].
+pub(crate) async fn execute_for_cluster(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    on_conflict: OnConflict,
+    record: AuditRecord,
+    action: Action,
+    command: Command,
+) -> Result<Applied, ApiError> {
+    let decide = |_barrier: &_| Ok((call.authorize_on_cluster(action)?, command.clone()));
+    execute(call, intent, on_conflict, record, decide).await
+}
+
 /// As [`propose_recorded`], where `decide` adds nothing to the audit record.
 ///
 /// # Errors
@@ -133,7 +166,7 @@ pub(crate) async fn propose_for_cluster(
     command: Result<Command, ApiError>,
 ) -> Result<Applied, ApiError> {
     propose(call, intent, OnConflict::Refuse, record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        let authorized = call.authorize_on_cluster(action)?;
         Ok((authorized, command.clone()?))
     })
     .await

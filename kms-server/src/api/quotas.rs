@@ -7,10 +7,10 @@ use ward_proto::admin::v1::{
 
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute_for_cluster};
 use crate::api::request::RequestContext;
 use crate::api::unknown;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::state::commands::{Command, DeleteQuota, PutQuota};
 use crate::state::{Outcome, QuotaClass, QuotaLimit, QuotaRecord, Role};
 
@@ -30,12 +30,9 @@ pub(crate) async fn put(
     };
     let mut record = call.record(action.name(), &resource(role, &quota.id));
     record.order = Some(describe_limits(&quota.limits));
-    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
-        Ok((authorized, Command::PutQuota(quota.clone())))
-    });
-    let made = made.await;
-    let (made, _durable) = call.finish(record, made).await?;
+    let command = Command::PutQuota(quota.clone());
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Retry, record, action, command).await?;
     let Outcome::QuotaPut { revision } = made.outcome else {
         return Err(ApiError::internal(
             "a write returned the result of another verb",
@@ -66,13 +63,10 @@ pub(crate) async fn delete(
         role,
         id: request.id,
     };
-    let mut record = call.record(action.name(), &resource(role, &quota.id));
-    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
-        Ok((authorized, Command::DeleteQuota(quota.clone())))
-    });
-    let made = made.await;
-    let (made, _durable) = call.finish(record, made).await?;
+    let record = call.record(action.name(), &resource(role, &quota.id));
+    let command = Command::DeleteQuota(quota);
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Retry, record, action, command).await?;
     Ok(DeleteQuotaResponse {
         applied: convert::applied(made.index),
     })

@@ -173,16 +173,12 @@ impl RequestContext {
     ) -> Result<Authorized, ApiError> {
         policy_refresh::refresh(&self.node)?;
         let principal = principal(&self.node, &self.caller);
-        let circumstances = RequestEnvironment {
-            now_ms: self.node.replica.agreed_ms(),
-            approved: self.approved.load(Ordering::Relaxed),
-        };
         let request = crate::policy::Request {
             principal: &principal,
             action,
             resource,
             facts,
-            circumstances,
+            circumstances: self.environment(),
         };
         let policies = &self.node.policies;
         policies.authorize(&request).map_err(|denied| {
@@ -196,6 +192,13 @@ impl RequestContext {
                 failure
             }
         })
+    }
+
+    fn environment(&self) -> RequestEnvironment {
+        RequestEnvironment {
+            now_ms: self.node.replica.agreed_ms(),
+            approved: self.approved.load(Ordering::Relaxed),
+        }
     }
 
     /// Demands a second operator if an administrator would need one to invite an operator.
@@ -225,10 +228,7 @@ impl RequestContext {
             action,
             resource: Resource::Cluster,
             facts,
-            circumstances: RequestEnvironment {
-                now_ms: self.node.replica.agreed_ms(),
-                approved: self.approved.load(Ordering::Relaxed),
-            },
+            circumstances: self.environment(),
         };
         let policies = &self.node.policies;
         if policies.authorize(&request).is_err() && policies.would_permit_approved(&request) {
@@ -236,6 +236,14 @@ impl RequestContext {
         } else {
             Ok(())
         }
+    }
+
+    /// As [`Self::authorize`], for an action on the cluster that has no attributes.
+    ///
+    /// # Errors
+    /// As [`Self::authorize`].
+    pub(crate) fn authorize_on_cluster(&self, action: Action) -> Result<Authorized, ApiError> {
+        self.authorize(action, Resource::Cluster, RequestAttributes::None)
     }
 
     /// Checks behind a read barrier that the policies permit an action, perhaps only with an
@@ -278,20 +286,43 @@ impl RequestContext {
     /// As [`Self::barrier`] and [`Self::authorize`], or AUDIT_UNAVAILABLE.
     pub(crate) async fn authorize_read(
         &self,
-        mut record: AuditRecord,
+        record: AuditRecord,
         action: Action,
     ) -> Result<(), ApiError> {
-        let permitted = match self.barrier().await {
-            Ok(_barrier) => self.authorize_recorded(
-                &mut record,
-                action,
-                Resource::Cluster,
-                RequestAttributes::None,
-            ),
-            Err(failure) => Err(failure),
-        };
-        let (_authorized, _durable) = self.finish(record, permitted).await?;
-        Ok(())
+        let permitted = self.audited(record, |_barrier, record| {
+            self.authorize_recorded(record, action, Resource::Cluster, RequestAttributes::None)
+        });
+        permitted.await.map(drop)
+    }
+
+    /// As [`Self::authorize_read`], but by this node's state as it is: without a read barrier.
+    ///
+    /// # Errors
+    /// As [`Self::authorize`], or AUDIT_UNAVAILABLE.
+    pub(crate) async fn authorize_local_read(
+        &self,
+        mut record: AuditRecord,
+        action: Action,
+        facts: RequestAttributes<'_>,
+    ) -> Result<(), ApiError> {
+        let permitted = self.authorize_recorded(&mut record, action, Resource::Cluster, facts);
+        self.finish(record, permitted).await.map(drop)
+    }
+
+    /// Passes a read barrier, does `work`, and makes `record` durable, whatever the result. `work`
+    /// checks the permission, and writes into the record what it finds. Writes have
+    /// [`propose::execute`](crate::api::propose::execute) instead.
+    ///
+    /// # Errors
+    /// As [`Self::barrier`], those of `work`, or AUDIT_UNAVAILABLE.
+    pub(crate) async fn audited<T>(
+        &self,
+        mut record: AuditRecord,
+        work: impl FnOnce(&ReadBarrier, &mut AuditRecord) -> Result<T, ApiError>,
+    ) -> Result<(T, DurableRecord), ApiError> {
+        let barrier = self.barrier().await;
+        let made = barrier.and_then(|barrier| work(&barrier, &mut record));
+        self.finish(record, made).await
     }
 
     /// The time that decides whether something has expired.

@@ -24,9 +24,13 @@ use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 /// What surrounds a handler, so that no handler can forget it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
+    /// The handler runs in the caller's request and ends with it. It proposes no command.
     Read,
     /// As [`Self::Read`], but on every node: also on one that is sealed or has no leader.
     Status,
+    /// Any node accepts it, and the handler forwards its write to the leader. There the write runs
+    /// in a task of its own, as in [`Self::Write`] (`forward.rs`). It needs no approval.
+    Forward,
     /// The response leaves only after the last check of the key's epoch, the policies and the
     /// caller.
     KeyUse,
@@ -36,13 +40,20 @@ pub(crate) enum Mode {
     Write,
     /// As [`Self::Write`], for what needs no approval.
     Task,
+    /// Not in the table: the handler itself does all that it needs.
+    WrittenOut,
 }
 
 impl Mode {
     const fn served_by(self, service: ServedBy) -> ServedBy {
         match self {
             Self::Status => ServedBy::Anywhere,
-            Self::Read | Self::KeyUse | Self::Write | Self::Task => service,
+            Self::Read
+            | Self::Forward
+            | Self::KeyUse
+            | Self::Write
+            | Self::Task
+            | Self::WrittenOut => service,
         }
     }
 }
@@ -99,6 +110,9 @@ macro_rules! serve {
         $handler(&$call, $request).await?
     };
     (Status, $($rest:tt)*) => {
+        serve!(Read, $($rest)*)
+    };
+    (Forward, $($rest:tt)*) => {
         serve!(Read, $($rest)*)
     };
     (KeyUse, $message:ident, $call:ident, $request:ident, $handler:path) => {
@@ -168,35 +182,37 @@ services! {
     v1::certificate_service_server::{CertificateService, CertificateServiceServer},
     Unsealed, REQUEST_BYTES_MAX {
         issue_certificate(IssueCertificateRequest) -> IssueCertificateResponse:
-            Read = identities::issue::issue;
+            Forward = identities::issue::issue;
     }
     v1::cluster_service_server::{ClusterService, ClusterServiceServer},
     Unsealed, REQUEST_BYTES_MAX {
         get_cluster_status(GetClusterStatusRequest) -> GetClusterStatusResponse:
             Status = cluster::status::status;
         announce_gateway(AnnounceGatewayRequest) -> AnnounceGatewayResponse:
-            Read = cluster::announce_gateway::announce;
+            Forward = cluster::announce_gateway::announce;
     }
     v1::gateway_service_server::{GatewayService, GatewayServiceServer},
     Unsealed, REQUEST_BYTES_MAX {
         renew_lease(RenewLeaseRequest) -> RenewLeaseResponse: Read = gateways::containment::renew;
         acknowledge_containment(AcknowledgeContainmentRequest) -> AcknowledgeContainmentResponse:
-            Read = gateways::containment::acknowledge;
+            Forward = gateways::containment::acknowledge;
         anchor_archive(AnchorArchiveRequest) -> AnchorArchiveResponse:
-            Read = gateways::anchor::anchor;
-        report_orders(ReportOrdersRequest) -> ReportOrdersResponse: Read = gateways::orders::report;
+            Forward = gateways::anchor::anchor;
+        report_orders(ReportOrdersRequest) -> ReportOrdersResponse:
+            Forward = gateways::orders::report;
     }
     // Gateways report and rewrap much in one request.
     v1::rewrap_service_server::{RewrapService, RewrapServiceServer}, Unsealed, BATCH_BYTES_MAX {
         report_archive(ReportArchiveRequest) -> ReportArchiveResponse:
-            Read = rewraps::report::report;
+            Forward = rewraps::report::report;
         rewrap_data_keys(RewrapDataKeysRequest) -> RewrapDataKeysResponse:
             KeyUse = crypto::data_keys::rewrap;
     }
     v1::route_service_server::{RouteService, RouteServiceServer}, Unsealed, BATCH_BYTES_MAX {
         get_route_table(GetRouteTableRequest) -> GetRouteTableResponse:
             Read = routes::follow::table;
-        report_routes(ReportRoutesRequest) -> ReportRoutesResponse: Read = routes::follow::report;
+        report_routes(ReportRoutesRequest) -> ReportRoutesResponse:
+            Forward = routes::follow::report;
     }
     v1::document_service_server::{DocumentService, DocumentServiceServer},
     Unsealed, REQUEST_BYTES_MAX {
@@ -504,7 +520,7 @@ const fn written_out(name: &'static str) -> Verb {
         method: name,
         name,
         served_by: ServedBy::Unsealed,
-        mode: Mode::Read,
+        mode: Mode::WrittenOut,
     }
 }
 

@@ -14,9 +14,9 @@ use super::read::{approval_message, parse_id, unexpired};
 use crate::api::approval_draft::{has_void_approval, resource};
 use crate::api::convert;
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute, execute_for_cluster};
 use crate::api::request::RequestContext;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::state::Refusal;
 use crate::state::commands::approvals::FORMAT_LATEST_APPROVER;
 use crate::state::commands::{ApproveRequest, Command, RejectRequest};
@@ -43,13 +43,12 @@ pub(crate) async fn approve(
         expires_ms: request.expires_ms,
         spki_sha256: call.caller.spki_sha256,
     };
-    let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+    let made = execute(call, &intent, OnConflict::Refuse, record, |_barrier| {
+        let authorized = call.authorize_on_cluster(action)?;
         verify(call, &command, &request)?;
         Ok((authorized, Command::ApproveRequest(command.clone())))
     })
-    .await;
-    let (made, _durable) = call.finish(record, made).await?;
+    .await?;
     let approved = call
         .node
         .replica
@@ -67,14 +66,10 @@ pub(crate) async fn reject(
     let action = Action::RejectRequest;
     let approval_id = parse_id(&request.approval_id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
-    let mut record = call.record(action.name(), &resource(&approval_id));
-    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
-        let command = RejectRequest { approval_id };
-        Ok((authorized, Command::RejectRequest(command)))
-    })
-    .await;
-    let (made, _durable) = call.finish(record, made).await?;
+    let record = call.record(action.name(), &resource(&approval_id));
+    let command = Command::RejectRequest(RejectRequest { approval_id });
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Retry, record, action, command).await?;
     Ok(RejectRequestResponse {
         applied: convert::applied(made.index),
     })

@@ -13,7 +13,7 @@ use ward_proto::v1::{BackupStatus, GatewayStatus};
 use crate::api::context::NodeContext;
 use crate::api::convert;
 use crate::api::error::ApiError;
-use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::propose::{OnConflict, WriteIntent, execute_for_cluster, propose_for_cluster};
 use crate::api::request::RequestContext;
 use crate::api::write_tasks::blocking;
 use crate::backup::{self, BackupError};
@@ -41,10 +41,11 @@ pub(crate) async fn confirm(
 ) -> Result<ConfirmBackupResponse, ApiError> {
     let (action, id) = (Action::ConfirmBackup, parse_id(&request.backup_id)?);
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
-    let mut record = call.record(action.name(), &request.backup_id);
-    let command = Ok(Command::ChangeBackups(ChangeBackups::Verify(id)));
-    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
-    let applied = convert::applied(call.finish(record, made).await?.0.index);
+    let record = call.record(action.name(), &request.backup_id);
+    let command = Command::ChangeBackups(ChangeBackups::Verify(id));
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Refuse, record, action, command).await?;
+    let applied = convert::applied(made.index);
     Ok(ConfirmBackupResponse { applied })
 }
 

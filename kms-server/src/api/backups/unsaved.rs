@@ -11,7 +11,7 @@ use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::api::write_tasks::blocking;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::state::{Index, Record, RecordId, Role};
 
 /// Delays the response to a rotation until a backup has it. It never fails: a rotation may answer
@@ -67,10 +67,7 @@ pub(crate) async fn name_keys(call: &RequestContext, status: &mut BackupStatus) 
     if call.caller.role != Role::Operator || status.unsaved_changes == 0 || !has_backups {
         return;
     }
-    let may = |action| {
-        call.authorize(action, Resource::Cluster, RequestAttributes::None)
-            .is_ok()
-    };
+    let may = |action| call.authorize_on_cluster(action).is_ok();
     let scan = Scan {
         saved_ms: saved.map(|point| point.time_ms),
         now_ms: replica.read(|index| index.counters().time_ms),

@@ -4,11 +4,11 @@ use ward_proto::v1::{AnnounceGatewayRequest, AnnounceGatewayResponse};
 
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{Announcement, ForwardedCaller, ForwardedWrite};
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute_for_cluster};
 use crate::api::request::RequestContext;
 use crate::api::{convert, forward};
 use crate::config::HostPort;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::state::GatewayRole;
 use crate::state::commands::{AnnounceGateway, Command};
 
@@ -48,24 +48,15 @@ pub(crate) async fn on_leader(
     announcement: &Announcement,
 ) -> Result<u64, ApiError> {
     let action = Action::AnnounceGateway;
-    let mut record = call.record(action.name(), call.caller.id.id());
-    let made = propose(
-        call,
-        &WriteIntent::repeatable(),
-        OnConflict::Retry,
-        &mut record,
-        |_barrier| {
-            let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
-            let command = AnnounceGateway {
-                gateway_id: call.caller.id.id().to_owned(),
-                role: announcement.role,
-                address: announcement.address.clone(),
-                pid: announcement.pid,
-            };
-            Ok((authorized, Command::AnnounceGateway(command)))
-        },
-    )
-    .await;
-    let (made, _durable) = call.finish(record, made).await?;
+    let record = call.record(action.name(), call.caller.id.id());
+    let command = Command::AnnounceGateway(AnnounceGateway {
+        gateway_id: call.caller.id.id().to_owned(),
+        role: announcement.role,
+        address: announcement.address.clone(),
+        pid: announcement.pid,
+    });
+    let intent = WriteIntent::repeatable();
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Retry, record, action, command).await?;
     Ok(made.index)
 }

@@ -67,7 +67,7 @@ async fn attempt(
     }
     replica.wait_removable(node_id).await;
     let made = propose(call, intent, OnConflict::Retry, record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        let authorized = call.authorize_on_cluster(action)?;
         replica.check_removal(node_id)?;
         Ok((authorized, Command::RemoveNode(RemoveNode { node_id })))
     });

@@ -22,7 +22,7 @@ use crate::api::request::RequestContext;
 use crate::api::{backups, convert, documents};
 use crate::containment::Leases;
 use crate::limits::PEER_STATUS_TIMEOUT;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::raft::MemberStatus;
 use crate::state::{Index, Role, SealKind};
 
@@ -34,12 +34,8 @@ pub(crate) async fn status(
 ) -> Result<GetClusterStatusResponse, ApiError> {
     // A sealed node cannot open added policies; the built-in ones let everyone see the cluster.
     if !call.node.crypto.is_sealed() {
-        call.authorize(
-            Action::GetClusterStatus,
-            Resource::Cluster,
-            RequestAttributes::None,
-        )
-        .map(drop)?;
+        call.authorize_on_cluster(Action::GetClusterStatus)
+            .map(drop)?;
     }
     let mut status = gather(&call.node).await;
     if call.caller.role != Role::Operator {

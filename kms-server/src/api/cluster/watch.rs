@@ -343,8 +343,7 @@ fn stops() -> ApiError {
 }
 
 fn may(call: &RequestContext, action: Action) -> bool {
-    call.authorize(action, Resource::Cluster, RequestAttributes::None)
-        .is_ok()
+    call.authorize_on_cluster(action).is_ok()
 }
 
 async fn barrier(node: Arc<NodeContext>) -> Result<u64, ApiError> {

@@ -7,7 +7,6 @@ use common::reason::Reason;
 use envelope::blob::BlobHeader;
 use envelope::context::EncryptionContext;
 use envelope::limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX};
-use envelope::secret::SecretBytes;
 use ward_proto::v1::{
     self as proto, GenerateDataKeyRequest, GenerateDataKeyResponse,
     GenerateDataKeyWithoutPlaintextRequest, GenerateDataKeyWithoutPlaintextResponse,
@@ -25,11 +24,10 @@ use crate::api::request::RequestContext;
 use crate::api::{convert, lost};
 use crate::audit::AuditRecord;
 use crate::crypto::{
-    DATA_KEYS_MAX, DataKey, DataKeyKind, UnauditedSecret, UnwrappedDataKey, Wrapped,
-    WrappedDataKey, refuse_reserved,
+    DATA_KEYS_MAX, DataKey, DataKeyKind, UnauditedSecret, Wrapped, WrappedDataKey, refuse_reserved,
 };
 use crate::limits::RESPONSE_BYTES_MAX;
-use crate::policy::{Action, Authorized, RequestAttributes, Resource};
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::raft::ReadBarrier;
 use crate::state::{KeyUsage, RecordId};
 
@@ -155,8 +153,19 @@ pub(crate) async fn generate_wrapped(
     let action = Action::GenerateDataKeyWithoutPlaintext;
     let mut record = begin_record(call, action, &order.context);
     record.count = order.count;
-    let made = make_wrapped(call, request.key.as_ref(), &order, &mut record).await;
-    let ((data_keys, used), _durable) = call.finish(record, made).await?;
+    let made = call.audited(record, |barrier, record| {
+        let key = request.key.as_ref();
+        let used = use_key(call, barrier, action, key, order.attributes(), record)?;
+        let made = call.node.crypto.generate_wrapped_data_keys(
+            &used.authorized,
+            &used.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?,
+            order.kind,
+            &order.context,
+            order.count,
+        )?;
+        Ok((made, used))
+    });
+    let ((data_keys, used), _durable) = made.await?;
     let response = GenerateDataKeyWithoutPlaintextResponse {
         data_keys: data_keys.into_iter().map(wrapped_answer).collect(),
         key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
@@ -164,25 +173,6 @@ pub(crate) async fn generate_wrapped(
         applied: convert::applied(call.node.replica.applied_index()),
     };
     Ok(PendingResponse::new(response, [used]))
-}
-
-async fn make_wrapped(
-    call: &RequestContext,
-    key: Option<&KeyRef>,
-    order: &DataKeyOrder,
-    record: &mut AuditRecord,
-) -> Result<(Vec<WrappedDataKey>, AuthorizedKey), ApiError> {
-    let action = Action::GenerateDataKeyWithoutPlaintext;
-    let barrier = call.barrier().await?;
-    let used = use_key(call, &barrier, action, key, order.attributes(), record)?;
-    let made = call.node.crypto.generate_wrapped_data_keys(
-        &used.authorized,
-        &used.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?,
-        order.kind,
-        &order.context,
-        order.count,
-    )?;
-    Ok((made, used))
 }
 
 fn wrapped_answer(key: WrappedDataKey) -> proto::WrappedDataKey {
@@ -204,8 +194,16 @@ pub(crate) async fn unwrap_data_key(
         .map(|read| archive_read::parse(*read))
         .transpose()?
         .map(Box::new);
-    let opened = open(call, &request.wrapped, &context, &mut record).await;
-    let ((data_key, used), durable) = call.finish(record, opened).await?;
+    let opened = call.audited(record, |barrier, record| {
+        let (action, wrapped) = (Action::UnwrapDataKey, &request.wrapped);
+        let used = use_key_of_blob(call, barrier, action, wrapped, single_use(&context), record)?;
+        archive_read::authorize(call, &used, record.read.as_deref())?;
+        let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
+        let crypto = &call.node.crypto;
+        let opened = crypto.unwrap_data_key(&used.authorized, &usable, &context, wrapped)?;
+        Ok((opened, used))
+    });
+    let ((data_key, used), durable) = opened.await?;
     let data_key = data_key.release(&durable);
     let response = UnwrapDataKeyResponse {
         plaintext: Bytes::copy_from_slice(data_key.plaintext.expose()),
@@ -218,24 +216,6 @@ pub(crate) async fn unwrap_data_key(
     Ok(PendingResponse::new(response, [used]))
 }
 
-async fn open(
-    call: &RequestContext,
-    wrapped: &[u8],
-    context: &EncryptionContext,
-    record: &mut AuditRecord,
-) -> Result<(UnauditedSecret<UnwrappedDataKey>, AuthorizedKey), ApiError> {
-    let barrier = call.barrier().await?;
-    let action = Action::UnwrapDataKey;
-    let used = use_key_of_blob(call, &barrier, action, wrapped, single_use(context), record)?;
-    archive_read::authorize(call, &used, record.read.as_deref())?;
-    let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
-    let opened = call
-        .node
-        .crypto
-        .unwrap_data_key(&used.authorized, &usable, context, wrapped)?;
-    Ok((opened, used))
-}
-
 pub(crate) async fn rewrap(
     call: &RequestContext,
     request: RewrapDataKeysRequest,
@@ -246,8 +226,10 @@ pub(crate) async fn rewrap(
     }
     let mut record = call.record(Action::RewrapDataKeys.name(), "");
     record.count = u32::try_from(request.items.len()).unwrap_or(u32::MAX);
-    let moved = move_all(call, &request, &mut record).await;
-    let ((results, used), _durable) = call.finish(record, moved).await?;
+    let moved = call.audited(record, |barrier, record| {
+        move_all(call, barrier, &request, record)
+    });
+    let ((results, used), _durable) = moved.await?;
     let response = RewrapDataKeysResponse {
         results,
         applied: convert::applied(call.node.replica.applied_index()),
@@ -255,21 +237,21 @@ pub(crate) async fn rewrap(
     Ok(PendingResponse::new(response, [used]))
 }
 
-async fn move_all(
+fn move_all(
     call: &RequestContext,
+    barrier: &ReadBarrier,
     request: &RewrapDataKeysRequest,
     record: &mut AuditRecord,
 ) -> Result<(Vec<RewrapResult>, AuthorizedKey), ApiError> {
-    let barrier = call.barrier().await?;
     let (action, key) = (Action::RewrapDataKeys, request.key.as_ref());
     let used =
-        key_lookup::authorize_key(call, &barrier, action, key, RequestAttributes::None, record)?;
+        key_lookup::authorize_key(call, barrier, action, key, RequestAttributes::None, record)?;
     record.key_version = Some(used.key.version);
     // The key of a revoked device can still rewrap: it protects nothing new.
     used.key.usable(KeyUsage::EncryptDecrypt)?;
     check_saved(call, &used.key)?;
     let moved = request.items.iter().map(|item| {
-        move_one(call, &barrier, &used, item).unwrap_or_else(|refused| RewrapResult {
+        move_one(call, barrier, &used, item).unwrap_or_else(|refused| RewrapResult {
             reason: refused.reason.to_string(),
             message: refused.message,
             ..RewrapResult::default()
@@ -358,25 +340,21 @@ pub(crate) async fn generate_random(
     call: &RequestContext,
     request: GenerateRandomRequest,
 ) -> Result<PendingResponse<GenerateRandomResponse>, ApiError> {
-    let mut record = call.record(Action::GenerateRandom.name(), "cluster");
-    let made = make_random(call, request.count, &mut record).await;
-    let ((random, authorized), durable) = call.finish(record, made).await?;
+    let action = Action::GenerateRandom;
+    let record = call.record(action.name(), "cluster");
+    let made = call.audited(record, |_barrier, record| {
+        let authorized =
+            call.authorize_recorded(record, action, Resource::Cluster, RequestAttributes::None)?;
+        let random = call
+            .node
+            .crypto
+            .generate_random(&authorized, request.count)?;
+        Ok((random, authorized))
+    });
+    let ((random, authorized), durable) = made.await?;
     let response = GenerateRandomResponse {
         random: Bytes::copy_from_slice(random.release(&durable).expose()),
         applied: convert::applied(call.node.replica.applied_index()),
     };
     Ok(PendingResponse::new(response, [authorized]))
-}
-
-async fn make_random(
-    call: &RequestContext,
-    count: u32,
-    record: &mut AuditRecord,
-) -> Result<(UnauditedSecret<SecretBytes>, Authorized), ApiError> {
-    call.barrier().await?;
-    let action = Action::GenerateRandom;
-    let authorized =
-        call.authorize_recorded(record, action, Resource::Cluster, RequestAttributes::None)?;
-    let random = call.node.crypto.generate_random(&authorized, count)?;
-    Ok((random, authorized))
 }

@@ -18,7 +18,6 @@ use common::reason::Reason;
 use envelope::blob::BlobHeader;
 use envelope::context::EncryptionContext;
 use envelope::id::KeyVersion;
-use envelope::secret::SecretBytes;
 use ward_proto::v1::{
     DecryptRequest, DecryptResponse, EncryptRequest, EncryptResponse, KeyRef, ReEncryptRequest,
     ReEncryptResponse, key_ref,
@@ -30,7 +29,7 @@ use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup, re
 use crate::api::lost;
 use crate::api::request::{RequestContext, write_record};
 use crate::audit::{AuditRecord, ContextDigest};
-use crate::crypto::{Destination, Source, UnauditedSecret};
+use crate::crypto::{Destination, Source};
 use crate::policy::{Action, Authorized, RequestAttributes};
 use crate::quota::{Cost, Exceeded};
 use crate::raft::ReadBarrier;
@@ -41,16 +40,16 @@ pub(crate) async fn encrypt(
     request: EncryptRequest,
 ) -> Result<PendingResponse<EncryptResponse>, ApiError> {
     let context = convert::context(request.context)?;
-    let mut record = begin_record(call, Action::Encrypt, &context);
-    let sealed = seal(
-        call,
-        request.key.as_ref(),
-        &request.plaintext,
-        &context,
-        &mut record,
-    )
-    .await;
-    let ((blob, used), _durable) = call.finish(record, sealed).await?;
+    let record = begin_record(call, Action::Encrypt, &context);
+    let sealed = call.audited(record, |barrier, record| {
+        let (key, attributes) = (request.key.as_ref(), single_use(&context));
+        let used = use_key(call, barrier, Action::Encrypt, key, attributes, record)?;
+        let usable = used.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?;
+        let crypto = &call.node.crypto;
+        let blob = crypto.encrypt(&used.authorized, &usable, &context, &request.plaintext)?;
+        Ok((blob, used))
+    });
+    let ((blob, used), _durable) = sealed.await?;
     let response = EncryptResponse {
         blob: blob.into(),
         key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
@@ -60,38 +59,21 @@ pub(crate) async fn encrypt(
     Ok(PendingResponse::new(response, [used]))
 }
 
-async fn seal(
-    call: &RequestContext,
-    key: Option<&KeyRef>,
-    plaintext: &[u8],
-    context: &EncryptionContext,
-    record: &mut AuditRecord,
-) -> Result<(Vec<u8>, AuthorizedKey), ApiError> {
-    let barrier = call.barrier().await?;
-    let used = use_key(
-        call,
-        &barrier,
-        Action::Encrypt,
-        key,
-        single_use(context),
-        record,
-    )?;
-    let usable = used.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?;
-    let blob = call
-        .node
-        .crypto
-        .encrypt(&used.authorized, &usable, context, plaintext)?;
-    Ok((blob, used))
-}
-
 pub(crate) async fn decrypt(
     call: &RequestContext,
     request: DecryptRequest,
 ) -> Result<PendingResponse<DecryptResponse>, ApiError> {
     let context = convert::context(request.context)?;
-    let mut record = begin_record(call, Action::Decrypt, &context);
-    let opened = open(call, &request.blob, &context, &mut record).await;
-    let ((plaintext, used), durable) = call.finish(record, opened).await?;
+    let record = begin_record(call, Action::Decrypt, &context);
+    let opened = call.audited(record, |barrier, record| {
+        let (blob, attributes) = (&request.blob, single_use(&context));
+        let used = use_key_of_blob(call, barrier, Action::Decrypt, blob, attributes, record)?;
+        let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
+        let crypto = &call.node.crypto;
+        let plaintext = crypto.decrypt(&used.authorized, &usable, &context, blob)?;
+        Ok((plaintext, used))
+    });
+    let ((plaintext, used), durable) = opened.await?;
     let response = DecryptResponse {
         plaintext: Bytes::copy_from_slice(plaintext.release(&durable).expose()),
         key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
@@ -99,29 +81,6 @@ pub(crate) async fn decrypt(
         applied: convert::applied(call.node.replica.applied_index()),
     };
     Ok(PendingResponse::new(response, [used]))
-}
-
-async fn open(
-    call: &RequestContext,
-    blob: &[u8],
-    context: &EncryptionContext,
-    record: &mut AuditRecord,
-) -> Result<(UnauditedSecret<SecretBytes>, AuthorizedKey), ApiError> {
-    let barrier = call.barrier().await?;
-    let used = use_key_of_blob(
-        call,
-        &barrier,
-        Action::Decrypt,
-        blob,
-        single_use(context),
-        record,
-    )?;
-    let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
-    let plaintext = call
-        .node
-        .crypto
-        .decrypt(&used.authorized, &usable, context, blob)?;
-    Ok((plaintext, used))
 }
 
 /// The audit records of ReEncrypt: of what was opened, and of what was sealed.
@@ -307,19 +266,6 @@ fn begin_record(call: &RequestContext, action: Action, context: &EncryptionConte
     let mut record = call.record(action.name(), "");
     record.context = Some(ContextDigest::of(context));
     record
-}
-
-/// A signature or MAC is verified with the version that made it, never with whichever fits.
-///
-/// # Errors
-/// INVALID_ARGUMENT when the request names no version.
-fn check_version_is_named(version: u32) -> Result<(), ApiError> {
-    match version {
-        0 => Err(ApiError::invalid(
-            "name the version that made it: it came with the answer",
-        )),
-        _ => Ok(()),
-    }
 }
 
 /// The same refusal for everything that does not open.

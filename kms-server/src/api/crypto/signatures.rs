@@ -2,17 +2,16 @@
 
 use bytes::Bytes;
 use ward_proto::v1::{
-    GenerateMacRequest, GenerateMacResponse, SignRequest, SignResponse, VerifyMacRequest,
+    GenerateMacRequest, GenerateMacResponse, KeyRef, SignRequest, SignResponse, VerifyMacRequest,
     VerifyMacResponse, VerifyRequest, VerifyResponse,
 };
 
-use super::{PendingResponse, check_version_is_named, use_key_version};
+use super::{PendingResponse, use_key_version};
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::AuthorizedKey;
 use crate::api::request::RequestContext;
-use crate::audit::AuditRecord;
-use crate::crypto::UnauditedSecret;
+use crate::audit::DurableRecord;
 use crate::policy::{Action, RequestAttributes};
 use crate::state::KeyUsage;
 
@@ -20,9 +19,13 @@ pub(crate) async fn sign(
     call: &RequestContext,
     request: SignRequest,
 ) -> Result<PendingResponse<SignResponse>, ApiError> {
-    let mut record = call.record(Action::Sign.name(), "");
-    let made = make(call, &request, &mut record).await;
-    let ((signature, used), durable) = call.finish(record, made).await?;
+    let key = (request.key.as_ref(), request.key_version);
+    let signed = use_version(call, Action::Sign, key, |used| {
+        let usable = used.key.usable_for_encryption(KeyUsage::SignVerify)?;
+        let crypto = &call.node.crypto;
+        Ok(crypto.sign(&used.authorized, &usable, &request.message)?)
+    });
+    let ((signature, used), durable) = signed.await?;
     let response = SignResponse {
         signature: signature.release(&durable).into(),
         key_type: convert::key_type(used.key.key_type).into(),
@@ -33,36 +36,23 @@ pub(crate) async fn sign(
     Ok(PendingResponse::new(response, [used]))
 }
 
-async fn make(
-    call: &RequestContext,
-    request: &SignRequest,
-    record: &mut AuditRecord,
-) -> Result<(UnauditedSecret<Vec<u8>>, AuthorizedKey), ApiError> {
-    let barrier = call.barrier().await?;
-    let reference = (request.key.as_ref(), request.key_version);
-    let action = Action::Sign;
-    let used = use_key_version(
-        call,
-        &barrier,
-        action,
-        reference,
-        RequestAttributes::None,
-        record,
-    )?;
-    let usable = used.key.usable_for_encryption(KeyUsage::SignVerify)?;
-    let crypto = &call.node.crypto;
-    let made = crypto.sign(&used.authorized, &usable, &request.message)?;
-    Ok((made, used))
-}
-
 pub(crate) async fn verify(
     call: &RequestContext,
     request: VerifyRequest,
 ) -> Result<PendingResponse<VerifyResponse>, ApiError> {
     check_version_is_named(request.key_version)?;
-    let mut record = call.record(Action::Verify.name(), "");
-    let verified = check(call, &request, &mut record).await;
-    let (used, _durable) = call.finish(record, verified).await?;
+    let key = (request.key.as_ref(), request.key_version);
+    let verified = use_version(call, Action::Verify, key, |used| {
+        let usable = used.key.usable(KeyUsage::SignVerify)?;
+        let crypto = &call.node.crypto;
+        Ok(crypto.verify(
+            &used.authorized,
+            &usable,
+            &request.message,
+            &request.signature,
+        )?)
+    });
+    let (((), used), _durable) = verified.await?;
     let response = VerifyResponse {
         key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
         key_version: used.key.version.0,
@@ -71,40 +61,17 @@ pub(crate) async fn verify(
     Ok(PendingResponse::new(response, [used]))
 }
 
-async fn check(
-    call: &RequestContext,
-    request: &VerifyRequest,
-    record: &mut AuditRecord,
-) -> Result<AuthorizedKey, ApiError> {
-    let barrier = call.barrier().await?;
-    let reference = (request.key.as_ref(), request.key_version);
-    let action = Action::Verify;
-    let used = use_key_version(
-        call,
-        &barrier,
-        action,
-        reference,
-        RequestAttributes::None,
-        record,
-    )?;
-    let usable = used.key.usable(KeyUsage::SignVerify)?;
-    let crypto = &call.node.crypto;
-    crypto.verify(
-        &used.authorized,
-        &usable,
-        &request.message,
-        &request.signature,
-    )?;
-    Ok(used)
-}
-
 pub(crate) async fn generate_mac(
     call: &RequestContext,
     request: GenerateMacRequest,
 ) -> Result<PendingResponse<GenerateMacResponse>, ApiError> {
-    let mut record = call.record(Action::GenerateMac.name(), "");
-    let made = compute_mac(call, &request, &mut record).await;
-    let ((mac, used), durable) = call.finish(record, made).await?;
+    let key = (request.key.as_ref(), request.key_version);
+    let made = use_version(call, Action::GenerateMac, key, |used| {
+        let usable = used.key.usable_for_encryption(KeyUsage::Mac)?;
+        let crypto = &call.node.crypto;
+        Ok(crypto.generate_mac(&used.authorized, &usable, &request.message)?)
+    });
+    let ((mac, used), durable) = made.await?;
     let response = GenerateMacResponse {
         mac: mac.release(&durable).into(),
         key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
@@ -114,36 +81,18 @@ pub(crate) async fn generate_mac(
     Ok(PendingResponse::new(response, [used]))
 }
 
-async fn compute_mac(
-    call: &RequestContext,
-    request: &GenerateMacRequest,
-    record: &mut AuditRecord,
-) -> Result<(UnauditedSecret<Vec<u8>>, AuthorizedKey), ApiError> {
-    let barrier = call.barrier().await?;
-    let reference = (request.key.as_ref(), request.key_version);
-    let action = Action::GenerateMac;
-    let used = use_key_version(
-        call,
-        &barrier,
-        action,
-        reference,
-        RequestAttributes::None,
-        record,
-    )?;
-    let usable = used.key.usable_for_encryption(KeyUsage::Mac)?;
-    let crypto = &call.node.crypto;
-    let made = crypto.generate_mac(&used.authorized, &usable, &request.message)?;
-    Ok((made, used))
-}
-
 pub(crate) async fn verify_mac(
     call: &RequestContext,
     request: VerifyMacRequest,
 ) -> Result<PendingResponse<VerifyMacResponse>, ApiError> {
     check_version_is_named(request.key_version)?;
-    let mut record = call.record(Action::VerifyMac.name(), "");
-    let verified = check_mac(call, &request, &mut record).await;
-    let (used, _durable) = call.finish(record, verified).await?;
+    let key = (request.key.as_ref(), request.key_version);
+    let verified = use_version(call, Action::VerifyMac, key, |used| {
+        let usable = used.key.usable(KeyUsage::Mac)?;
+        let crypto = &call.node.crypto;
+        Ok(crypto.verify_mac(&used.authorized, &usable, &request.message, &request.mac)?)
+    });
+    let (((), used), _durable) = verified.await?;
     let response = VerifyMacResponse {
         key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
         key_version: used.key.version.0,
@@ -152,24 +101,30 @@ pub(crate) async fn verify_mac(
     Ok(PendingResponse::new(response, [used]))
 }
 
-async fn check_mac(
+/// Runs `operation` with one version of a key, if the caller may use it, and makes the audit record
+/// durable. Version 0 is the primary.
+fn use_version<T>(
     call: &RequestContext,
-    request: &VerifyMacRequest,
-    record: &mut AuditRecord,
-) -> Result<AuthorizedKey, ApiError> {
-    let barrier = call.barrier().await?;
-    let reference = (request.key.as_ref(), request.key_version);
-    let action = Action::VerifyMac;
-    let used = use_key_version(
-        call,
-        &barrier,
-        action,
-        reference,
-        RequestAttributes::None,
-        record,
-    )?;
-    let usable = used.key.usable(KeyUsage::Mac)?;
-    let crypto = &call.node.crypto;
-    crypto.verify_mac(&used.authorized, &usable, &request.message, &request.mac)?;
-    Ok(used)
+    action: Action,
+    key: (Option<&KeyRef>, u32),
+    operation: impl FnOnce(&AuthorizedKey) -> Result<T, ApiError>,
+) -> impl Future<Output = Result<((T, AuthorizedKey), DurableRecord), ApiError>> {
+    let record = call.record(action.name(), "");
+    call.audited(record, move |barrier, record| {
+        let used = use_key_version(call, barrier, action, key, RequestAttributes::None, record)?;
+        Ok((operation(&used)?, used))
+    })
+}
+
+/// A signature or MAC is verified with the version that made it, never with whichever fits.
+///
+/// # Errors
+/// INVALID_ARGUMENT when the request names no version.
+fn check_version_is_named(version: u32) -> Result<(), ApiError> {
+    match version {
+        0 => Err(ApiError::invalid(
+            "name the version that made it: it came with the answer",
+        )),
+        _ => Ok(()),
+    }
 }

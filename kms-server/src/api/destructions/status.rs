@@ -21,18 +21,13 @@ pub(crate) async fn describe(
     request: DescribeDestructionsRequest,
 ) -> Result<DescribeDestructionsResponse, ApiError> {
     let (node, action) = (&call.node, Action::ReadDestructions);
-    let mut record = call.record(action.name(), "");
-    let found = call.barrier().await.and_then(|barrier| {
-        authorize_key(
-            call,
-            &barrier,
-            action,
-            request.key.as_ref(),
-            RequestAttributes::None,
-            &mut record,
-        )
+    let record = call.record(action.name(), "");
+    let found = call.audited(record, |barrier, record| {
+        let key = request.key.as_ref();
+        authorize_key(call, barrier, action, key, RequestAttributes::None, record)
     });
-    let key_id = call.finish(record, found).await?.0.key.key_id;
+    let (found, _durable) = found.await?;
+    let key_id = found.key.key_id;
     let stored: Vec<_> = node
         .replica
         .read(|index| index.destructions_of(key_id).cloned().collect());

@@ -11,7 +11,7 @@ use super::containment::check_allowance;
 use super::{reads, resource};
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute};
 use crate::api::request::RequestContext;
 use crate::policy::{Action, Authorized, DeviceRef, RequestAttributes, Resource};
 use crate::state::commands::{
@@ -42,8 +42,7 @@ pub(crate) async fn enroll(
                 .map(|(authorized, command)| (authorized, Command::EnrollDevice(command)))
         }
     };
-    let made = propose(call, &intent, OnConflict::Refuse, &mut record, decide).await;
-    let (made, _durable) = call.finish(record, made).await?;
+    let made = execute(call, &intent, OnConflict::Refuse, record, decide).await?;
     let device = resource::of(call, &request.device_id);
     Ok(EnrollDeviceResponse {
         device: Some(reads::opened(call, device.record()?)?),
@@ -178,12 +177,11 @@ pub(crate) async fn move_to(
     let intent = WriteIntent::new(call, VERB, &request, request.write.as_ref())?;
     let mut record = call.record(VERB, device_id);
     record.order = Some(format!("gateway={gateway}"));
-    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
+    let made = execute(call, &intent, OnConflict::Retry, record, |_barrier| {
         let (authorized, command) = decide_move(call, device_id, gateway)?;
         Ok((authorized, Command::MoveDevice(command)))
-    });
-    let made = made.await;
-    let (made, _durable) = call.finish(record, made).await?;
+    })
+    .await?;
     let device = resource::of(call, device_id);
     Ok(MoveDeviceResponse {
         device: Some(reads::unopened(call, device.record()?)),

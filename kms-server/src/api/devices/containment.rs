@@ -22,7 +22,7 @@ use super::{bypass, reads};
 use crate::api::context::NodeContext;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
 use crate::api::request::{RequestContext, finish_public, finish_revocation};
 use crate::audit::AuditRecord;
 use crate::containment::Pending;
@@ -155,7 +155,7 @@ pub(crate) async fn set_allowance(
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), device_id);
     record.order = Some(format!("allowance={allowance_s}"));
-    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
+    let made = execute(call, &intent, OnConflict::Retry, record, |_barrier| {
         let resource = resource::of(call, device_id);
         let authorized = call.authorize(action, resource.as_resource(), RequestAttributes::None)?;
         let command = SetOfflineAllowance {
@@ -164,8 +164,7 @@ pub(crate) async fn set_allowance(
         };
         Ok((authorized, Command::SetOfflineAllowance(command)))
     })
-    .await;
-    let (made, _durable) = call.finish(record, made).await?;
+    .await?;
     Ok(SetOfflineAllowanceResponse {
         device: Some(device(call, device_id)?),
         applied: convert::applied(made.index),

@@ -7,11 +7,11 @@ use ward_proto::v1::{AnchorArchiveRequest, AnchorArchiveResponse, LedgerPart};
 
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite, ReportedLedger};
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute_for_cluster};
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report::authorize_gateway;
 use crate::api::{convert, forward};
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::state::commands::{AnchorArchive, Command};
 
 /// Serves AnchorArchive. A request that only reads leaves no audit record: nothing in it is secret.
@@ -80,13 +80,11 @@ pub(crate) async fn on_leader(
         reaches.entries,
         hex::encode(reaches.head)
     ));
-    let (intent, again) = (WriteIntent::repeatable(), OnConflict::Retry);
-    let made = propose(call, &intent, again, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
-        Ok((authorized, Command::AnchorArchive(command.clone())))
-    });
-    let made = made.await.map(|made| made.index);
-    Ok(call.finish(record, made).await?.0)
+    let intent = WriteIntent::repeatable();
+    let command = Command::AnchorArchive(command);
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Retry, record, action, command).await?;
+    Ok(made.index)
 }
 
 fn read(

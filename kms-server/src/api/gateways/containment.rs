@@ -14,7 +14,7 @@ use crate::api::forwarded_write::{Acknowledgement, ForwardedCaller, ForwardedWri
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::api::{convert, forward};
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::{Action, RequestAttributes};
 use crate::state::commands::{AcknowledgeContainment, Command};
 use crate::state::is_id;
 
@@ -101,12 +101,7 @@ async fn grant(
     request: RenewLeaseRequest,
 ) -> Result<RenewLeaseResponse, ApiError> {
     call.barrier().await?;
-    call.authorize(
-        Action::RenewLease,
-        Resource::Cluster,
-        RequestAttributes::None,
-    )
-    .map(drop)?;
+    call.authorize_on_cluster(Action::RenewLease).map(drop)?;
     if request.generation == 0 && call.node.generation() > Generation::FIRST {
         let message =
             "the cluster was restored, and this gateway would ignore its orders; upgrade it";

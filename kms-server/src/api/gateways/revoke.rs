@@ -9,9 +9,9 @@ use ward_proto::admin::v1::{
 
 use crate::api::convert;
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
 use crate::api::request::{RequestContext, finish_revocation};
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::state::commands::{Command, ForgetGateway, RevokeGateway};
 use crate::state::{IdentityState, Index, Refusal, Role, is_id};
 
@@ -26,7 +26,7 @@ pub(crate) async fn revoke(
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &request.gateway_id);
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        let authorized = call.authorize_on_cluster(action)?;
         let gateway_id = request.gateway_id.clone();
         Ok((
             authorized,
@@ -49,15 +49,14 @@ pub(crate) async fn confirm_off(
         return Err(ApiError::invalid("name a gateway by its id"));
     }
     let intent = WriteIntent::new(call, verb, &request, request.write.as_ref())?;
-    let mut record = call.record(verb, id);
-    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
+    let record = call.record(verb, id);
+    let made = execute(call, &intent, OnConflict::Retry, record, |_barrier| {
         let action = Action::RevokeGateway;
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        let authorized = call.authorize_on_cluster(action)?;
         let command = call.node.replica.read(|index| forget(index, id))?;
         Ok((authorized, Command::ForgetGateway(command)))
     })
-    .await;
-    let (made, _durable) = call.finish(record, made).await?;
+    .await?;
     let applied = convert::applied(made.index);
     Ok(ConfirmGatewayOffResponse { applied })
 }

@@ -95,11 +95,7 @@ fn authorize(
     invitation.check_approved(call)?;
     if request.replaces != 0 {
         // The cluster will remove the replaced member without another request.
-        drop(call.authorize(
-            Action::RemoveNode,
-            Resource::Cluster,
-            RequestAttributes::None,
-        )?);
+        drop(call.authorize_on_cluster(Action::RemoveNode)?);
     }
     Ok(authorized)
 }

@@ -9,10 +9,10 @@ use ward_proto::admin::v1::{
 use super::revoked;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::ca::lifetime_ms;
-use crate::policy::{Action, PolicySet, RequestAttributes, Resource};
+use crate::policy::{Action, PolicySet};
 use crate::state::commands::{Command, RevokeIdentity, SetOperatorRoles};
 use crate::state::{IdentityRecord, IdentityState, Index, OperatorRoles, Role};
 
@@ -73,7 +73,7 @@ pub(crate) async fn revoke(
     let mut record = call.record(action.name(), &format!("{role}/{id}"));
     let command = Command::RevokeIdentity(RevokeIdentity { role, id });
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        let authorized = call.authorize_on_cluster(action)?;
         let roles = call
             .node
             .replica
@@ -110,13 +110,12 @@ pub(crate) async fn set_roles(
     let mut record = call.record(action.name(), &format!("operator/{id}"));
     record.order = Some(roles_note(roles));
     let command = Command::SetOperatorRoles(SetOperatorRoles { id, roles });
-    let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+    let made = execute(call, &intent, OnConflict::Refuse, record, |_barrier| {
+        let authorized = call.authorize_on_cluster(action)?;
         call.check_approved_like_invitations()?;
         Ok((authorized, command.clone()))
-    });
-    let made = made.await;
-    let (made, _durable) = call.finish(record, made).await?;
+    })
+    .await?;
     Ok(SetOperatorRolesResponse {
         applied: convert::applied(made.index),
     })

@@ -95,14 +95,9 @@ pub(crate) async fn list(
     call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
         .await?;
     let action = Action::ListAliases;
-    let mut record = call.record(action.name(), "cluster");
-    let permitted = call.authorize_recorded(
-        &mut record,
-        action,
-        Resource::Cluster,
-        RequestAttributes::None,
-    );
-    let (_authorized, _durable) = call.finish(record, permitted).await?;
+    let record = call.record(action.name(), "cluster");
+    call.authorize_local_read(record, action, RequestAttributes::None)
+        .await?;
     let page = Page::new(request.page_size, request.page_token);
     let applied = convert::applied(call.node.replica.applied_index());
     let aliases = call.node.replica.read(|index| {

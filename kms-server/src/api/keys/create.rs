@@ -9,7 +9,7 @@ use ward_proto::v1::{self as proto, WriteOptions};
 
 use super::current;
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, key_of, propose};
+use crate::api::propose::{OnConflict, WriteIntent, execute, key_of};
 use crate::api::request::RequestContext;
 use crate::api::{ApprovableRequest, convert};
 use crate::policy::{Action, RequestAttributes, Resource};
@@ -60,15 +60,14 @@ async fn make<M: ApprovableRequest>(
     let action = Action::CreateKey;
     check_name(name)?;
     let intent = WriteIntent::new(call, action.name(), request, write)?;
-    let mut record = call.record(action.name(), name);
+    let record = call.record(action.name(), name);
     let key_id = KeyId::random();
     let resource = Resource::key(name);
-    let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
+    let made = execute(call, &intent, OnConflict::Refuse, record, |_barrier| {
         let authorized = call.authorize(action, resource, RequestAttributes::None)?;
         Ok((authorized, command(call, kind, key_id, name)?))
     })
-    .await;
-    let (made, _durable) = call.finish(record, made).await?;
+    .await?;
     Ok((current(call, key_of(&made.outcome)?)?, made.index))
 }
 

@@ -17,7 +17,7 @@ use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
 use crate::crypto::CryptoError;
 use crate::limits::PAGE_SCAN_MAX;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::{Action, RequestAttributes};
 use crate::state::{Index, KeyRecord, Labels, Refusal};
 
 pub(crate) async fn describe(
@@ -75,14 +75,9 @@ pub(crate) async fn list(
     let labels = convert::parse_labels(&request.labels)?;
     call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
         .await?;
-    let mut record = call.record(Action::ListKeys.name(), "cluster");
-    let permitted = call.authorize_recorded(
-        &mut record,
-        Action::ListKeys,
-        Resource::Cluster,
-        RequestAttributes::None,
-    );
-    let (_authorized, _durable) = call.finish(record, permitted).await?;
+    let record = call.record(Action::ListKeys.name(), "cluster");
+    call.authorize_local_read(record, Action::ListKeys, RequestAttributes::None)
+        .await?;
 
     let page = Page::new(request.page_size, request.page_token);
     let applied = convert::applied(call.node.replica.applied_index());

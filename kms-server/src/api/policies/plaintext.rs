@@ -6,7 +6,7 @@ use ward_proto::admin::v1::PutPolicyRequest;
 
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
-use crate::policy::{Action, Authorized, PolicySet, RequestAttributes, Resource};
+use crate::policy::{Action, Authorized, PolicySet};
 use crate::state::is_id;
 
 /// The device of a plaintext order; none for any other policy. An order is the only policy in its
@@ -57,11 +57,7 @@ pub(super) fn with_end(
         let message = "an order for plain text must expire within 24 hours: set its duration";
         return Err(ApiError::invalid(message));
     }
-    let authorized = call.authorize(
-        Action::OrderPlain,
-        Resource::Cluster,
-        RequestAttributes::None,
-    )?;
+    let authorized = call.authorize_on_cluster(Action::OrderPlain)?;
     let ends_ms = call.now_ms().saturating_add(request.ttl_ms);
     let Some(ends) = common::time::timestamp(ends_ms) else {
         return Err(ApiError::internal("the cluster's clock is out of range"));

@@ -59,11 +59,7 @@ fn decide(
     call: &RequestContext,
     request: &PutPolicyRequest,
 ) -> Result<(Authorized, Command), ApiError> {
-    let mut authorized = call.authorize(
-        Action::PutPolicy,
-        Resource::Cluster,
-        RequestAttributes::None,
-    )?;
+    let mut authorized = call.authorize_on_cluster(Action::PutPolicy)?;
     let (node, id) = (&call.node, &request.policy_id);
     let expected_revision = node.replica.read(|index| index.policy_revision(id));
     let set = check_format(id, &request.text, node.replica.read(Index::format_version))?;
@@ -111,7 +107,7 @@ pub(crate) async fn delete(
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
         let is_order = plaintext::is_order_id(policy_id);
         let required = if is_order { Action::EndPlain } else { action };
-        let authorized = call.authorize(required, Resource::Cluster, RequestAttributes::None)?;
+        let authorized = call.authorize_on_cluster(required)?;
         let stored = call
             .node
             .replica

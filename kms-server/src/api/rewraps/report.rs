@@ -11,7 +11,7 @@ use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite, Report};
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::RequestContext;
 use crate::api::{convert, documents, forward};
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::Action;
 use crate::state::commands::{self, Command, REPORT_KEYS_MAX, REPORT_RANGES_MAX, ReportArchive};
 use crate::state::{CensusRange, Index, RewrapRecord};
 
@@ -52,7 +52,7 @@ pub(crate) async fn authorize_gateway(
     action: Action,
 ) -> Result<(), ApiError> {
     call.barrier().await?;
-    match call.authorize(action, Resource::Cluster, RequestAttributes::None) {
+    match call.authorize_on_cluster(action) {
         Ok(_) => Ok(()),
         Err(refused) => {
             let record = call.record(action.name(), "cluster");
@@ -76,7 +76,7 @@ pub(crate) async fn on_leader(call: &RequestContext, report: Report) -> Result<u
     };
     let (intent, again) = (WriteIntent::repeatable(), OnConflict::Retry);
     let made = propose(call, &intent, again, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        let authorized = call.authorize_on_cluster(action)?;
         Ok((
             authorized,
             Command::ReportArchive(Box::new(command.clone())),

@@ -17,7 +17,7 @@ use crate::api::propose::{OnConflict, WriteIntent, propose, propose_for_cluster}
 use crate::api::request::{RequestContext, may_be_applied, record_text};
 use crate::api::route_entries::{checked_key, describe_change, name_of};
 use crate::audit::AuditRecord;
-use crate::policy::{Action, Authorized, RequestAttributes, Resource};
+use crate::policy::{Action, Authorized};
 use crate::raft::Applied;
 use crate::state::commands::{ChangeRoutes, ChangedEntry, Command, EndOutdatedFlows};
 use crate::state::{Index, Outcome};
@@ -74,7 +74,7 @@ fn decide(
     changes: &RouteChanges,
     text: &mut String,
 ) -> Result<(Authorized, Command), ApiError> {
-    let authorize = |action| call.authorize(action, Resource::Cluster, RequestAttributes::None);
+    let authorize = |action| call.authorize_on_cluster(action);
     let removes = |service: bool| {
         changes
             .remove

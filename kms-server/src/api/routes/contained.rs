@@ -11,7 +11,7 @@ use crate::api::devices::resource;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::api::route_entries::{decode, name_of};
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::{Action, RequestAttributes};
 use crate::state::commands::ChangedEntry;
 use crate::state::{ContainLevel, Index, RouteKey};
 
@@ -29,11 +29,7 @@ pub(super) fn denied(
     entries: &[ChangedEntry],
 ) -> Result<Vec<EntryError>, ApiError> {
     let mut errors = Vec::new();
-    let may_change = call.authorize(
-        Action::PutRoutes,
-        Resource::Cluster,
-        RequestAttributes::None,
-    );
+    let may_change = call.authorize_on_cluster(Action::PutRoutes);
     if may_change.is_err_and(|error| error.reason == Reason::Denied) {
         return Ok(errors);
     }

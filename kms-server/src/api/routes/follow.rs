@@ -13,7 +13,7 @@ use ward_proto::v1::{
 use super::list::changing_routes;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite};
-use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::propose::{OnConflict, WriteIntent, execute_for_cluster};
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report::authorize_gateway;
 use crate::api::route_entries::{checked_key, decode, name_of};
@@ -160,15 +160,16 @@ pub(crate) async fn on_leader(
         report.errors.len()
     ));
     let routes = ReportRoutes { gateway_id, report };
-    let command = Ok(match progress {
+    let command = match progress {
         Some(progress) => {
             Command::ReportRouteProgress(Box::new(ReportRouteProgress { routes, progress }))
         }
         None => Command::ReportRoutes(Box::new(routes)),
-    });
+    };
     let (intent, action) = (WriteIntent::repeatable(), Action::FollowRoutes);
-    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
-    Ok(call.finish(record, made).await?.0.index)
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Refuse, record, action, command).await?;
+    Ok(made.index)
 }
 
 fn read(request: ReportRoutesRequest) -> Result<RouteReportRecord, ApiError> {

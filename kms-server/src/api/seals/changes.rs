@@ -13,7 +13,7 @@ use crate::api::request::RequestContext;
 use crate::api::write_tasks::blocking;
 use crate::api::{convert, key_peers, key_ring_change};
 use crate::limits::TOKEN_TIMEOUT_IN_REQUEST;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::{Action, Resource};
 use crate::seal::{KeyRingChange, RootKey, SealSecret, Share, ShareError, ShareSet};
 use crate::state::{PendingSeal, SealKind, SealRecord, is_id};
 
@@ -319,7 +319,7 @@ async fn change(
         Ok(change) => key_ring_change::command(node, change).await,
         Err(refused) => Err(refused.clone()),
     };
-    let authorize = |action| call.authorize(action, Resource::Cluster, RequestAttributes::None);
+    let authorize = |action| call.authorize_on_cluster(action);
     let made = propose(call, intent, OnConflict::Refuse, &mut record, |_barrier| {
         implied.map(authorize).transpose()?;
         Ok((authorize(action)?, command.clone()?))

@@ -6,7 +6,7 @@ use ward_proto::admin::v1::{
 
 use crate::api::convert;
 use crate::api::error::ApiError;
-use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::propose::{OnConflict, WriteIntent, execute_for_cluster, propose_for_cluster};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::policy::Action;
 use crate::state::commands::{Command, SetManualSeal};
@@ -31,9 +31,10 @@ pub(crate) async fn unseal(
 ) -> Result<UnsealClusterResponse, ApiError> {
     let action = Action::UnsealCluster;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
-    let mut record = call.record(action.name(), "cluster");
-    let command = Ok(Command::SetManualSeal(SetManualSeal { sealed: false }));
-    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
-    let applied = convert::applied(call.finish(record, made).await?.0.index);
+    let record = call.record(action.name(), "cluster");
+    let command = Command::SetManualSeal(SetManualSeal { sealed: false });
+    let made =
+        execute_for_cluster(call, &intent, OnConflict::Refuse, record, action, command).await?;
+    let applied = convert::applied(made.index);
     Ok(UnsealClusterResponse { applied })
 }
