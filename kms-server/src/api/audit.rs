@@ -61,11 +61,11 @@ pub(crate) async fn archives(
     request: ReadArchiveAnchorsRequest,
 ) -> Result<ReadArchiveAnchorsResponse, ApiError> {
     authorize(call).await?;
-    let archive = |it: &state::AnchoredArchive| AnchoredArchive {
-        archive_id: Bytes::copy_from_slice(&it.archive_id),
-        entries: it.entries,
-        head: Bytes::copy_from_slice(&it.head),
-        anchored_ms: it.anchored_ms,
+    let archive = |anchored: &state::AnchoredArchive| AnchoredArchive {
+        archive_id: Bytes::copy_from_slice(&anchored.archive_id),
+        entries: anchored.entries,
+        head: Bytes::copy_from_slice(&anchored.head),
+        anchored_ms: anchored.anchored_ms,
     };
     let found = call.node.replica.read(|index| {
         let found = match request.gateway_id.as_str() {

@@ -7,7 +7,7 @@ use envelope::secret::SecretBytes;
 
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
-use crate::policy::{PolicyError, PolicySet, PolicyText, check_capacity};
+use crate::policy::{CapacityError, PolicyError, PolicySet, PolicyText, check_capacity};
 use crate::state::RecordPath;
 
 /// Loads the state's policies if their epoch is not the engine's, or one of them has ended. Usually
@@ -43,7 +43,7 @@ pub(crate) enum PutError {
     /// It is not a valid policy.
     Refused(PolicyError),
     /// Together with the stored ones it is beyond a limit, which the text names.
-    Full(String),
+    Full(CapacityError),
     /// The stored ones cannot be read.
     Stored(ApiError),
 }

@@ -65,10 +65,10 @@ impl NodeRetention {
     /// This node's part, as members exchange it.
     pub(crate) fn own(&self) -> GetRetentionResponse {
         let (reading, reports) = (self.clock.read(), self.reports());
-        let former = reading.former.iter().map(|it| ClockInterval {
-            from_ms: it.from_ms,
-            to_ms: it.to_ms,
-            lead_ms: it.lead_ms,
+        let former = reading.former.iter().map(|interval| ClockInterval {
+            from_ms: interval.from_ms,
+            to_ms: interval.to_ms,
+            lead_ms: interval.lead_ms,
         });
         let cores = reports.iter().map(|(id, (at, report))| CoreRetention {
             gateway_id: id.clone(),
@@ -116,10 +116,10 @@ impl NodeRetention {
 
 impl Evidence {
     pub(crate) fn add(&mut self, part: GetRetentionResponse) {
-        let former = part.former.iter().map(|it| Interval {
-            from_ms: it.from_ms,
-            to_ms: it.to_ms,
-            lead_ms: it.lead_ms,
+        let former = part.former.iter().map(|interval| Interval {
+            from_ms: interval.from_ms,
+            to_ms: interval.to_ms,
+            lead_ms: interval.lead_ms,
         });
         self.clocks.push(ClockReading {
             now_ms: part.now_ms,

@@ -217,8 +217,8 @@ impl Backup {
             let increment = reader(path)
                 .and_then(FileReader::inspect)
                 .ok()
-                .filter(|it| {
-                    let header = &it.header;
+                .filter(|increment| {
+                    let header = &increment.header;
                     (&header.backup_id, &header.authority, header.index)
                         == (&own.backup_id, &own.authority, *index)
                         && header.follows.is_some_and(|follows| follows <= reaches)

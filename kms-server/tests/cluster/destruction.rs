@@ -47,8 +47,8 @@ async fn assert_certified(cluster: &Cluster, purged: &Destruction) {
             .nodes
             .iter()
             .flat_map(|it| std::fs::read_dir(it.file.data_dir.join("audit")).unwrap());
-        logs.flatten().any(|it| {
-            std::fs::read_to_string(it.path())
+        logs.flatten().any(|file| {
+            std::fs::read_to_string(file.path())
                 .is_ok_and(|it| it.contains("ward_destruction_certificate"))
         })
     })
@@ -86,8 +86,8 @@ async fn a_destruction_is_irrecoverable_only_after_every_node_and_every_backup()
     );
 
     cluster.nodes[2] = RunningNode::start(cluster.nodes[2].file.clone()).await;
-    let purged = reach(&client, "doomed", |it| {
-        it.stage == DestructionStage::LogPurged
+    let purged = reach(&client, "doomed", |status| {
+        status.stage == DestructionStage::LogPurged
     })
     .await;
     assert!(!purged.irrecoverable && purged.backups.len() == 1);
@@ -99,8 +99,8 @@ async fn a_destruction_is_irrecoverable_only_after_every_node_and_every_backup()
         Some(Reason::InvalidArgument)
     );
     client.forget_backup(&purged.backups[0]).await.unwrap();
-    let last = reach(&client, "doomed", |it| {
-        it.stage == DestructionStage::BackupsExpired
+    let last = reach(&client, "doomed", |status| {
+        status.stage == DestructionStage::BackupsExpired
     })
     .await;
     assert!(last.irrecoverable);
@@ -236,8 +236,8 @@ async fn a_removed_node_counts_for_every_key_that_was_under_one_of_its_terms() {
         client.create_key(name).await.unwrap();
         let scheduled = client.schedule_destruction(name, None, Duration::ZERO, true);
         scheduled.await.unwrap();
-        reach(&client, name, |it| {
-            it.stage == DestructionStage::BackupsExpired
+        reach(&client, name, |status| {
+            status.stage == DestructionStage::BackupsExpired
         })
         .await
     };

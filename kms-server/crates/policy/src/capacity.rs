@@ -8,8 +8,8 @@ use super::PolicyText;
 /// Checks that `new` fits with the `stored` policies, of which it may replace one.
 ///
 /// # Errors
-/// A sentence that names the limit. What does not grow always fits, so that it can be deleted.
-pub fn check_capacity(new: PolicyText<'_>, stored: &[PolicyText<'_>]) -> Result<(), String> {
+/// The limit that is reached. What does not grow always fits, so that it can be deleted.
+pub fn check_capacity(new: PolicyText<'_>, stored: &[PolicyText<'_>]) -> Result<(), CapacityError> {
     if stored
         .iter()
         .any(|it| it.name == new.name && it.text.len() >= new.text.len())
@@ -24,13 +24,18 @@ pub fn check_capacity(new: PolicyText<'_>, stored: &[PolicyText<'_>]) -> Result<
     if others.count() < limits.count_max && bytes + new.text.len() <= limits.kib_max * 1_024 {
         return Ok(());
     }
-    Err(format!(
-        "a cluster has at most {} {}, of {} KiB together; delete one that `ward policy list` shows",
-        limits.count_max, limits.kind, limits.kib_max
-    ))
+    Err(CapacityError(limits))
 }
 
-#[derive(PartialEq, Eq)]
+/// A kind of policy has reached one of its limits.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "a cluster has at most {} {}, of {} KiB together; delete one that `ward policy list` shows",
+    .0.count_max, .0.kind, .0.kib_max
+)]
+pub struct CapacityError(Limits);
+
+#[derive(Debug, PartialEq, Eq)]
 struct Limits {
     kind: &'static str,
     count_max: usize,

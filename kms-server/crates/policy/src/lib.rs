@@ -30,7 +30,7 @@ mod unreadable;
 
 pub use action::Action;
 pub use built_in::built_in_text;
-pub use capacity::check_capacity;
+pub use capacity::{CapacityError, check_capacity};
 pub use decision::{Authorized, DenialReason, Denied};
 pub use engine::Engine;
 pub use error::PolicyError;

@@ -44,9 +44,9 @@ pub(crate) async fn anchor(
     });
     let reached = reached.map_or_else(
         || LedgerChain::begin(archive),
-        |it| LedgerChain {
-            entries: it.entries,
-            head: it.head,
+        |anchored| LedgerChain {
+            entries: anchored.entries,
+            head: anchored.head,
         },
     );
     Ok(AnchorArchiveResponse {

@@ -169,7 +169,7 @@ impl From<PutError> for ApiError {
     fn from(error: PutError) -> Self {
         match error {
             PutError::Refused(error) => Self::invalid(error.to_string()),
-            PutError::Full(message) => Self::invalid(message),
+            PutError::Full(full) => Self::invalid(full.to_string()),
             PutError::Stored(failure) => failure,
         }
     }

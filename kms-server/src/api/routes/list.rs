@@ -216,9 +216,9 @@ fn report_of(index: &Index, gateway: &GatewayRecord) -> GatewayRoutes {
         core: gateway.role == GatewayRole::Core,
         revision: report.map(|report| report.revision),
         bounds: report.map(|it| it.bounds.clone()).unwrap_or_default(),
-        progress: progress.map(|it| v1::RouteProgress {
-            waiting: it.waiting.iter().map(name_of).collect(),
-            outdated_flows: it.outdated_flows.iter().map(flows).collect(),
+        progress: progress.map(|progress| v1::RouteProgress {
+            waiting: progress.waiting.iter().map(name_of).collect(),
+            outdated_flows: progress.outdated_flows.iter().map(flows).collect(),
         }),
     }
 }

@@ -35,11 +35,11 @@ pub(crate) async fn list(
 
 /// A secret as a message of the contract.
 pub(super) fn secret_message(name: &str, secret: &SecretRecord) -> Secret {
-    let versions = secret.versions.iter().map(|it| SecretVersion {
-        version: it.version,
-        written_ms: it.written_ms,
-        author: it.author.clone(),
-        generated: it.generated,
+    let versions = secret.versions.iter().map(|stored| SecretVersion {
+        version: stored.version,
+        written_ms: stored.written_ms,
+        author: stored.author.clone(),
+        generated: stored.generated,
     });
     Secret {
         name: name.to_owned(),

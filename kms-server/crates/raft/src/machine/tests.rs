@@ -393,17 +393,19 @@ fn histories() -> impl Strategy<Value = Vec<Command>> {
             })
         }),
         (key, any::<bool>()).prop_map(|(id, enabled)| {
-            let state = match enabled {
-                true => KeyState::Enabled,
-                false => KeyState::Disabled,
+            let state = if enabled {
+                KeyState::Enabled
+            } else {
+                KeyState::Disabled
             };
             let key_id = key_id(id);
             Command::SetKeyState(SetKeyState { key_id, state })
         }),
         (0_u8..3, any::<bool>()).prop_map(|(secret, node)| {
-            let (role, id) = match node {
-                true => (Role::Node, String::new()),
-                false => (Role::App, format!("app-{secret}")),
+            let (role, id) = if node {
+                (Role::Node, String::new())
+            } else {
+                (Role::App, format!("app-{secret}"))
             };
             Command::CreateJoinToken(CreateJoinToken {
                 secret_sha256: [secret; 32],

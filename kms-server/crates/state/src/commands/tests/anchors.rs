@@ -43,9 +43,9 @@ impl State {
     fn anchored(&self, gateway: &str) -> Vec<(u8, LedgerChain)> {
         let known = self.index.anchored_archives(gateway);
         let archives = known.into_iter().flat_map(|it| &it.archives);
-        let reached = archives.map(|it| {
-            let (entries, head) = (it.entries, it.head);
-            (it.archive_id[0], LedgerChain { entries, head })
+        let reached = archives.map(|archive| {
+            let (entries, head) = (archive.entries, archive.head);
+            (archive.archive_id[0], LedgerChain { entries, head })
         });
         reached.collect()
     }
