@@ -13,7 +13,6 @@ pub(crate) use client::Network;
 pub(crate) use log_positions::last_log_of;
 pub use peers::request_for;
 pub(crate) use peers::{ChannelKind, PeerChannels};
-#[cfg(feature = "testing")]
 pub use released_messages::AppendAnswer;
 pub use server::PeerApi;
 pub(crate) use server::serve;
