@@ -192,6 +192,15 @@ impl From<common::error::Error> for Failure {
     }
 }
 
+impl From<audit_reader::Error> for Failure {
+    fn from(error: audit_reader::Error) -> Self {
+        if let audit_reader::Error::Io { what, source } = &error {
+            return Self::io(what, source);
+        }
+        Self::with_reason(error.reason(), &error)
+    }
+}
+
 impl From<kms_server::NodeError> for Failure {
     fn from(error: kms_server::NodeError) -> Self {
         Self::with_reason(&error.reason().to_string(), &error)

@@ -20,10 +20,9 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::audit_parts::Part;
 use super::audit_removals::Removals;
 use super::target::Target;
-use crate::audit::{self, AnchorsDocument, AuditFile, Expired, LineStamp, first_sequence};
+use crate::audit::{self, AnchorsDocument, AuditFile, Expired, LineStamp, Part, first_sequence};
 use crate::state::NodeId;
 
 /// Copies one node's log, round after round. A store charges for listings, and the folders grow for

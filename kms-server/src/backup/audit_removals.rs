@@ -5,9 +5,8 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
 
-use super::audit_parts::Part;
 use super::target::Target;
-use crate::audit::first_sequence;
+use crate::audit::{Part, first_sequence};
 
 /// What is left to do in one folder until it is listed again.
 #[derive(Default)]

@@ -3,8 +3,8 @@
 //! A full backup is a snapshot at one index. Each increment has the records that changed since an
 //! earlier index, and needs the full backup that it belongs to.
 
+mod audit_download;
 pub(crate) mod audit_files;
-pub mod audit_parts;
 mod audit_removals;
 mod chain;
 mod continuity;
@@ -16,6 +16,7 @@ mod target;
 mod verify;
 mod write;
 
+pub use audit_download::download_audit_logs;
 pub use chain::{Backup, download, hidden_files};
 pub(crate) use chain::{full_name, increment_name, remove, scheduled_name};
 pub(crate) use continuity::Continuity;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::verbs::Verb;
 use crate::audit;
-use crate::backup::{Backup, audit_parts};
+use crate::backup::Backup;
 use crate::policy::Action;
 
 /// The changes that a backup lacks, and where they were looked for.
@@ -134,7 +134,7 @@ impl LogReader<'_> {
             .map_err(io::Error::other)?
             .into_iter()
             .rev();
-        let open = audit_parts::join(&dir)?.into_iter().rev();
+        let open = audit::join_parts(&dir)?.into_iter().rev();
         let open = open.map(|(_, bytes)| Ok(bytes));
         let mut is_complete = true;
         for file in open.chain(whole.map(|file| fs::read(dir.join(file.name)))) {

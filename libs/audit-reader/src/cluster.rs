@@ -1,27 +1,25 @@
 //! Audit logs of running nodes: each serves its own.
 
+use std::path::Path;
 use std::time::Duration;
 
 use kms_client::Client;
 use kms_client::model::AuditFile;
-use kms_server::audit::AnchorsDocument;
+use kms_server_audit::AnchorsDocument;
 
-use super::LogVisitor;
-use crate::arguments::GlobalOptions;
-use crate::client::client;
-use crate::error::{Failure, Reason};
-use crate::node_names::NodeNames;
+use crate::error::{Error, broken};
+use crate::visitor::LogVisitor;
 
-/// Reads every member's log, or that of `--node` alone.
+/// Reads the logs of `nodes`.
 pub(super) async fn read(
-    global: &GlobalOptions,
+    identity_dir: &Path,
+    nodes: &[u64],
     sink: &mut impl LogVisitor,
-) -> Result<(), Failure> {
-    let nodes = members(global).await?;
+) -> Result<(), Error> {
     let mut readable = Vec::new();
     let mut documents = Vec::new();
-    for node in nodes {
-        match document(global, node, &nodes_to_wait_for(&readable)).await {
+    for &node in nodes {
+        match document(identity_dir, node, &nodes_to_wait_for(&readable)).await {
             Ok((client, json)) => {
                 readable.push((node, client));
                 documents.push(json);
@@ -41,20 +39,12 @@ pub(super) async fn read(
     Ok(())
 }
 
-/// The ids of the members, or the one that `--node` names.
-pub(crate) async fn members(global: &GlobalOptions) -> Result<Vec<u64>, Failure> {
-    if let Some(number) = global.node {
-        return Ok(vec![NodeNames::load(&global.data_dir)?.id_of(number)?]);
-    }
-    let status = client(global)?.cluster_status().await?;
-    Ok(status.nodes.iter().map(|node| node.id.0).collect())
-}
-
 /// A client that calls this node and no other.
-pub(crate) fn bound_to(global: &GlobalOptions, node: u64) -> Result<Client, Failure> {
-    // Fails as every other command does.
-    drop(client(global)?);
-    let builder = Client::builder().dir(&global.data_dir).only_node(node);
+///
+/// # Errors
+/// The directory has no usable identity.
+pub fn node_client(identity_dir: &Path, node: u64) -> Result<Client, Error> {
+    let builder = Client::builder().dir(identity_dir).only_node(node);
     Ok(builder.deadline(TIMEOUT).open()?)
 }
 
@@ -65,20 +55,15 @@ fn nodes_to_wait_for(readable: &[(u64, Client)]) -> Vec<u64> {
 /// A node's document, once it knows of its own log and of those: a log that has just begun is
 /// anchored within a second.
 async fn document(
-    global: &GlobalOptions,
+    identity_dir: &Path,
     node: u64,
     others: &[u64],
-) -> Result<(Client, Vec<u8>), Failure> {
-    let client = bound_to(global, node)?;
+) -> Result<(Client, Vec<u8>), Error> {
+    let client = node_client(identity_dir, node)?;
     let begun = sys::clock::monotonic();
     loop {
         let json = client.audit_anchors().await?;
-        let known = AnchorsDocument::parse(&json).map_err(|error| {
-            Failure::new(
-                Reason::VERSION_NEWER,
-                format!("node-{node}: {error}; use its version"),
-            )
-        })?;
+        let known = AnchorsDocument::parse(&json).map_err(|error| Error::Newer { node, error })?;
         let knows = |node: &u64| known.logs.iter().any(|log| log.node == *node);
         if knows(&node) && others.iter().all(knows) || begun.elapsed() > TIMEOUT {
             return Ok((client, json));
@@ -91,7 +76,7 @@ async fn read_file(
     client: &Client,
     file: &AuditFile,
     sink: &mut impl LogVisitor,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     sink.file(&file.name, file.bytes)?;
     let mut offset = 0;
     while offset < file.bytes {
@@ -101,7 +86,7 @@ async fn read_file(
         data.truncate(left);
         if data.is_empty() {
             let sentence = format!("{} became shorter while it was read", file.name);
-            return Err(super::broken(sentence));
+            return Err(broken(sentence));
         }
         sink.data(&data)?;
         offset += data.len() as u64;

@@ -9,17 +9,17 @@ use std::path::Path;
 use common::time::rfc3339_or_unknown;
 use serde::{Deserialize, Serialize};
 
-use super::{LogVisitor, broken, io_failure};
-use crate::error::{Failure, Reason};
+use crate::error::{Error, broken, io_error, unreadable};
+use crate::visitor::LogVisitor;
 
 /// Writes what it is handed.
-pub(crate) struct Exporter<W> {
+pub struct Exporter<W> {
     out: W,
     node: u64,
     /// Bytes of the section that have not come yet.
     left: u64,
     /// The first node whose log could not be read.
-    missing: Option<(u64, Failure)>,
+    missing: Option<(u64, Error)>,
 }
 
 /// What a line says. Unknown fields are left alone, unknown kinds are not.
@@ -49,7 +49,7 @@ enum Section {
 }
 
 impl<W: Write> Exporter<W> {
-    pub(crate) fn begin(out: W) -> Result<Self, Failure> {
+    pub fn begin(out: W) -> Result<Self, Error> {
         let mut exporter = Self {
             out,
             node: 0,
@@ -64,38 +64,36 @@ impl<W: Write> Exporter<W> {
     }
 
     /// What was written to, and the node that is missing, if any.
-    pub(crate) fn finish(self) -> (W, Option<(u64, Failure)>) {
+    pub fn finish(self) -> (W, Option<(u64, Error)>) {
         (self.out, self.missing)
     }
 
-    fn section(&mut self, section: &Section) -> Result<(), Failure> {
-        let mut line = serde_json::to_vec(section).map_err(|error| {
-            Failure::new(Reason::INTERNAL, format!("cannot write JSON: {error}"))
-        })?;
+    fn section(&mut self, section: &Section) -> Result<(), Error> {
+        let mut line = serde_json::to_vec(section).map_err(Error::Json)?;
         line.push(b'\n');
         self.write(&line)
     }
 
-    fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
+    fn write(&mut self, bytes: &[u8]) -> Result<(), Error> {
         let written = self.out.write_all(bytes);
-        written.map_err(|error| Failure::io("cannot write the export", &error))
+        written.map_err(|error| io_error("cannot write the export", error))
     }
 }
 
 impl<W: Write> LogVisitor for Exporter<W> {
-    fn document(&mut self, json: &[u8]) -> Result<(), Failure> {
+    fn document(&mut self, json: &[u8]) -> Result<(), Error> {
         let bytes = json.len() as u64;
         self.section(&Section::Anchors { bytes })?;
         self.left = bytes;
         self.data(json)
     }
 
-    fn node(&mut self, node: u64) -> Result<(), Failure> {
+    fn node(&mut self, node: u64) -> Result<(), Error> {
         self.node = node;
         self.section(&Section::Node { node })
     }
 
-    fn file(&mut self, name: &str, bytes: u64) -> Result<(), Failure> {
+    fn file(&mut self, name: &str, bytes: u64) -> Result<(), Error> {
         let (node, name) = (self.node, name.to_owned());
         self.section(&Section::File { node, name, bytes })?;
         self.left = bytes;
@@ -105,7 +103,7 @@ impl<W: Write> LogVisitor for Exporter<W> {
         }
     }
 
-    fn data(&mut self, data: &[u8]) -> Result<(), Failure> {
+    fn data(&mut self, data: &[u8]) -> Result<(), Error> {
         self.write(data)?;
         self.left -= data.len() as u64;
         match self.left {
@@ -114,21 +112,21 @@ impl<W: Write> LogVisitor for Exporter<W> {
         }
     }
 
-    fn missing(&mut self, node: u64, why: Failure) -> Result<(), Failure> {
-        let message = why.to_string();
+    fn missing(&mut self, node: u64, why: Error) -> Result<(), Error> {
+        let message = why.line();
         self.missing.get_or_insert((node, why));
         self.section(&Section::Missing { node, why: message })
     }
 
-    fn end(&mut self) -> Result<(), Failure> {
+    fn end(&mut self) -> Result<(), Error> {
         self.section(&Section::End)?;
         let flushed = self.out.flush();
-        flushed.map_err(|error| Failure::io("cannot write the export", &error))
+        flushed.map_err(|error| io_error("cannot write the export", error))
     }
 }
 
-pub(super) fn read(path: &Path, sink: &mut impl LogVisitor) -> Result<(), Failure> {
-    let failed = io_failure("read", path);
+pub(super) fn read(path: &Path, sink: &mut impl LogVisitor) -> Result<(), Error> {
+    let failed = unreadable(path);
     let mut input = BufReader::new(File::open(path).map_err(&failed)?);
     let foreign = |what: &str| broken(format!("{}: {what}", path.display()));
     let mut begun = false;
@@ -165,8 +163,7 @@ pub(super) fn read(path: &Path, sink: &mut impl LogVisitor) -> Result<(), Failur
                 expect_newline(&mut input).map_err(&failed)?;
             }
             Section::Missing { node, why } => {
-                let why = Failure::new(Reason::UNAVAILABLE, format!("not in the export ({why})"));
-                sink.missing(node, why)?;
+                sink.missing(node, Error::NotExported { why })?;
             }
             Section::End => return Ok(()),
         }
@@ -176,14 +173,14 @@ pub(super) fn read(path: &Path, sink: &mut impl LogVisitor) -> Result<(), Failur
 fn copy(
     input: &mut impl BufRead,
     bytes: u64,
-    foreign: &impl Fn(&str) -> Failure,
+    foreign: &impl Fn(&str) -> Error,
     sink: &mut impl LogVisitor,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let mut left = bytes;
     while left > 0 {
         let buffer = input
             .fill_buf()
-            .map_err(|error| Failure::io("cannot read the export", &error))?;
+            .map_err(|error| io_error("cannot read the export", error))?;
         let take = buffer
             .len()
             .min(usize::try_from(left).unwrap_or(usize::MAX));

@@ -6,46 +6,57 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
+use common::reason::Reason;
 use common::time::parse_rfc3339;
 use kms_client::Client;
-use kms_server::audit::AnchorsDocument;
+use kms_server_audit::AnchorsDocument;
 use memchr::memmem::Finder;
 use serde::Deserialize;
 
-use super::{LogSource, bound_to, broken, folders, io_failure, members};
-use crate::arguments::GlobalOptions;
-use crate::error::{Failure, Reason};
+use crate::cluster::node_client;
+use crate::error::{Error, broken, unreadable};
+use crate::folders;
+use crate::source::LogSource;
 
 /// Which logs were searched, by node id.
 #[derive(Default)]
-pub(crate) struct Searched {
-    pub(crate) read: Vec<u64>,
+pub struct Searched {
+    pub read: Vec<u64>,
     /// Those that could not be read to their end.
-    pub(crate) missing: Vec<(u64, Failure)>,
+    pub missing: Vec<(u64, Error)>,
     /// Nodes that were removed from the cluster, and had written in the period.
-    pub(crate) removed: Vec<u64>,
+    pub removed: Vec<u64>,
 }
 
 /// Passes each line with `needle` to `found`, with its node; also some from near the period.
-pub(crate) async fn search(
-    global: &GlobalOptions,
+pub async fn search(
     source: &LogSource,
     period: &Range<u64>,
     needle: &str,
     mut found: impl FnMut(u64, &[u8]),
-) -> Result<Searched, Failure> {
+) -> Result<Searched, Error> {
     let mut logs = Vec::new();
-    if let LogSource::Folders(folders, _lock) = source {
-        logs.extend(folders.iter().map(|(node, dir)| {
-            if folders::is_copy(dir) {
-                (*node, Log::Folder(dir.clone()))
-            } else {
-                (*node, Log::Folder(dir.join("audit")))
+    match source {
+        LogSource::Folders(folders, _lock) => {
+            for (node, dir) in folders {
+                let audit = if folders::is_copy(dir) {
+                    dir.clone()
+                } else {
+                    dir.join("audit")
+                };
+                logs.push((*node, Log::Folder(audit)));
             }
-        }));
-    } else {
-        for node in members(global).await? {
-            logs.push((node, Log::Node(Box::new(bound_to(global, node)?))));
+        }
+        LogSource::Cluster {
+            identity_dir,
+            nodes,
+        } => {
+            for &node in nodes {
+                logs.push((node, Log::Node(Box::new(node_client(identity_dir, node)?))));
+            }
+        }
+        LogSource::Export(_) => {
+            return Err(kms_client::Error::invalid("an export cannot be searched").into());
         }
     }
     let (mut searched, needle) = (Searched::default(), Finder::new(needle));
@@ -55,7 +66,9 @@ pub(crate) async fn search(
             .await
         {
             Ok(()) => searched.read.push(*node),
-            Err(failure) if *failure.reason() == Reason::DENIED => return Err(failure),
+            Err(Error::Kms(denied)) if denied.reason() == Reason::Denied => {
+                return Err(denied.into());
+            }
             Err(failure) => searched.missing.push((*node, failure)),
         }
     }
@@ -84,7 +97,7 @@ impl Log {
         period: &Range<u64>,
         needle: &Finder<'_>,
         found: &mut impl FnMut(&[u8]),
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         for (name, bytes) in self.files_of(period).await? {
             let (mut offset, mut text) = (0, Vec::new());
             while offset < bytes {
@@ -106,7 +119,7 @@ impl Log {
 
     /// The files that may have records of the period, with their lengths, oldest first. A file
     /// reaches from the last record of the one before it to its own last record.
-    async fn files_of(&self, period: &Range<u64>) -> Result<Vec<(String, u64)>, Failure> {
+    async fn files_of(&self, period: &Range<u64>) -> Result<Vec<(String, u64)>, Error> {
         let mut files = self.files().await?;
         if *period == (0..u64::MAX) {
             return Ok(files);
@@ -136,35 +149,34 @@ impl Log {
         Ok(selected)
     }
 
-    async fn last_time(&self, name: &str, bytes: u64) -> Result<Option<u64>, Failure> {
+    async fn last_time(&self, name: &str, bytes: u64) -> Result<Option<u64>, Error> {
         let tail = self.read(name, bytes.saturating_sub(TAIL_BYTES)).await?;
         let time = |line| parse_rfc3339(&serde_json::from_slice::<Timed>(line).ok()?.time);
         Ok(tail.rsplit(|byte| *byte == b'\n').find_map(time))
     }
 
-    async fn files(&self) -> Result<Vec<(String, u64)>, Failure> {
+    async fn files(&self) -> Result<Vec<(String, u64)>, Error> {
         match self {
             Self::Node(client) => {
                 let files = client.audit_files().await?.into_iter();
                 Ok(files.map(|file| (file.name, file.bytes)).collect())
             }
             Self::Folder(dir) => {
-                std::fs::metadata(dir).map_err(io_failure("read", dir))?;
-                let files = kms_server::audit::list(dir)
-                    .map_err(|error| Failure::new(Reason::STORAGE, sys::terminal::chain(&error)))?;
+                std::fs::metadata(dir).map_err(unreadable(dir))?;
+                let files = kms_server_audit::list(dir)?;
                 Ok(files.into_iter().map(|it| (it.name, it.bytes)).collect())
             }
         }
     }
 
     /// A part of a file; empty at its end.
-    async fn read(&self, name: &str, offset: u64) -> Result<Vec<u8>, Failure> {
+    async fn read(&self, name: &str, offset: u64) -> Result<Vec<u8>, Error> {
         match self {
             Self::Node(client) => Ok(client.read_audit_file(name, offset).await?),
             Self::Folder(dir) => {
                 let (path, mut data) = (dir.join(name), vec![0; READ_BYTES]);
                 let read = File::open(&path).and_then(|file| file.read_at(&mut data, offset));
-                data.truncate(read.map_err(io_failure("read", &path))?);
+                data.truncate(read.map_err(unreadable(&path))?);
                 Ok(data)
             }
         }
@@ -202,31 +214,29 @@ const LINE_BYTES_MAX: usize = 64 << 20;
 
 #[cfg(test)]
 mod tests {
-    use common::time::rfc3339_or_unknown;
-
     use super::*;
 
     /// Which of the files that end at these hours are read for an hour's first minute.
-    fn files_read(ends: &[u64], hour: u64) -> Vec<usize> {
+    async fn files_read(ends: &[u64], hour: u64) -> Vec<usize> {
         let dir = tempfile::tempdir().unwrap();
         let name = |at: usize| format!("audit-{:016x}.jsonl", at + 1);
         for (at, end) in ends.iter().enumerate() {
-            let time = rfc3339_or_unknown(end * 3_600_000);
+            let time = common::time::rfc3339(end * 3_600_000).unwrap();
             let text = format!("{}\n{{\"time\":\"{time}\"}}\n", "x".repeat(9_000));
             std::fs::write(dir.path().join(name(at)), text).unwrap();
         }
         let period = hour * 3_600_000..hour * 3_600_000 + 60_000;
         let log = Log::Folder(dir.path().to_owned());
-        let read = crate::runtime::block_on(log.files_of(&period)).unwrap();
+        let read = log.files_of(&period).await.unwrap();
         let is_read = |at: &usize| read.iter().any(|(file, _)| *file == name(*at));
         (0..ends.len()).filter(is_read).collect()
     }
 
-    #[test]
-    fn files_outside_the_period_are_skipped_also_around_a_wrong_clock() {
-        assert_eq!(files_read(&[10, 20, 30, 40], 25), [2]);
-        assert_eq!(files_read(&[10, 20, 30, 40], 20), [1, 2]);
-        assert_eq!(files_read(&[10, 20, 30, 40], 99), [3]);
-        assert_eq!(files_read(&[10, 20, 1, 2, 3, 40, 50], 15), [1, 2, 5]);
+    #[tokio::test]
+    async fn files_outside_the_period_are_skipped_also_around_a_wrong_clock() {
+        assert_eq!(files_read(&[10, 20, 30, 40], 25).await, [2]);
+        assert_eq!(files_read(&[10, 20, 30, 40], 20).await, [1, 2]);
+        assert_eq!(files_read(&[10, 20, 30, 40], 99).await, [3]);
+        assert_eq!(files_read(&[10, 20, 1, 2, 3, 40, 50], 15).await, [1, 2, 5]);
     }
 }

@@ -4,24 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use common::status::Status;
 use envelope::id::ClusterId;
-use kms_server::audit::{
+use kms_server_audit::{
     AnchorsDocument, Expired, InvalidDocument, LogName, LogReport, LogVerifier, PublicKey,
     authority_sha256,
 };
 
-use super::{LogVisitor, broken};
-use crate::error::Failure;
+use crate::error::{Error, broken};
+use crate::visitor::LogVisitor;
 
 /// What is trusted before the evidence is looked at.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Trust {
+pub struct Trust {
     /// SHA-256 of the authority's public keys; if empty, those of the first document are trusted.
-    pub(crate) ca_sha256: Vec<[u8; 32]>,
+    pub ca_sha256: Vec<[u8; 32]>,
 }
 
 /// Which logs must be there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Scope {
+pub enum Scope {
     /// Every one that was ever anchored, but for those of removed nodes.
     All,
     /// That of this node, whoever else is missing.
@@ -30,25 +30,25 @@ pub(crate) enum Scope {
 }
 
 #[derive(Default)]
-pub(crate) struct VerifyResult {
-    pub(crate) cluster_id: String,
+pub struct VerifyResult {
+    pub cluster_id: String,
     /// SHA-256 of the public keys of the authority that everything was checked against.
-    pub(crate) ca_sha256: Vec<String>,
-    pub(crate) logs: Vec<LogReport>,
+    pub ca_sha256: Vec<String>,
+    pub logs: Vec<LogReport>,
     /// What is wrong with the anchors documents.
-    pub(crate) problems: Vec<String>,
+    pub problems: Vec<String>,
     /// Logs that could not be read.
-    pub(crate) missing: Vec<(u64, Failure)>,
+    pub missing: Vec<(u64, Error)>,
     /// Nodes that were removed from the cluster, and whose logs are not in the evidence.
-    pub(crate) removed: Vec<u64>,
+    pub removed: Vec<u64>,
     /// Other nodes that were anchored once, and whose logs are not in the evidence.
-    pub(crate) absent: Vec<u64>,
+    pub absent: Vec<u64>,
     /// Copies that say that their beginning has expired.
-    pub(crate) expired: BTreeMap<u64, Expired>,
+    pub expired: BTreeMap<u64, Expired>,
 }
 
 /// Checks as it is handed the evidence.
-pub(crate) struct Checker {
+pub struct Checker {
     trust: Trust,
     scope: Scope,
     documents: Vec<AnchorsDocument>,
@@ -69,7 +69,7 @@ struct VerifyContext {
 }
 
 impl Checker {
-    pub(crate) fn new(trust: Trust, scope: Scope) -> Self {
+    pub fn new(trust: Trust, scope: Scope) -> Self {
         Self {
             trust,
             scope,
@@ -82,12 +82,12 @@ impl Checker {
         }
     }
 
-    pub(crate) fn finish(self) -> VerifyResult {
+    pub fn finish(self) -> VerifyResult {
         self.verdict
     }
 
     /// Settles the cluster and its authority, from the documents and what is trusted.
-    fn ground(&mut self) -> Result<(), Failure> {
+    fn ground(&mut self) -> Result<(), Error> {
         if self.ground.is_some() {
             return Ok(());
         }
@@ -171,12 +171,12 @@ impl Checker {
 }
 
 /// Whether a log is sound.
-pub(crate) fn status_of(log: &LogReport) -> Status {
+pub fn status_of(log: &LogReport) -> Status {
     let fault = (log.findings_count > 0).then(|| "it has findings".to_owned());
     Status::checked(log.lines, fault, NO_RECORD)
 }
 
-fn cut_out() -> Failure {
+fn cut_out() -> Error {
     broken(
         "its log is not in this export, and the anchors do not say that it was removed from the \
          cluster: the export was made of one node only, which --node checks, or somebody took the \
@@ -185,7 +185,7 @@ fn cut_out() -> Failure {
 }
 
 impl LogVisitor for Checker {
-    fn document(&mut self, json: &[u8]) -> Result<(), Failure> {
+    fn document(&mut self, json: &[u8]) -> Result<(), Error> {
         match AnchorsDocument::parse(json) {
             Ok(document) => self.documents.push(document),
             Err(error) => self.verdict.problems.push(error.to_string()),
@@ -193,7 +193,7 @@ impl LogVisitor for Checker {
         Ok(())
     }
 
-    fn node(&mut self, node: u64) -> Result<(), Failure> {
+    fn node(&mut self, node: u64) -> Result<(), Error> {
         self.close_log();
         self.ground()?;
         let Some(ground) = self.ground.take() else {
@@ -225,7 +225,7 @@ impl LogVisitor for Checker {
         }
     }
 
-    fn file(&mut self, name: &str, _bytes: u64) -> Result<(), Failure> {
+    fn file(&mut self, name: &str, _bytes: u64) -> Result<(), Error> {
         self.close_file();
         if let Some(log) = &mut self.log {
             log.begin_file(name);
@@ -234,19 +234,19 @@ impl LogVisitor for Checker {
         Ok(())
     }
 
-    fn data(&mut self, data: &[u8]) -> Result<(), Failure> {
+    fn data(&mut self, data: &[u8]) -> Result<(), Error> {
         if let Some(log) = &mut self.log {
             log.feed(data);
         }
         Ok(())
     }
 
-    fn missing(&mut self, node: u64, why: Failure) -> Result<(), Failure> {
+    fn missing(&mut self, node: u64, why: Error) -> Result<(), Error> {
         self.verdict.missing.push((node, why));
         Ok(())
     }
 
-    fn end(&mut self) -> Result<(), Failure> {
+    fn end(&mut self) -> Result<(), Error> {
         self.close_log();
         let read = self.verdict.logs.iter().map(|log| log.node);
         let missing = self.verdict.missing.iter().map(|(node, _)| *node);
@@ -279,7 +279,7 @@ impl LogVisitor for Checker {
 }
 
 /// Why an empty log is not sound.
-pub(crate) const NO_RECORD: &str = "its log has no record; check the folder, or find a copy";
+pub const NO_RECORD: &str = "its log has no record; check the folder, or find a copy";
 
 #[cfg(test)]
 mod tests {

@@ -34,6 +34,7 @@ mod key;
 mod limits;
 mod line;
 mod log;
+mod parts;
 mod reader;
 mod record;
 #[cfg(test)]
@@ -50,7 +51,8 @@ pub use expiry::LineStamp;
 pub use files::first_sequence;
 pub use key::{LogName, PublicKey};
 pub use limits::READ_BYTES_MAX;
+pub use parts::{Part, is_whole_file, join_parts};
 pub use reader::{AuditFile, list};
 pub use record::{AuditRecord, ContextDigest, Outcome, TextPart};
-pub use verify::{Finding, LogReport, LogVerifier, Problem};
+pub use verify::{Defect, LogReport, LogVerifier, Problem};
 pub use writer::{Audit, AuditConfig, DurableRecord};

@@ -41,12 +41,12 @@ pub struct LogReport {
     pub torn_bytes: u64,
     pub findings_count: u64,
     /// The first findings.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<Defect>,
 }
 
 /// A position where a log is not as it should be.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct Defect {
     /// The file; empty where there is none.
     pub file: String,
     /// Counts from 1; 0 for the file as a whole.
@@ -98,7 +98,7 @@ pub enum Problem {
     Fork(u64),
 }
 
-impl fmt::Display for Finding {
+impl fmt::Display for Defect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.file.is_empty() {
             write!(f, "{} ", self.file)?;
@@ -385,7 +385,7 @@ impl LogVerifier {
     fn found(&mut self, sequence: u64, problem: Problem) {
         self.report.findings_count += 1;
         if self.report.findings.len() < FINDINGS_MAX {
-            self.report.findings.push(Finding {
+            self.report.findings.push(Defect {
                 file: self.file.clone(),
                 line: self.line,
                 sequence,

@@ -7,8 +7,8 @@ use super::*;
 use crate::audit::{
     AnchorView, Audit, AuditConfig, AuditRecord, LogAnchors, LogName, LogVerifier, Problem,
 };
-use crate::backup::audit_parts;
 use crate::backup::audit_removals::STEPS_PER_ROUND_MAX;
+use crate::backup::download_audit_logs;
 use crate::backup::target::TargetSettings;
 
 struct Node {
@@ -192,7 +192,7 @@ async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts(
         let name = node.audit.open_file().name;
         let bytes = fs::read(node.dir.path().join("audit").join(&name)).unwrap();
         assert_eq!(
-            audit_parts::join(&root.join("audit/node-1")).unwrap(),
+            audit::join_parts(&root.join("audit/node-1")).unwrap(),
             [(name, bytes)]
         );
     };
@@ -222,7 +222,7 @@ async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts(
     assert_whole(dir.path());
     for (since_ms, whole_files) in [(0, 1), (u64::MAX, 0)] {
         let (from, out) = (TargetSettings::Folder(dir.path().to_owned()), folder().0);
-        audit_parts::download(&from, out.path(), since_ms).unwrap();
+        download_audit_logs(&from, out.path(), since_ms).unwrap();
         assert_whole(out.path());
         assert_eq!(
             audit::list(&out.path().join("audit/node-1")).unwrap().len(),

@@ -5,45 +5,42 @@ use std::io::BufWriter;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use audit_reader::{Exporter, LogSource};
+
 use super::ExportArguments;
 use crate::arguments::GlobalOptions;
-use crate::audit_logs::LogSource;
-use crate::audit_logs::export::Exporter;
+use crate::audit_logs::log_source;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::Stdout;
 
 /// Writes the export; exit code 0 means that every node's log is in it.
 pub(crate) async fn run(global: &GlobalOptions, arguments: ExportArguments) -> Result<(), Failure> {
-    let source = match arguments.files.as_slice() {
-        [] => LogSource::of(global)?,
-        folders => LogSource::folders(folders)?,
-    };
+    let source = log_source(global, &arguments.files).await?;
     let missing = if arguments.out == Path::new("-") {
         let mut exporter = Exporter::begin(Stdout::lock())?;
-        source.read(global, &mut exporter).await?;
+        source.read(&mut exporter).await?;
         let (out, missing) = exporter.finish();
         out.finish()?;
         missing
     } else {
-        to_file(global, &source, &arguments.out).await?
+        to_file(&source, &arguments.out).await?
     };
     match missing {
         None => Ok(()),
         Some((node, why)) => {
             let number = NodeNames::load(&global.data_dir)?.number_of(node);
             let number = number.unwrap_or(node);
-            Err(why.of(format!("the export omits the log of node-{number}")))
+            Err(Failure::from(why).of(format!("the export omits the log of node-{number}")))
         }
     }
 }
 
 /// Writes beside `path` first: a file of that name is always whole.
 async fn to_file(
-    global: &GlobalOptions,
     source: &LogSource,
     path: &Path,
-) -> Result<Option<(u64, Failure)>, Failure> {
+) -> Result<Option<(u64, audit_reader::Error)>, Failure> {
     let partial = path.with_added_extension("partial");
     let failed = |error| Failure::io(format!("cannot write {}", path.display()), &error);
     let mut options = OpenOptions::new();
@@ -51,7 +48,7 @@ async fn to_file(
     options.write(true).create(true).truncate(true).mode(0o600);
     let file = options.open(&partial).map_err(failed)?;
     let mut exporter = Exporter::begin(BufWriter::new(file))?;
-    source.read(global, &mut exporter).await?;
+    source.read(&mut exporter).await?;
     let (out, missing) = exporter.finish();
     let file = out
         .into_inner()

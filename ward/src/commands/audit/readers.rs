@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use audit_reader::search;
 use clap::Args;
 use common::archive_read::ArchiveRead;
 use common::text::counted;
@@ -12,8 +13,7 @@ use serde::{Deserialize, Serialize};
 use sys::terminal::visible_value;
 
 use crate::arguments::GlobalOptions;
-use crate::audit_logs::LogSource;
-use crate::audit_logs::search::search;
+use crate::audit_logs::log_source;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
@@ -52,16 +52,13 @@ pub(super) async fn run(
     if let Some(last) = arguments.last {
         period.from_ms = Some(now_ms.saturating_sub(last.as_secs() * 1_000));
     }
-    let source = match arguments.files.as_slice() {
-        [] => LogSource::of(global)?,
-        folders => LogSource::folders(folders)?,
-    };
+    let source = log_source(global, &arguments.files).await?;
     let names = NodeNames::load(&global.data_dir)?;
     let name = |node: u64| format!("node-{}", names.number_of(node).unwrap_or(node));
     let resource = format!("device/{}", arguments.device);
     let (range, needle) = (period.range(), format!("\"resource\":\"{resource}\""));
     let (mut readings, mut is_known, mut unreadable) = (Vec::new(), false, 0);
-    let searched = search(global, &source, &range, &needle, |node, line| {
+    let searched = search(&source, &range, &needle, |node, line| {
         is_known = true;
         match serde_json::from_slice::<Call>(line) {
             Ok(call) if call.resource == resource => {
@@ -85,7 +82,9 @@ pub(super) async fn run(
     };
     print(global.format(), &view)?;
     if let Some((node, why)) = searched.missing.into_iter().next() {
-        return Err(why.of(format!("readings that {} recorded are missing", name(node))));
+        return Err(
+            Failure::from(why).of(format!("readings that {} recorded are missing", name(node)))
+        );
     }
     if unreadable > 0 {
         let records = counted(unreadable, "record");

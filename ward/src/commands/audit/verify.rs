@@ -1,14 +1,16 @@
 //! `ward audit verify`: checks every node's log and prints where one was changed.
 
+use audit_reader::{
+    Checker, LogSource, LogVisitor, NO_RECORD, Scope, Trust, VerifyResult, status_of,
+};
 use common::status::Status;
-use kms_server::audit::{Finding, LogReport, authority_sha256};
+use kms_server::audit::{Defect, LogReport, authority_sha256};
 use net::identity::IdentityDir;
 use serde::Serialize;
 
 use super::VerifyArguments;
 use crate::arguments::GlobalOptions;
-use crate::audit_logs::verify::{Checker, NO_RECORD, Scope, Trust, VerifyResult, status_of};
-use crate::audit_logs::{LogSource, LogVisitor};
+use crate::audit_logs::log_source;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
@@ -18,14 +20,13 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> R
     let trust = trust(global, &arguments);
     let source = match arguments.export {
         Some(path) => LogSource::Export(path),
-        None if arguments.files.is_empty() => LogSource::of(global)?,
-        None => LogSource::folders(&arguments.files)?,
+        None => log_source(global, &arguments.files).await?,
     };
     let names = NodeNames::load(&global.data_dir)?;
     let scope = match (&source, global.node) {
         (LogSource::Export(_), None) => Scope::All,
         (LogSource::Export(_), Some(node)) => Scope::Node(names.id_of(node)?),
-        (LogSource::Cluster | LogSource::Folders(..), _) => Scope::Named,
+        (LogSource::Cluster { .. } | LogSource::Folders(..), _) => Scope::Named,
     };
     let has_authority = !trust.ca_sha256.is_empty();
     let mut checker = Checker::new(trust, scope);
@@ -37,7 +38,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> R
         })?;
         checker.document(&json)?;
     }
-    source.read(global, &mut checker).await?;
+    source.read(&mut checker).await?;
     let verdict = checker.finish();
     let mut view = VerdictView::new(&verdict, &names);
     let records = verdict.logs.iter().map(|log| log.lines).sum();
@@ -79,7 +80,7 @@ fn trust(global: &GlobalOptions, arguments: &VerifyArguments) -> Trust {
 /// The first finding, and how many more there are.
 fn failure(verdict: VerifyResult, view: &VerdictView, names: &NodeNames) -> Option<Failure> {
     let mut messages = view.nodes.iter().flat_map(|node| {
-        let describe = move |it: &FindingView| format!("{}: {}", node.node, it.text);
+        let describe = move |it: &DefectView| format!("{}: {}", node.node, it.text);
         node.findings.iter().map(describe)
     });
     let first = verdict
@@ -97,7 +98,7 @@ fn failure(verdict: VerifyResult, view: &VerdictView, names: &NodeNames) -> Opti
         return Some(Failure::new(Reason::AUDIT_BROKEN, sentence));
     }
     let (node, why) = verdict.missing.into_iter().next()?;
-    Some(why.of(format!("{} was not checked", label(node, names))))
+    Some(Failure::from(why).of(format!("{} was not checked", label(node, names))))
 }
 
 fn label(node: u64, names: &NodeNames) -> String {
@@ -140,11 +141,11 @@ struct LogView {
     #[serde(skip_serializing_if = "Option::is_none")]
     expired_before: Option<u64>,
     findings_count: u64,
-    findings: Vec<FindingView>,
+    findings: Vec<DefectView>,
 }
 
 #[derive(Serialize)]
-struct FindingView {
+struct DefectView {
     file: String,
     line: u64,
     sequence: u64,
@@ -167,9 +168,9 @@ impl VerdictView {
             ..LogView::new(log, label(log.node, names))
         };
         let nodes: Vec<_> = verdict.logs.iter().map(log).collect();
-        let missing = |(node, why): &(u64, Failure)| MissingView {
+        let missing = |(node, why): &(u64, audit_reader::Error)| MissingView {
             node: label(*node, names),
-            why: why.to_string(),
+            why: why.line(),
         };
         Self {
             intact: false,
@@ -203,13 +204,13 @@ impl LogView {
             torn_bytes: log.torn_bytes,
             expired_before: None,
             findings_count: log.findings_count,
-            findings: log.findings.iter().map(FindingView::from).collect(),
+            findings: log.findings.iter().map(DefectView::from).collect(),
         }
     }
 }
 
-impl From<&Finding> for FindingView {
-    fn from(finding: &Finding) -> Self {
+impl From<&Defect> for DefectView {
+    fn from(finding: &Defect) -> Self {
         Self {
             file: finding.file.clone(),
             line: finding.line,

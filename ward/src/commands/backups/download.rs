@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use common::text::counted;
-use kms_server::backup::{Backup, TargetSettings, audit_parts};
+use kms_server::backup::{Backup, TargetSettings, download_audit_logs};
 use kms_server::{Config, NodeError};
 use serde::Serialize;
 
@@ -47,7 +47,7 @@ pub(crate) fn run(global: &GlobalOptions, arguments: DownloadArguments) -> Resul
     }
     // A restore must not fail for want of them.
     if let Ok(newest) = newest
-        && let Err(error) = audit_parts::download(&schedule.target, &out, newest.last().created_ms)
+        && let Err(error) = download_audit_logs(&schedule.target, &out, newest.last().created_ms)
     {
         print_note(format_args!(
             "warning: the audit logs are not copied, so a restore cannot name all that it undoes: {}",

@@ -63,7 +63,7 @@ fn check(dir: &Path, anchors: &[ChainHead]) -> LogReport {
 /// Checks chain and signatures alone.
 fn verify(dir: &Path) -> LogReport {
     let mut report = check(dir, &[]);
-    let unanchored = |finding: &Finding| finding.problem == Problem::NotAnchored;
+    let unanchored = |finding: &Defect| finding.problem == Problem::NotAnchored;
     report.findings.retain(|finding| !unanchored(finding));
     report
 }

@@ -1,0 +1,81 @@
+//! The parts in which a backup target has the open file of an audit log. A store cannot append, so
+//! each round writes only the new lines.
+
+use std::path::Path;
+use std::{fmt, fs, io};
+
+use crate::files::first_sequence;
+
+/// Whole lines of a file, named `audit-SEQUENCE.START-END.jsonl` by their byte offsets.
+#[derive(Debug)]
+pub struct Part {
+    /// The name of the file that it belongs to.
+    pub file: String,
+    pub start: u64,
+    pub end: u64,
+}
+
+impl Part {
+    /// The parts among these names.
+    pub fn among(names: &[String]) -> impl Iterator<Item = Self> {
+        names.iter().filter_map(|name| Self::parse(name))
+    }
+
+    /// The part of this name, if it is one.
+    pub fn parse(name: &str) -> Option<Self> {
+        let (stem, range) = name.strip_suffix(EXTENSION)?.split_once('.')?;
+        let (start, end) = range.split_once('-')?;
+        let file = format!("{stem}{EXTENSION}");
+        first_sequence(Path::new(&file))?;
+        let part = Self {
+            file,
+            start: start.parse().ok()?,
+            end: end.parse().ok()?,
+        };
+        (part.to_string() == name).then_some(part)
+    }
+}
+
+impl fmt::Display for Part {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let stem = self.file.trim_end_matches(EXTENSION);
+        write!(f, "{stem}.{:010}-{:010}{EXTENSION}", self.start, self.end)
+    }
+}
+
+/// The files after the last whole one in a folder, each with its name and its joined parts.
+///
+/// # Errors
+/// The folder or a part cannot be read.
+pub fn join_parts(dir: &Path) -> io::Result<Vec<(String, Vec<u8>)>> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        if !entry.file_type()?.is_dir() {
+            names.extend(entry.file_name().into_string().ok());
+        }
+    }
+    names.sort();
+    let last_whole = names.iter().rfind(|name| is_whole_file(name));
+    let mut files: Vec<(String, Vec<u8>)> = Vec::new();
+    for part in Part::among(&names).filter(|part| Some(&part.file) > last_whole) {
+        let bytes = fs::read(dir.join(part.to_string()))?;
+        match files.last_mut().filter(|(name, _)| *name == part.file) {
+            Some((_, joined)) => {
+                // Parts overlap after an upload that failed and still arrived. A missing one
+                // breaks the chain, which the verifier reports.
+                joined.truncate(usize::try_from(part.start).unwrap_or(usize::MAX));
+                joined.extend(bytes);
+            }
+            None => files.push((part.file, bytes)),
+        }
+    }
+    Ok(files)
+}
+
+/// Whether a name is that of a whole file of a log.
+pub fn is_whole_file(name: &str) -> bool {
+    first_sequence(Path::new(name)).is_some()
+}
+
+const EXTENSION: &str = ".jsonl";
