@@ -13,7 +13,7 @@ use std::time::Instant;
 use archive::tap::Direction;
 use collector_api::v1::{self, record::Event};
 use protocols::exchange::{Purpose, Rejection};
-use protocols::names::{Finding, NameReader, PasswordMechanism};
+use protocols::names::{Disclosure, NameReader, PasswordMechanism};
 use protocols::protocol::Protocol;
 
 use super::answers::Progress;
@@ -274,15 +274,17 @@ impl LiveFlow {
             return false;
         };
         let mut has_news = false;
-        let mut found = |finding: Finding<'_>| match finding {
-            Finding::Names(names) if is_device => {
+        let mut found = |finding: Disclosure<'_>| match finding {
+            Disclosure::Names(names) if is_device => {
                 self.has_names = true;
                 conversation.set_device_names(names, events);
             }
-            Finding::Names(names) => has_news |= conversation.set_server_names(names, events.now),
-            Finding::Ftp => has_news |= conversation.add_kind("FTP"),
-            Finding::TlsVersion(version) => self.tls = Some(version),
-            Finding::Password(mechanism) => {
+            Disclosure::Names(names) => {
+                has_news |= conversation.set_server_names(names, events.now)
+            }
+            Disclosure::Ftp => has_news |= conversation.add_kind("FTP"),
+            Disclosure::TlsVersion(version) => self.tls = Some(version),
+            Disclosure::Password(mechanism) => {
                 self.passwords.insert(mechanism);
                 has_news |= conversation.add_password(mechanism, events.now);
             }

@@ -108,12 +108,15 @@ impl Client {
     /// `DENIED` without `ReviewAccess`; `VERSION_NEWER` from older nodes.
     pub async fn refused_identities(&self) -> Result<Vec<RefusedIdentity>, Error> {
         let response = self.call(v1::ListRefusedIdentitiesRequest {}).await?;
-        let identities = response.identities.into_iter().map(|it| RefusedIdentity {
-            identity: it.identity,
-            cause: it.cause,
-            address: it.address,
-            age_ms: it.age_ms,
-        });
+        let identities = response
+            .identities
+            .into_iter()
+            .map(|refused| RefusedIdentity {
+                identity: refused.identity,
+                cause: refused.cause,
+                address: refused.address,
+                age_ms: refused.age_ms,
+            });
         Ok(identities.collect())
     }
 }

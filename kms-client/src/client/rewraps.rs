@@ -81,10 +81,10 @@ impl Client {
             });
             let page = page.await?;
             for key in page.keys {
-                lost.extend(key.lost_versions.iter().map(|it| LostVersion {
+                lost.extend(key.lost_versions.iter().map(|version| LostVersion {
                     name: key.name.clone(),
-                    version: KeyVersion(it.version),
-                    data_keys: it.data_keys,
+                    version: KeyVersion(version.version),
+                    data_keys: version.data_keys,
                 }));
                 census.keys.push(key_census_from_wire(key)?);
             }

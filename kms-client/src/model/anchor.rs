@@ -26,12 +26,12 @@ pub(crate) fn chain_from_wire(entries: u64, head: &[u8]) -> Result<LedgerChain, 
 pub(crate) fn archives_from_wire(
     answer: v1::ReadArchiveAnchorsResponse,
 ) -> Result<AnchoredArchives, Error> {
-    let archive = |it: v1::AnchoredArchive| {
-        let id = ArchiveId::try_from(it.archive_id.as_ref());
+    let archive = |archive: v1::AnchoredArchive| {
+        let id = ArchiveId::try_from(archive.archive_id.as_ref());
         Ok(AnchoredArchive {
             archive_id: id.map_err(|_| malformed_answer("archive id"))?,
-            chain: chain_from_wire(it.entries, &it.head)?,
-            anchored_ms: it.anchored_ms,
+            chain: chain_from_wire(archive.entries, &archive.head)?,
+            anchored_ms: archive.anchored_ms,
         })
     };
     Ok(AnchoredArchives {

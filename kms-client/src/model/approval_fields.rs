@@ -145,20 +145,20 @@ fn key_text(key: &MapKey) -> String {
 
 /// What would move the cursor, hide or turn text on a terminal is shown as its number.
 fn visible(text: &str) -> String {
-    let turns = |it: char| {
+    let turns = |letter: char| {
         let kinds = [
             '\u{200b}'..='\u{200f}',
             '\u{202a}'..='\u{202e}',
             '\u{2060}'..='\u{2069}',
         ];
-        kinds.iter().any(|kind| kind.contains(&it)) || it == '\u{feff}'
+        kinds.iter().any(|kind| kind.contains(&letter)) || letter == '\u{feff}'
     };
     let hidden = |it: char| it.is_control() || turns(it);
-    let shown = text.chars().map(|it| {
-        if hidden(it) {
-            it.escape_unicode().to_string()
+    let shown = text.chars().map(|letter| {
+        if hidden(letter) {
+            letter.escape_unicode().to_string()
         } else {
-            it.to_string()
+            letter.to_string()
         }
     });
     shown.collect()

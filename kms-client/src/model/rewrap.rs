@@ -186,15 +186,15 @@ pub(crate) fn rewrap_from_wire(rewrap: Option<admin::Rewrap>) -> Result<Rewrap, 
         admin::RewrapState::Cancelled => RewrapState::Cancelled,
         admin::RewrapState::Unspecified => return Err(malformed_answer("state of a rewrap")),
     };
-    let gateways = rewrap.gateways.into_iter().map(|it| GatewayRewrap {
-        gateway_id: it.gateway_id,
-        heard: it.heard,
-        done: it.done,
-        left: it.left,
-        leased: it.leased,
-        cursor: (it.cursor != 0).then_some(it.cursor),
-        failed: it.failed,
-        reason: it.reason,
+    let gateways = rewrap.gateways.into_iter().map(|gateway| GatewayRewrap {
+        gateway_id: gateway.gateway_id,
+        heard: gateway.heard,
+        done: gateway.done,
+        left: gateway.left,
+        leased: gateway.leased,
+        cursor: (gateway.cursor != 0).then_some(gateway.cursor),
+        failed: gateway.failed,
+        reason: gateway.reason,
     });
     Ok(Rewrap {
         number: rewrap.number,
@@ -209,14 +209,14 @@ pub(crate) fn rewrap_from_wire(rewrap: Option<admin::Rewrap>) -> Result<Rewrap, 
 }
 
 pub(crate) fn key_census_from_wire(key: admin::CensusOfKey) -> Result<KeyCensus, Error> {
-    let version = |it: admin::CensusOfVersion| {
-        let gateways = it.gateways.into_iter();
+    let version = |census: admin::CensusOfVersion| {
+        let gateways = census.gateways.into_iter();
         Ok(VersionCensus {
-            version: KeyVersion(it.version),
-            state: state_from_wire(it.state)?,
-            term: it.term,
-            data_keys: it.data_keys,
-            at_most: it.at_most,
+            version: KeyVersion(census.version),
+            state: state_from_wire(census.state)?,
+            term: census.term,
+            data_keys: census.data_keys,
+            at_most: census.at_most,
             gateways: gateways.map(|at| (at.gateway_id, at.data_keys)).collect(),
         })
     };

@@ -60,11 +60,11 @@ pub struct SecretValue {
 
 pub(crate) fn secret_metadata_from_wire(secret: Option<v1::Secret>) -> Result<Secret, Error> {
     let secret = secret.ok_or_else(|| malformed_answer("secret"))?;
-    let versions = secret.versions.into_iter().map(|it| SecretVersion {
-        version: it.version,
-        written_ms: it.written_ms,
-        author: it.author,
-        generated: it.generated,
+    let versions = secret.versions.into_iter().map(|stored| SecretVersion {
+        version: stored.version,
+        written_ms: stored.written_ms,
+        author: stored.author,
+        generated: stored.generated,
     });
     let rules = secret.rules.map(PasswordRules::try_from).transpose();
     Ok(Secret {

@@ -95,22 +95,26 @@ impl SopClass {
     }
 }
 
-impl FromStr for SopClass {
-    type Err = String;
+/// A text that is neither a UID nor a known keyword.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "`{text}` is not known here: write its UID, or a keyword of PS3.6 such as `CTImageStorage`"
+)]
+pub struct UnknownSopClass {
+    text: String,
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let uid = if is_uid(text) {
-            Some(text.to_owned())
-        } else {
-            sop_classes::uid_of(text)
+impl FromStr for SopClass {
+    type Err = UnknownSopClass;
+
+    fn from_str(text: &str) -> Result<Self, UnknownSopClass> {
+        if is_uid(text) {
+            return Ok(Self(text.to_owned()));
+        }
+        let unknown = || UnknownSopClass {
+            text: text.to_owned(),
         };
-        let unknown = || {
-            format!(
-                "`{text}` is not known here: write its UID, or a keyword of PS3.6 such as \
-                 `CTImageStorage`"
-            )
-        };
-        uid.map(Self).ok_or_else(unknown)
+        sop_classes::uid_of(text).map(Self).ok_or_else(unknown)
     }
 }
 

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use protocols::dicom::data_set::Encoding;
 use protocols::dicom::dimse::DimseMessage;
 use protocols::exchange::{Awaited, ExchangeEvent, ExchangeReader, Role};
-use protocols::names::{Finding, NAME_BYTES_MAX, NameReader, SAMPLE_BYTES_MAX};
+use protocols::names::{Disclosure, NAME_BYTES_MAX, NameReader, SAMPLE_BYTES_MAX};
 use protocols::protocol::Protocol;
 
 /// Each name, kind, version and mechanism of a password as a line.
@@ -20,17 +20,17 @@ fn read<'a>(protocol: Protocol, pieces: impl IntoIterator<Item = &'a [u8]>) -> V
                 }
             });
         }
-        reader.read(piece, &mut |finding| match finding {
-            Finding::Names(names) => {
+        reader.read(piece, &mut |disclosure| match disclosure {
+            Disclosure::Names(names) => {
                 for (kind, name) in names {
                     assert!((1..=NAME_BYTES_MAX).contains(&name.len()), "{name}");
                     assert!(!name.contains(char::is_control), "{name:?}");
                     lines.push(format!("{kind:?}={name}"));
                 }
             }
-            Finding::Ftp => lines.push("FTP".to_owned()),
-            Finding::TlsVersion(text) => lines.push(text.to_owned()),
-            Finding::Password(mechanism) => lines.push(format!("{mechanism:?}")),
+            Disclosure::Ftp => lines.push("FTP".to_owned()),
+            Disclosure::TlsVersion(text) => lines.push(text.to_owned()),
+            Disclosure::Password(mechanism) => lines.push(format!("{mechanism:?}")),
         });
     }
     [lines, kinds].concat()

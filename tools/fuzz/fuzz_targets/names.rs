@@ -3,14 +3,14 @@
 #![no_main]
 
 use protocols::exchange::{Awaited, ExchangeReader, Role};
-use protocols::names::{Finding, NAME_BYTES_MAX, NameReader};
+use protocols::names::{Disclosure, NAME_BYTES_MAX, NameReader};
 use protocols::protocol::Protocol;
 
 fn read(protocol: Protocol, stream: &[u8], piece_bytes: usize) -> Vec<String> {
     let (mut reader, mut all) = (NameReader::new(protocol), Vec::new());
     for piece in stream.chunks(piece_bytes) {
         reader.read(piece, &mut |finding| {
-            if let Finding::Names(names) = finding {
+            if let Disclosure::Names(names) = finding {
                 for (_, name) in names {
                     assert!(name.len() <= NAME_BYTES_MAX && !name.contains(char::is_control));
                 }

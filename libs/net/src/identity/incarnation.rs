@@ -140,9 +140,9 @@ impl FormerIncarnations {
     pub fn refuses(&self, lineage: &Lineage) -> bool {
         let through = self.0.through.read();
         let through = through.unwrap_or_else(PoisonError::into_inner);
-        let is_former = |it: &Incarnation| {
-            let former = through.get(&(it.role, it.id.clone()));
-            former.is_some_and(|former| it.number <= *former)
+        let is_former = |incarnation: &Incarnation| {
+            let former = through.get(&(incarnation.role, incarnation.id.clone()));
+            former.is_some_and(|former| incarnation.number <= *former)
         };
         !through.is_empty() && lineage.0.iter().any(is_former)
     }

@@ -211,9 +211,9 @@ mod tests {
     /// Each element as depth, group and value, and the number of bytes that are left.
     fn outline(bytes: &[u8]) -> String {
         let mut elements = Elements::new(bytes, Encoding::of(bytes));
-        let text = |it: Element<'_>| {
-            let value = it.value.unwrap_or(b"-").escape_ascii();
-            format!("{}:{:x}:{value} ", it.depth, it.tag.0)
+        let text = |element: Element<'_>| {
+            let value = element.value.unwrap_or(b"-").escape_ascii();
+            format!("{}:{:x}:{value} ", element.depth, element.tag.0)
         };
         elements.by_ref().map(text).collect::<String>() + &elements.rest().len().to_string()
     }

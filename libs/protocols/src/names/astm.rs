@@ -3,7 +3,7 @@
 
 use memchr::memchr;
 
-use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, report, text};
+use super::disclosure::{Disclosure, Grammar, NameKind, PasswordMechanism, report, text};
 use crate::astm::{ENQ, ETB, ETX, STX};
 use crate::cursor::Step;
 
@@ -22,7 +22,7 @@ pub(super) enum Astm {
 }
 
 impl Grammar for Astm {
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         let (next, used) = match (*self, bytes) {
             (Self::Start | Self::Session, [STX]) => return Step::Short,
             (Self::Start | Self::Session, [STX, b'1', ..]) => (Self::Header, 2),
@@ -54,7 +54,7 @@ impl Grammar for Astm {
     }
 }
 
-fn describe(record: &[u8], is_whole: bool, found: &mut dyn FnMut(Finding<'_>)) -> Option<()> {
+fn describe(record: &[u8], is_whole: bool, found: &mut dyn FnMut(Disclosure<'_>)) -> Option<()> {
     let [b'H', delimiters @ ..] = *record.first_chunk::<5>()? else {
         return None;
     };
@@ -64,7 +64,7 @@ fn describe(record: &[u8], is_whole: bool, found: &mut dyn FnMut(Finding<'_>)) -
     }
     let mut fields = record.split(|byte| *byte == field);
     if fields.nth(3)?.iter().any(u8::is_ascii_alphanumeric) {
-        found(Finding::Password(PasswordMechanism::Astm));
+        found(Disclosure::Password(PasswordMechanism::Astm));
     }
     let sender = fields
         .next()

@@ -3,8 +3,8 @@
 
 use std::borrow::Cow;
 
+use super::disclosure::{Disclosure, Grammar, NameKind, PasswordMechanism, report, text};
 use super::equipment::Equipment;
-use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, report, text};
 use crate::cursor::Step;
 use crate::dicom::headers::{
     A_ASSOCIATE_AC, A_ASSOCIATE_RQ, FragmentHeader, HEADER_BYTES, P_DATA, PduHeader,
@@ -32,7 +32,7 @@ struct Stored {
 }
 
 impl Grammar for Dicom {
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         if let Some(stored) = self
             .stored
             .as_mut()
@@ -61,7 +61,7 @@ impl Grammar for Dicom {
         })
     }
 
-    fn end(&mut self, found: &mut dyn FnMut(Finding<'_>)) {
+    fn end(&mut self, found: &mut dyn FnMut(Disclosure<'_>)) {
         if let Some(stored) = self.stored.take() {
             stored.equipment.report(found);
         }
@@ -73,7 +73,7 @@ impl Dicom {
         &mut self,
         header: [u8; HEADER_BYTES],
         rest: &[u8],
-        found: &mut dyn FnMut(Finding<'_>),
+        found: &mut dyn FnMut(Disclosure<'_>),
     ) -> Option<Step> {
         let PduHeader { kind, length } = PduHeader::parse(header)?;
         match (kind, self.is_associated) {
@@ -97,7 +97,7 @@ impl Dicom {
         &mut self,
         header: [u8; HEADER_BYTES],
         rest: &[u8],
-        found: &mut dyn FnMut(Finding<'_>),
+        found: &mut dyn FnMut(Disclosure<'_>),
     ) -> Option<Step> {
         let fragment = FragmentHeader::parse(header)?;
         let whole = fragment.length.checked_add(HEADER_BYTES as u32)?;
@@ -132,7 +132,7 @@ impl Dicom {
 }
 
 /// `None` when it is no association: its titles could be anything then.
-fn describe(is_request: bool, body: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Option<()> {
+fn describe(is_request: bool, body: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Option<()> {
     let (fixed, variable) = body.split_at_checked(FIXED_BYTES)?;
     item(variable, APPLICATION_CONTEXT).and_then(uid)?;
     let (called, calling) = (padded(&fixed[4..20]), padded(&fixed[20..36]));
@@ -152,7 +152,7 @@ fn describe(is_request: bool, body: &[u8], found: &mut dyn FnMut(Finding<'_>)) -
     ];
     report(names, found);
     if is_request && item(user, USER_IDENTITY).is_some_and(has_passcode) {
-        found(Finding::Password(PasswordMechanism::Dicom));
+        found(Disclosure::Password(PasswordMechanism::Dicom));
     }
     Some(())
 }

@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use super::finding::{Finding, NAME_BYTES_MAX, NameKind, report, text};
+use super::disclosure::{Disclosure, NAME_BYTES_MAX, NameKind, report, text};
 use crate::charset::Charset;
 use crate::dicom::data_set::{DELIMITERS, Encoding, Head};
 
@@ -78,7 +78,7 @@ impl Equipment {
     }
 
     /// Passes on the attributes that were read.
-    pub(super) fn report(&self, found: &mut dyn FnMut(Finding<'_>)) {
+    pub(super) fn report(&self, found: &mut dyn FnMut(Disclosure<'_>)) {
         let name = |at: usize| (ATTRIBUTES[at].1, self.values[at].as_deref().map(Cow::from));
         report::<{ ATTRIBUTES.len() }>(std::array::from_fn(name), found);
     }

@@ -4,7 +4,7 @@
 
 use memchr::memchr;
 
-use super::finding::{Finding, Grammar, PasswordMechanism};
+use super::disclosure::{Disclosure, Grammar, PasswordMechanism};
 use crate::cursor::Step;
 
 /// The first lines of a client.
@@ -15,7 +15,7 @@ pub(super) struct Ftp {
 }
 
 impl Grammar for Ftp {
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         if !bytes[0].is_ascii_alphabetic() {
             return Step::End;
         }
@@ -29,13 +29,13 @@ impl Grammar for Ftp {
         if is_one_of(command, &["USER"])
             || is_one_of(bytes[..end].trim_ascii_end(), &["AUTH TLS", "AUTH SSL"])
         {
-            found(Finding::Ftp);
+            found(Disclosure::Ftp);
         }
         if is_one_of(command, &["USER"]) {
             self.has_user = argument.is_some_and(|user| !is_one_of(user, &ANONYMOUS));
         } else if is_one_of(command, &["PASS"]) {
             if had_user && argument.is_some() {
-                found(Finding::Password(PasswordMechanism::Ftp));
+                found(Disclosure::Password(PasswordMechanism::Ftp));
             }
         } else if !is_one_of(command, &BEFORE_LOGIN) {
             return Step::End;

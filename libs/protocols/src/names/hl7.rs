@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use memchr::{memchr, memchr3};
 
-use super::finding::{Finding, Grammar, NameKind, report, text};
+use super::disclosure::{Disclosure, Grammar, NameKind, report, text};
 use crate::cursor::Step;
 use crate::hl7::declaration::Declaration;
 use crate::hl7::header::{short, split};
@@ -28,7 +28,7 @@ pub(super) enum Hl7 {
 }
 
 impl Grammar for Hl7 {
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         match self {
             Self::Between => match bytes {
                 [SB, ..] => self.then(Self::Header, 1),
@@ -68,7 +68,7 @@ impl Hl7 {
     }
 
     /// `None` while more bytes are needed.
-    fn header(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Option<Step> {
+    fn header(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Option<Step> {
         match bytes.first_chunk()? {
             b"MSH" => {}
             // The headers of a file and of a batch precede the first MSH.
@@ -94,7 +94,7 @@ fn segment(bytes: &[u8]) -> Option<&[u8]> {
 }
 
 /// Nothing is taken from an MSH whose fields are not where they belong: they could be anything.
-fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Option<()> {
+fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Option<()> {
     let separator = msh.get(3).copied().filter(u8::is_ascii_punctuation)?;
     let Declaration { charset, scheme } = Declaration::of(msh);
     let msh: [_; 13] = split(msh, scheme, Some(separator), 1);

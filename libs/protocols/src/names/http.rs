@@ -1,6 +1,6 @@
 //! Whether a client's requests have passwords.
 
-use super::finding::{Finding, Grammar, PasswordMechanism};
+use super::disclosure::{Disclosure, Grammar, PasswordMechanism};
 use super::http_passwords::{has_password_field, read_head};
 use crate::cursor::Step;
 use crate::http::head::Head;
@@ -15,13 +15,13 @@ pub(super) struct Http {
 }
 
 impl Grammar for Http {
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         if let Some(length) = self.form_bytes {
             let Some(form) = bytes.get(..length) else {
                 return Step::Short;
             };
             if has_password_field(form) {
-                found(Finding::Password(PasswordMechanism::HttpForm));
+                found(Disclosure::Password(PasswordMechanism::HttpForm));
             }
             self.form_bytes = None;
             return Step::pass(length);

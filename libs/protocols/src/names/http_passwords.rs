@@ -3,24 +3,24 @@
 
 use memchr::memchr;
 
-use super::finding::{Finding, PasswordMechanism};
+use super::disclosure::{Disclosure, PasswordMechanism};
 
 /// Reads a head that is well formed. Returns whether its body is a form.
-pub(super) fn read_head(head: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> bool {
+pub(super) fn read_head(head: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> bool {
     let mut lines = head.split(|byte| *byte == b'\n');
     let target = lines
         .next()
         .and_then(|it| it.split(|it| *it == b' ').nth(1));
     let query = target.and_then(|target| split_at_byte(target, b'?'));
     if query.is_some_and(|(_, query)| has_password_field(query)) {
-        found(Finding::Password(PasswordMechanism::HttpQuery));
+        found(Disclosure::Password(PasswordMechanism::HttpQuery));
     }
     let mut is_form = false;
     for (name, value) in lines.filter_map(|line| split_at_byte(line, b':')) {
         let value = value.trim_ascii();
         if is(name, "authorization") || is(name, "proxy-authorization") {
             if let Some(mechanism) = mechanism(value) {
-                found(Finding::Password(mechanism));
+                found(Disclosure::Password(mechanism));
             }
         } else if is(name, "content-type") {
             let media_type = split_at_byte(value, b';').map_or(value, |(first, _)| first);

@@ -14,8 +14,8 @@
 
 mod astm;
 mod dicom;
+mod disclosure;
 mod equipment;
-mod finding;
 mod ftp;
 mod hl7;
 mod http;
@@ -23,8 +23,8 @@ mod http_passwords;
 mod mqtt;
 mod tls;
 
-use finding::Grammar;
-pub use finding::{Finding, NAME_BYTES_MAX, Name, NameKind, PasswordMechanism};
+use disclosure::Grammar;
+pub use disclosure::{Disclosure, NAME_BYTES_MAX, Name, NameKind, PasswordMechanism};
 
 use crate::cursor::Cursor;
 use crate::protocol::Protocol;
@@ -78,7 +78,7 @@ impl NameReader {
     }
 
     /// Takes the next bytes. What is found depends on the stream alone, not on its pieces.
-    pub fn read(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) {
+    pub fn read(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) {
         let bytes = &bytes[..bytes.len().min(self.left)];
         self.left -= bytes.len();
         let Some(grammar) = &mut self.grammar else {

@@ -1,6 +1,6 @@
 //! The version in a CONNECT, and whether it has a password.
 
-use super::finding::{Finding, Grammar, NameKind, PasswordMechanism};
+use super::disclosure::{Disclosure, Grammar, NameKind, PasswordMechanism};
 use crate::cursor::Step;
 use crate::mqtt::{name_of, remaining_length};
 
@@ -12,7 +12,7 @@ pub(super) struct Mqtt {
 }
 
 impl Grammar for Mqtt {
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         if self.is_at_password_end {
             return self.password_end(bytes, found);
         }
@@ -34,7 +34,10 @@ impl Grammar for Mqtt {
         let Some((version, flags)) = version_and_flags(hello) else {
             return Step::End;
         };
-        found(Finding::Names(&[(NameKind::MqttVersion, version.into())]));
+        found(Disclosure::Names(&[(
+            NameKind::MqttVersion,
+            version.into(),
+        )]));
         if flags & PASSWORD_FLAG == 0 {
             return Step::End;
         }
@@ -46,11 +49,11 @@ impl Grammar for Mqtt {
 impl Mqtt {
     /// The password is the last field. Some clients set the flag for an empty one, whose length is
     /// then the end of the packet.
-    fn password_end(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn password_end(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         match bytes.first_chunk() {
             None => return Step::Short,
             Some([0, 0]) => {}
-            Some([_, _]) => found(Finding::Password(PasswordMechanism::Mqtt)),
+            Some([_, _]) => found(Disclosure::Password(PasswordMechanism::Mqtt)),
         }
         Step::End
     }

@@ -1,13 +1,13 @@
 //! The version in a server's hello (RFC 8446 §4.1.3 and §4.2.1), for TLS that passes unchanged.
 
-use super::finding::{Finding, Grammar};
+use super::disclosure::{Disclosure, Grammar};
 use crate::cursor::Step;
 
 /// The first record of a server.
 pub(super) struct Tls;
 
 impl Grammar for Tls {
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step {
         let Some(([kind, major, _, length @ ..], rest)) = bytes.split_first_chunk::<5>() else {
             return Step::Short;
         };
@@ -16,12 +16,12 @@ impl Grammar for Tls {
             (HANDSHAKE | ALERT, 3, None) => return Step::Short,
             (HANDSHAKE, 3, Some(record)) => {
                 if let Some(version) = version(record) {
-                    found(Finding::TlsVersion(version));
+                    found(Disclosure::TlsVersion(version));
                 }
             }
             // A warning may precede the hello.
             (ALERT, 3, Some(_)) => return Step::pass(5 + length),
-            _ => found(Finding::TlsVersion("none")),
+            _ => found(Disclosure::TlsVersion("none")),
         }
         Step::End
     }

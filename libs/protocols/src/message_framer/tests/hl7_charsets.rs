@@ -7,7 +7,7 @@ use crate::charset::Charset;
 use crate::filter::FilterStep;
 use crate::hl7::acknowledgement::AnswerRequest;
 use crate::hl7::message::{Message, decoded_segments, frame_length};
-use crate::names::{Finding, NameKind, NameReader};
+use crate::names::{Disclosure, NameKind, NameReader};
 use crate::protocol::Protocol;
 
 /// The kind that a route's rules are asked about.
@@ -40,8 +40,8 @@ fn a_byte_of_a_declared_letter_is_no_delimiter() {
         assert_eq!(decided(&frame).as_deref(), Some("ORU^R01"), "{charset}");
         check_message(&frame, &text.replace('@', name));
         let mut has_facility = false;
-        NameReader::new(Protocol::Hl7).read(&frame, &mut |finding| {
-            if let Finding::Names(names) = finding {
+        NameReader::new(Protocol::Hl7).read(&frame, &mut |disclosure| {
+            if let Disclosure::Names(names) = disclosure {
                 has_facility = names.contains(&(NameKind::Hl7Facility, (*name).into()));
             }
         });

@@ -7,7 +7,7 @@ use crate::text::readable;
 
 /// Something that a peer has sent about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Finding<'a> {
+pub enum Disclosure<'a> {
     /// The names in one header, or the equipment attributes of one data set; at least one.
     Names(&'a [Name<'a>]),
     /// The login of an FTP client on a `tcp` route.
@@ -104,10 +104,10 @@ pub const NAME_BYTES_MAX: usize = 128;
 pub(super) trait Grammar {
     /// Reads the next bytes, at least one; they begin where the last step ended. A step that passes
     /// no byte changes the grammar's state.
-    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step;
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Step;
 
     /// The sample has ended: passes on what waited for more bytes.
-    fn end(&mut self, _found: &mut dyn FnMut(Finding<'_>)) {}
+    fn end(&mut self, _found: &mut dyn FnMut(Disclosure<'_>)) {}
 }
 
 /// The text of a name, if it is one. What is not printable ASCII is written as [`readable`] does.
@@ -128,7 +128,7 @@ pub(super) fn text(bytes: &[u8]) -> Option<Cow<'_, str>> {
 /// Passes on those of the names that are there.
 pub(super) fn report<const N: usize>(
     names: [(NameKind, Option<Cow<'_, str>>); N],
-    found: &mut dyn FnMut(Finding<'_>),
+    found: &mut dyn FnMut(Disclosure<'_>),
 ) {
     let mut present = [const { (NameKind::MqttVersion, Cow::Borrowed("")) }; N];
     let mut count = 0;
@@ -139,6 +139,6 @@ pub(super) fn report<const N: usize>(
         }
     }
     if count > 0 {
-        found(Finding::Names(&present[..count]));
+        found(Disclosure::Names(&present[..count]));
     }
 }
