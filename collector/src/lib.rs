@@ -29,6 +29,6 @@ pub use feeds::folder::FolderFile;
 pub use feeds::limits::{BATCH_BYTES, BATCH_FILES_MAX};
 pub use limits::STOP_MAX;
 pub use process::run;
-pub use siem::{DestinationConfig, Format, Record, ServerVerifier, SiemSection, check_destination};
+pub use siem::{DestinationConfig, Format, Record, SiemSection, check_destination};
 pub use store::{Backup, LOCK_FILE, STORE_FILE, backup, check_store};
 pub use vendors::Vendors;

@@ -8,9 +8,11 @@ use std::time::Duration;
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
+use net::listener::Listener;
 use tokio::net::TcpListener;
 
 use crate::cache::Cache;
+use crate::limits::ACCEPT_PAUSE;
 use crate::oidc::{Oidc, OidcOptions};
 use crate::privileges::Privileges;
 use crate::server::{self, Tls};
@@ -43,7 +45,7 @@ pub struct NetworkOptions {
 /// A console that listens; [`Console::serve`] answers.
 pub struct Console {
     state: Arc<State>,
-    listener: TcpListener,
+    listener: Listener,
     tls: Option<Tls>,
 }
 
@@ -86,7 +88,7 @@ impl Console {
         });
         Ok(Self {
             state,
-            listener,
+            listener: Listener::new("console", listener, ACCEPT_PAUSE),
             tls,
         })
     }

@@ -7,10 +7,11 @@ use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
-use net::page_server::{LimitedListener, with_help};
+use net::listener::Listener;
+use net::page_server::{PageListener, with_help};
 use tokio::net::TcpListener;
 
-use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX};
+use crate::limits::{ACCEPT_PAUSE, OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX};
 use crate::state::Collector;
 
 /// Serves the pages, if there is a listener for them.
@@ -20,7 +21,8 @@ pub(super) async fn serve(
     recorder: PrometheusHandle,
 ) -> Infallible {
     if let Some(listener) = listener {
-        let listener = LimitedListener::new(listener, OPS_CONNECTIONS_MAX)
+        let listener = Listener::new("ops", listener, ACCEPT_PAUSE);
+        let listener = PageListener::new(listener, OPS_CONNECTIONS_MAX)
             .with_connection_age_max(OPS_CONNECTION_AGE_MAX);
         let measured = Arc::clone(&collector);
         let pages = Router::new()

@@ -6,54 +6,63 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use kms_client::Client;
-use net::address::network_prefix;
 use net::identity::{Identity, Role, SpiffeId};
 use net::limiter::KeyedLimiter;
+use net::listener;
+use net::listener::{AcceptError, Listener};
 use net::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
+use rustls::pki_types::CertificateDer;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
 
-use super::connection::{Connection, Peer};
 use crate::limits::{
     ACCEPT_PAUSE, CONNECTIONS_MAX, CONNECTIONS_PER_IDENTITY_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_MAX,
     HANDSHAKES_PER_ADDRESS_MAX,
 };
 
-/// Passes verified connections to `accepted`. Each handshake uses the client's latest certificate.
+pub(super) type Connection = listener::Connection<TlsStream<TcpStream>, Arc<Peer>>;
+
+/// The other side. Every request has an `Arc` of it in its extensions.
+#[derive(Debug)]
+pub(super) struct Peer {
+    pub(super) id: SpiffeId,
+    pub(super) certificate: CertificateDer<'static>,
+}
+
+/// Passes verified connections to `queue`. Each handshake uses the client's latest certificate.
 pub(super) async fn run(
     listener: TcpListener,
     client: &Client,
-    accepted: mpsc::Sender<Connection>,
+    queue: mpsc::Sender<Connection>,
 ) -> Infallible {
+    let listener = Listener::new("collector", listener, ACCEPT_PAUSE);
     let handshakes = KeyedLimiter::new(HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX);
     let connections = KeyedLimiter::new(CONNECTIONS_MAX, CONNECTIONS_PER_IDENTITY_MAX);
     let mut running = JoinSet::new();
     loop {
         while running.try_join_next().is_some() {}
-        let (stream, address) = match listener.accept().await {
-            Ok(connection) => connection,
-            Err(error) => {
+        let accepted = match listener.accept(&handshakes).await {
+            Ok(accepted) => accepted,
+            Err(AcceptError::Failed(error)) => {
                 refused(None, &error);
-                sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
+            Err(AcceptError::Limit(address)) => {
+                refused(Some(address), &io::Error::other("too many handshakes"));
                 continue;
             }
         };
-        let Ok(permit) = handshakes.try_acquire(network_prefix(address.ip())) else {
-            refused(Some(address), &io::Error::other("too many handshakes"));
-            continue;
-        };
-        let (identity, connections, accepted) =
-            (client.identity(), connections.clone(), accepted.clone());
+        let (identity, connections, queue) =
+            (client.identity(), connections.clone(), queue.clone());
         running.spawn(async move {
-            let _permit = permit;
-            match handshake(stream, &identity, &connections).await {
+            let _permit = accepted.permit;
+            match handshake(accepted.tcp, &identity, &connections).await {
                 // Fails only while the process stops.
-                Ok(connection) => drop(accepted.send(connection).await),
-                Err(error) => refused(Some(address), &error),
+                Ok(connection) => drop(queue.send(connection).await),
+                Err(error) => refused(Some(accepted.address), &error),
             }
         });
     }
@@ -67,9 +76,8 @@ async fn handshake(
     let roles = [Role::Gateway, Role::Operator, Role::App];
     let expected = ExpectedPeer::of(identity.id().trust_domain(), &roles);
     let config = tls::server_config(identity, expected, ExpiryCheck::Checked, ALPN_H2);
-    let acceptor = TlsAcceptor::from(Arc::new(config.map_err(io::Error::other)?));
-    stream.set_nodelay(true)?;
-    let stream = timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await??;
+    let config = Arc::new(config.map_err(io::Error::other)?);
+    let stream = listener::handshake(stream, config, HANDSHAKE_TIMEOUT).await?;
     let session = stream.get_ref().1;
     let (Some([certificate, ..]), Some(ALPN_H2)) =
         (session.peer_certificates(), session.alpn_protocol())
@@ -82,9 +90,8 @@ async fn handshake(
     let peer = Peer {
         id: facts.id,
         certificate: certificate.clone().into_owned(),
-        not_after_ms: facts.not_after_ms,
     };
-    Ok(Connection::new(stream, peer, permit))
+    Ok(Connection::new(stream, Arc::new(peer), permit).with_certificate_end(facts.not_after_ms))
 }
 
 fn refused(address: Option<SocketAddr>, error: &io::Error) {

@@ -14,7 +14,7 @@ use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::{Layer, Service};
 
-use super::connection::Peer;
+use super::accept::Peer;
 use crate::limits::{REQUESTS_MAX, REQUESTS_PER_IDENTITY_MAX};
 use crate::state::Collector;
 

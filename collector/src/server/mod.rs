@@ -3,7 +3,6 @@
 
 mod accept;
 mod audited;
-mod connection;
 mod feeds;
 mod findings;
 mod guard;

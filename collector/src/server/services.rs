@@ -11,8 +11,8 @@ use common::reason::Reason;
 use net::identity::Role;
 use tonic::{Request, Response, Status};
 
+use super::accept::Peer;
 use super::audited::Audited;
-use super::connection::Peer;
 use crate::discovery;
 use crate::limits::{HOURS_RETENTION_MS, RETENTION_MS};
 use crate::state::Collector;

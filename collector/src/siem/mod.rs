@@ -36,7 +36,7 @@ use self::destination::Destination;
 pub(crate) use self::destination::update_metrics;
 pub use self::format::Format;
 pub use self::record::Record;
-pub use self::sink::{ServerVerifier, check_destination};
+pub use self::sink::check_destination;
 use crate::store::Store;
 
 /// All destinations of a collector.

@@ -9,7 +9,7 @@ use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
-use net::page_server::{LimitedListener, with_help, with_released_names};
+use net::page_server::{PageListener, with_help, with_released_names};
 use sys::task::AbortOnDrop;
 use tokio::net::TcpStream;
 
@@ -40,7 +40,7 @@ pub(crate) fn ready(health: &Health) -> (StatusCode, String) {
 /// # Errors
 /// The listener cannot be taken over.
 pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<AbortOnDrop<()>> {
-    let listener = LimitedListener::new(Listener::new(listener)?, OPS_CONNECTIONS_MAX);
+    let listener = PageListener::new(Listener::new(listener)?, OPS_CONNECTIONS_MAX);
     let recorder = recorder();
     let app = Router::new()
         .route("/live", get(|| async { "live\n" }))

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
+use net::dialer;
 use net::identity::{Identity, NodeId, Role};
 use net::tls::{self, ExpectedPeer};
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 
 use super::tls_error::LastTlsError;
 use crate::limits::CONNECT_MAX;
@@ -24,12 +24,7 @@ use crate::model::malformed_answer;
 pub async fn identify_node(identity: &Identity, address: &str) -> Result<NodeId, Error> {
     let expected = ExpectedPeer::of(identity.id().trust_domain(), &[Role::Node]);
     let config = Arc::new(tls::client_config(identity, expected, tls::ALPN_H2)?);
-    let handshake = async {
-        let tcp = sys::connect::tcp(address).await?;
-        let connector = TlsConnector::from(config);
-        connector.connect(tls::server_name(), tcp).await
-    };
-    let connected = timeout(CONNECT_MAX, handshake).await;
+    let connected = timeout(CONNECT_MAX, dialer::connect(address, config)).await;
     let connected = connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
     let stream = connected.map_err(|error| not_connected(address, &error))?;
     let node = tls::peer_identity(stream.get_ref().1.peer_certificates())?;

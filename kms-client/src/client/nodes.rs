@@ -11,7 +11,7 @@ use bytes::{Buf, BufMut, Bytes};
 use common::error::Error;
 use common::reason::Reason;
 use futures::future::BoxFuture;
-use hyper_util::rt::TokioIo;
+use net::dialer;
 use net::identity::endpoints::ENDPOINTS_MAX;
 use net::identity::{Endpoint, Identity, NodeId, Role};
 use net::tls::{self, CoalescingStream, ExpectedPeer};
@@ -19,11 +19,10 @@ use prost::Message;
 use rustls::ClientConfig;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::transport::{self, Channel};
+use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use ward_proto::Rpc;
 
@@ -294,24 +293,18 @@ pub(super) fn open_channel(
     config: Arc<ClientConfig>,
     own: Option<Arc<Identity>>,
 ) -> Result<NodeChannel, Error> {
-    // `http`, so that gRPC does no TLS of its own: the connector does it.
-    let endpoint =
-        transport::Endpoint::from_shared(format!("http://{address}")).map_err(|error| {
-            let message = format!("{address:?} is not an address; write host:port");
-            Error::new(Reason::InvalidArgument, message).with_source(error)
-        })?;
+    let endpoint = dialer::endpoint(address).map_err(|error| {
+        let message = format!("{address:?} is not an address; write host:port");
+        Error::new(Reason::InvalidArgument, message).with_source(error)
+    })?;
     let endpoint = endpoint
         .http2_keep_alive_interval(PING_INTERVAL)
         .keep_alive_timeout(PING_TIMEOUT);
     let fault = LastTlsError::default();
-    let connector = {
-        let (address, fault) = (address.to_owned(), fault.clone());
-        tower::service_fn(move |_| {
-            let (address, fault) = (address.clone(), fault.clone());
-            connect(address, Arc::clone(&config), fault)
-        })
-    };
-    let channel = endpoint.connect_with_connector_lazy(connector);
+    let (address, shared_fault) = (address.to_owned(), fault.clone());
+    let channel = dialer::channel(&endpoint, move || {
+        connect(address.clone(), Arc::clone(&config), shared_fault.clone())
+    });
     Ok(NodeChannel {
         channel,
         fault,
@@ -390,19 +383,12 @@ async fn connect(
     address: String,
     config: Arc<ClientConfig>,
     fault: LastTlsError,
-) -> io::Result<TokioIo<ErrorTrackingStream<CoalescingStream<TcpStream>>>> {
+) -> io::Result<ErrorTrackingStream<CoalescingStream<TcpStream>>> {
     fault.clear();
-    let attempt = async {
-        let tcp = sys::connect::tcp(&address).await?;
-        tcp.set_nodelay(true)?;
-        TlsConnector::from(config)
-            .connect(tls::server_name(), tcp)
-            .await
-    };
-    let stream = match timeout(CONNECT_MAX, attempt).await {
-        Ok(connected) => connected.inspect_err(|error| fault.record(error))?,
-        Err(_) => return Err(io::ErrorKind::TimedOut.into()),
-    };
-    let stream = CoalescingStream::new(stream);
-    Ok(TokioIo::new(ErrorTrackingStream::new(stream, fault)))
+    let connected = timeout(CONNECT_MAX, dialer::connect(&address, config)).await?;
+    let stream = connected.inspect_err(|error| fault.record(error))?;
+    Ok(ErrorTrackingStream::new(
+        CoalescingStream::new(stream),
+        fault,
+    ))
 }

@@ -36,7 +36,7 @@ use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::verbs::{Mode, ServedBy, Verb};
 use crate::api::{grpc_errors, refusals};
 use crate::limits::REQUEST_DEADLINE;
-use crate::listener::connection::PeerInfo;
+use crate::listener::accept::PeerInfo;
 use crate::raft::limits::IDENTITY_AGE_MAX;
 use crate::state::Role;
 

@@ -7,11 +7,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use http::Uri;
-use hyper_util::rt::TokioIo;
+use net::dialer;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
-use tower::service_fn;
 use ward_proto::peer::v1::key_peer_service_client::KeyPeerServiceClient;
 use ward_proto::peer::v1::peer_service_client::PeerServiceClient;
 use ward_proto::peer::v1::{
@@ -135,16 +133,14 @@ impl NodeClients {
     /// Connects when the first request is sent, and again after the connection is lost.
     fn connect(&self, node: NodeId, member: Member) -> Channel {
         let connector = Arc::clone(&self.connector);
-        let dial = service_fn(move |_: Uri| {
+        // The URI only fills the `:authority` header; the connector has the address.
+        dialer::channel(&Endpoint::from_static("http://node.ward"), move || {
             let (connector, member) = (Arc::clone(&connector), member.clone());
             async move {
-                let stream = connector
+                connector
                     .connect(node, &member.addresses.peer, &member)
-                    .await?;
-                Ok::<_, std::io::Error>(TokioIo::new(stream))
+                    .await
             }
-        });
-        // The URI only fills the `:authority` header; the connector has the address.
-        Endpoint::from_static("http://node.ward").connect_with_connector_lazy(dial)
+        })
     }
 }

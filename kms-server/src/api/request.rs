@@ -15,7 +15,7 @@ use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::policy_refresh;
 use crate::audit::{AuditError, AuditRecord, DurableRecord, Outcome, TextPart};
-use crate::listener::connection::PeerInfo;
+use crate::listener::accept::PeerInfo;
 use crate::policy::{
     Action, Authorized, GatewayRole, Principal, PrincipalKind, RequestAttributes,
     RequestEnvironment, Resource,

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
+use net::dialer;
 use net::identity::Identity;
-use net::tls::{ALPN_H2, TrustedKeys, pinned_client_config, server_name};
-use tokio_rustls::TlsConnector;
+use net::tls::{ALPN_H2, TrustedKeys, pinned_client_config};
 
 use crate::limits::HANDSHAKE_TIMEOUT;
 use crate::raft::Member;
@@ -30,10 +30,7 @@ impl NodeConnector {
         let trusted: TrustedKeys = Arc::new(move |proven| *proven == key);
         let config = pinned_client_config(&self.identity.load(), trusted, ALPN_H2)
             .map_err(io::Error::other)?;
-        let stream = sys::connect::tcp(address).await?;
-        stream.set_nodelay(true)?;
-        let connector = TlsConnector::from(Arc::new(config));
-        Ok(Box::new(connector.connect(server_name(), stream).await?))
+        Ok(Box::new(dialer::connect(address, Arc::new(config)).await?))
     }
 }
 

@@ -3,11 +3,15 @@
 
 pub mod address;
 pub mod crypto_provider;
+pub mod dialer;
+#[cfg(feature = "external")]
+pub mod external;
 #[warn(missing_docs)]
 pub mod identity;
 #[warn(missing_docs)]
 pub mod join;
 pub mod limiter;
+pub mod listener;
 #[cfg(feature = "pages")]
 pub mod page_server;
 #[cfg(any(test, feature = "testing"))]

@@ -5,17 +5,16 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
-use hyper_util::rt::TokioIo;
+use net::dialer;
 use net::identity::{Identity, Role};
 use net::tls::{self, ExpectedPeer};
 use prost::Message;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Channel;
 use tonic::{Request, Status};
 use tonic_prost::ProstCodec;
 
@@ -47,21 +46,19 @@ impl CollectorClient {
         app_id: &str,
         identity: impl Fn() -> Arc<Identity> + Send + 'static,
     ) -> Result<Self, Error> {
-        // `http`, so that gRPC does no TLS of its own: the connector does it.
-        let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(|error| {
+        let endpoint = dialer::endpoint(address).map_err(|error| {
             let message = format!("{address:?} is not an address; write HOST:PORT");
             Error::new(Reason::InvalidArgument, message).with_source(error)
         })?;
         let (address, app_id) = (Arc::<str>::from(address), Arc::<str>::from(app_id));
         let target = Arc::clone(&address);
-        let connector = tower::service_fn(move |_| {
-            connect(Arc::clone(&target), Arc::clone(&app_id), identity())
-        });
-        let channel = endpoint
+        let endpoint = endpoint
             .http2_keep_alive_interval(PING_INTERVAL)
             .keep_alive_timeout(PING_INTERVAL)
-            .connect_timeout(CONNECT_MAX)
-            .connect_with_connector_lazy(connector);
+            .connect_timeout(CONNECT_MAX);
+        let channel = dialer::channel(&endpoint, move || {
+            connect(Arc::clone(&target), Arc::clone(&app_id), identity())
+        });
         Ok(Self { address, channel })
     }
 
@@ -260,11 +257,8 @@ async fn connect(
     address: Arc<str>,
     app_id: Arc<str>,
     identity: Arc<Identity>,
-) -> io::Result<TokioIo<TlsStream<TcpStream>>> {
+) -> io::Result<TlsStream<TcpStream>> {
     let expected = ExpectedPeer::of(identity.id().trust_domain(), &[Role::App]).with_id(&app_id);
     let config = tls::client_config(&identity, expected, tls::ALPN_H2).map_err(io::Error::other)?;
-    let tcp = sys::connect::tcp(&address).await?;
-    tcp.set_nodelay(true)?;
-    let stream = TlsConnector::from(Arc::new(config)).connect(tls::server_name(), tcp);
-    stream.await.map(TokioIo::new)
+    dialer::connect(&address, Arc::new(config)).await
 }

@@ -53,6 +53,22 @@ const RESERVED: &[Reserved] = &[
         why: "stores are read and written through `s3::S3Store`",
     },
     Reserved {
+        names: &["rustls_native_certs"],
+        homes: &["libs/net/src/external.rs"],
+        why: "`net::external::Trust` makes the TLS client for a server outside Ward",
+    },
+    Reserved {
+        names: &["tokio_rustls::TlsAcceptor"],
+        // The others are servers for tests and benchmarks.
+        homes: &[
+            "libs/net/",
+            "cluster-tests/",
+            "kms-client/src/client/testing/",
+            "tools/bench/",
+        ],
+        why: "accept through `net::listener`, which limits connections and handshakes",
+    },
+    Reserved {
         names: &["strsim"],
         // The names of products are compared by rules of their own.
         homes: &["libs/common/src/text.rs", "libs/advisories/src/name/"],

@@ -5,9 +5,9 @@ use std::path::Path;
 use common::error::{Error, with_causes};
 use common::reason::Reason;
 use http::header::{ACCEPT, CONTENT_TYPE};
+use net::external::Trust;
 use net::tls::pem_file;
 use reqwest::RequestBuilder;
-use rustls::{ClientConfig, RootCertStore};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -112,19 +112,11 @@ impl Provider {
 }
 
 fn http_client(ca: Option<&Path>) -> Result<reqwest::Client, Error> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(match ca {
-        Some(path) => pem_file::certificates(path)?,
-        None => rustls_native_certs::load_native_certs().certs,
-    });
+    let named = ca.map(pem_file::certificates).transpose()?;
+    let trust = named.map_or_else(Trust::system, Trust::authorities);
     let failed = || Error::new(Reason::Internal, "cannot make a client for the provider");
-    let tls = ClientConfig::builder_with_provider(net::crypto_provider::provider())
-        .with_safe_default_protocol_versions()
-        .map_err(|error| failed().with_source(error))?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
     reqwest::Client::builder()
-        .tls_backend_preconfigured(tls)
+        .tls_backend_preconfigured(trust.client_config(None))
         .https_only(true)
         .redirect(reqwest::redirect::Policy::none())
         .timeout(PROVIDER_CALL_MAX)

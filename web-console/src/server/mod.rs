@@ -14,23 +14,24 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use net::address::network_prefix;
 use net::limiter::KeyedLimiter;
+use net::listener::{Listener, handshake};
+use rustls::ServerConfig;
 pub(crate) use tls::Tls;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
-use tokio_rustls::TlsAcceptor;
+use tokio::time::timeout;
 
 use crate::limits::{
-    ACCEPT_PAUSE, CONNECTION_AGE_MAX, CONNECTION_DRAIN_MAX, CONNECTIONS_MAX,
-    CONNECTIONS_PER_ADDRESS_MAX, HANDSHAKE_MAX, HEAD_BYTES_MAX, REQUEST_READ_MAX,
+    CONNECTION_AGE_MAX, CONNECTION_DRAIN_MAX, CONNECTIONS_MAX, CONNECTIONS_PER_ADDRESS_MAX,
+    HANDSHAKE_MAX, HEAD_BYTES_MAX, REQUEST_READ_MAX,
 };
 use crate::state::State;
 
 /// Serves until it is dropped, which ends all connections.
 pub(crate) async fn serve(
     state: &Arc<State>,
-    listener: &TcpListener,
+    listener: &Listener,
     tls: Option<&Tls>,
 ) -> Infallible {
     match tls {
@@ -42,34 +43,39 @@ pub(crate) async fn serve(
     }
 }
 
-async fn accept_loop(state: &Arc<State>, listener: &TcpListener, tls: Option<&Tls>) -> Infallible {
+async fn accept_loop(state: &Arc<State>, listener: &Listener, tls: Option<&Tls>) -> Infallible {
     let limiter = KeyedLimiter::new(CONNECTIONS_MAX, CONNECTIONS_PER_ADDRESS_MAX);
     let mut connections = JoinSet::new();
     loop {
-        let Ok((stream, peer)) = listener.accept().await else {
-            sleep(ACCEPT_PAUSE).await;
+        let Ok(accepted) = listener.accept(&limiter).await else {
             continue;
         };
         while connections.try_join_next().is_some() {}
-        let address = network_prefix(peer.ip());
-        let Ok(permit) = limiter.try_acquire(address) else {
-            continue;
-        };
-        let served = serve_tcp(Arc::clone(state), stream, address, tls.map(Tls::acceptor));
+        let address = network_prefix(accepted.address.ip());
+        let served = serve_tcp(
+            Arc::clone(state),
+            accepted.tcp,
+            address,
+            tls.map(Tls::config),
+        );
         let served = Box::pin(served);
         connections.spawn(async move {
             served.await;
-            drop(permit);
+            drop(accepted.permit);
         });
     }
 }
 
-async fn serve_tcp(state: Arc<State>, tcp: TcpStream, address: IpAddr, tls: Option<TlsAcceptor>) {
-    drop(tcp.set_nodelay(true));
+async fn serve_tcp(
+    state: Arc<State>,
+    tcp: TcpStream,
+    address: IpAddr,
+    tls: Option<Arc<ServerConfig>>,
+) {
     let Some(tls) = tls else {
         return serve_http(state, Box::new(tcp), address).await;
     };
-    if let Ok(Ok(stream)) = timeout(HANDSHAKE_MAX, tls.accept(tcp)).await {
+    if let Ok(stream) = handshake(tcp, tls, HANDSHAKE_MAX).await {
         serve_http(state, Box::new(stream), address).await;
     }
 }

@@ -8,7 +8,6 @@ use common::error::Error;
 use common::reason::Reason;
 use net::tls::pem_file;
 use rustls::ServerConfig;
-use tokio_rustls::TlsAcceptor;
 
 use crate::limits::TLS_RELOAD_INTERVAL;
 
@@ -28,9 +27,9 @@ impl Tls {
         })
     }
 
-    pub(super) fn acceptor(&self) -> TlsAcceptor {
+    pub(super) fn config(&self) -> Arc<ServerConfig> {
         let config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
-        TlsAcceptor::from(Arc::clone(&config))
+        Arc::clone(&config)
     }
 
     /// Files that cannot be used, as in the middle of a renewal, leave the former certificate.

@@ -1,16 +1,14 @@
 //! One conditional request, within limits of time and size. No error has a part of the response.
 
-use std::sync::Arc;
-
 use advisories::FILE_BYTES_MAX;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use net::external::Trust;
 use reqwest::header::{
     ETAG, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, RETRY_AFTER,
 };
 use reqwest::redirect::Policy;
 use reqwest::{Client, Proxy, Response, StatusCode};
-use rustls::{ClientConfig, RootCertStore};
 use url::Url;
 
 use super::settings::{is_loopback, shown};
@@ -20,7 +18,6 @@ use crate::feeds::limits::{
     RETRY_AFTER_MAX_MS,
 };
 use crate::model::{FeedAddress, Validators};
-use crate::siem::ServerVerifier;
 
 /// The client of one feed.
 pub(super) struct Http {
@@ -47,17 +44,14 @@ impl Http {
         let root = Url::parse(&address.url).map_err(|_| failed("address"))?;
         let own = address.ca_certificates.iter();
         let own = own.filter_map(|it| Some(STANDARD.decode(it).ok()?.into()));
-        let tls = ClientConfig::builder_with_provider(net::crypto_provider::provider())
-            .with_safe_default_protocol_versions()
-            .map_err(|_| failed("TLS"))?;
-        let tls = if address.ca_certificates.is_empty() {
-            let mut roots = RootCertStore::empty();
-            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-            tls.with_root_certificates(roots)
+        let trust = if address.ca_certificates.is_empty() {
+            Trust::system()
         } else {
-            let verifier = ServerVerifier::new(Some(own.collect()), Vec::new);
-            let verifier = Arc::new(verifier.ok_or_else(|| failed("authority"))?);
-            tls.dangerous().with_custom_certificate_verifier(verifier)
+            let trust = Trust::authorities_or_servers(own.collect());
+            if trust.is_empty() {
+                return Err(failed("authority"));
+            }
+            trust
         };
         let origin = root.clone();
         let redirects = Policy::custom(move |attempt| {
@@ -70,7 +64,7 @@ impl Http {
             }
         });
         let builder = Client::builder()
-            .tls_backend_preconfigured(tls.with_no_client_auth())
+            .tls_backend_preconfigured(trust.client_config(None))
             .redirect(redirects)
             .referer(false)
             .user_agent(concat!("ward/", env!("CARGO_PKG_VERSION")))

@@ -3,13 +3,11 @@
 mod file;
 mod syslog;
 mod tls;
-mod verifier;
 
 use common::error::Error;
 
 use self::file::FileSink;
 use self::syslog::SyslogSink;
-pub use self::verifier::ServerVerifier;
 use super::config::{DestinationConfig, Target};
 use super::limits::BATCH_RECORDS;
 use super::record::Record;

@@ -6,45 +6,41 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
+use net::external::Trust;
 use net::tls::certified_key;
 use net::tls::pem_file::{certificates, private_key};
-use rustls::ClientConfig;
 use rustls::client::Resumption;
-use rustls::sign::SingleCertAndKey;
+use rustls::sign::CertifiedKey;
 use tokio_rustls::TlsConnector;
 
-use super::verifier::ServerVerifier;
 use crate::siem::config::SyslogConfig;
 
 /// Reads the files that the settings name. It blocks.
 pub(super) fn connector(config: &SyslogConfig) -> Result<TlsConnector, Error> {
     let named = config.ca_file.as_deref().map(certificates).transpose()?;
-    let system = || rustls_native_certs::load_native_certs().certs;
-    let verifier = ServerVerifier::new(named, system).ok_or_else(|| {
+    let trust = named.map_or_else(Trust::system, Trust::authorities_or_servers);
+    if trust.is_empty() {
         let message = "there is no usable authority: name the receiver's with `ca_file`";
-        Error::new(Reason::InvalidArgument, message)
-    })?;
-    let builder = ClientConfig::builder_with_provider(net::crypto_provider::provider())
-        .with_safe_default_protocol_versions()
-        .expect("the provider has cipher suites for the default versions")
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier));
-    let mut tls = match &config.client {
-        None => builder.with_no_client_auth(),
-        Some((chain, key)) => {
-            let secret = private_key(key)?;
-            let own = certified_key(certificates(chain)?, secret).map_err(|error| {
-                if matches!(error, rustls::Error::InvalidCertificate(_)) {
-                    return unusable(chain, "its first certificate is malformed");
-                }
-                unusable(key, error)
-            })?;
-            builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)))
-        }
-    };
+        return Err(Error::invalid(message));
+    }
+    let own = config
+        .client
+        .as_ref()
+        .map(|(chain, key)| own_certificate(chain, key));
+    let mut tls = trust.client_config(own.transpose()?);
     // Each connection checks the receiver's certificate.
     tls.resumption = Resumption::disabled();
     Ok(Arc::new(tls).into())
+}
+
+fn own_certificate(chain: &Path, key: &Path) -> Result<CertifiedKey, Error> {
+    let secret = private_key(key)?;
+    certified_key(certificates(chain)?, secret).map_err(|error| {
+        if matches!(error, rustls::Error::InvalidCertificate(_)) {
+            return unusable(chain, "its first certificate is malformed");
+        }
+        unusable(key, error)
+    })
 }
 
 fn unusable(path: &Path, why: impl Display) -> Error {

@@ -51,10 +51,9 @@ impl LineStamp {
             time: &'a str,
         }
         let fields: Fields<'_> = serde_json::from_slice(line).ok()?;
-        let time: jiff::Timestamp = fields.time.parse().ok()?;
         Some(Self {
             sequence: fields.seq,
-            time_ms: time.as_millisecond().try_into().ok()?,
+            time_ms: common::time::parse_rfc3339(fields.time)?,
         })
     }
 }

@@ -24,7 +24,7 @@ use crate::api::request::{finish, source};
 use crate::audit::AuditRecord;
 use crate::ca::{Authority, CertificateRequest};
 use crate::config::HostPort;
-use crate::listener::connection::PeerInfo;
+use crate::listener::accept::PeerInfo;
 use crate::state::commands::{Command, ConsumeJoinToken, NodeJoin, TokenClaim};
 use crate::state::{Addresses, Outcome, Proposal, Refusal};
 

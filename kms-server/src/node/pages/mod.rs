@@ -1,7 +1,6 @@
 //! Health and metrics, plain HTTP on a port of their own: `/live`, `/ready`, `/health`,
 //! `/metrics`. Nothing here names a key, a device or a person.
 
-mod listener;
 mod metrics;
 mod status_cache;
 
@@ -17,14 +16,14 @@ use axum::http::header::{CONTENT_TYPE, HeaderName};
 use axum::routing::get;
 use common::status::Status;
 use common::time::rfc3339;
-use net::page_server::LimitedListener;
+use net::listener::Listener;
+use net::page_server::PageListener;
 use tokio::net::TcpListener;
 
-use self::listener::PageListener;
 use self::status_cache::StatusCache;
 use crate::api::context::NodeContext;
 use crate::api::health::has_quorum;
-use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
+use crate::limits::{ACCEPT_PAUSE, OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
 use crate::raft::ReplicaRole;
 
 #[derive(Clone)]
@@ -103,7 +102,8 @@ impl Ops {
             .route("/health", get(health))
             .route("/metrics", get(metrics_page))
             .with_state(self);
-        let listener = LimitedListener::new(PageListener(listener), OPS_CONNECTIONS_MAX)
+        let listener = Listener::new("ops", listener, ACCEPT_PAUSE);
+        let listener = PageListener::new(listener, OPS_CONNECTIONS_MAX)
             .with_connection_age_max(OPS_CONNECTION_AGE_MAX);
         axum::serve(listener, pages)
             .with_graceful_shutdown(stop)

@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use common::error::Error;
 use common::reason::Reason;
+use common::time::{timestamp, to_ms};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
@@ -30,7 +31,7 @@ impl Month {
     pub(super) fn range_ms(self) -> Range<u64> {
         let start_ms = |date: Date| {
             let start = date.to_zoned(TimeZone::UTC).ok()?;
-            u64::try_from(start.timestamp().as_millisecond()).ok()
+            to_ms(start.timestamp())
         };
         let next = self.0.saturating_add(1.month());
         start_ms(self.0).unwrap_or(0)..start_ms(next).unwrap_or(0)
@@ -73,6 +74,6 @@ pub(super) fn date(time_ms: u64) -> Date {
 
 /// The same in another zone.
 pub(super) fn date_in(zone: &TimeZone, time_ms: u64) -> Date {
-    let time = Timestamp::from_millisecond(time_ms.try_into().unwrap_or(i64::MAX));
-    zone.to_datetime(time.unwrap_or(Timestamp::MAX)).date()
+    zone.to_datetime(timestamp(time_ms).unwrap_or(Timestamp::MAX))
+        .date()
 }

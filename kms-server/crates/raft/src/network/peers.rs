@@ -8,12 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use hyper_util::rt::TokioIo;
 use kms_server_state::NodeId;
+use net::dialer;
 use tonic::Request;
 use tonic::metadata::MetadataValue;
-use tonic::transport::{Channel, Endpoint, Uri};
-use tower::service_fn;
+use tonic::transport::{Channel, Endpoint};
 use ward_proto::peer::v1::peer_service_client::PeerServiceClient;
 
 use super::TARGET_METADATA;
@@ -122,10 +121,10 @@ impl PeerChannels {
             .keep_alive_timeout(PEER_KEEPALIVE_TIMEOUT)
             .keep_alive_while_idle(true);
         let peers = self.clone();
-        endpoint.connect_with_connector_lazy(service_fn(move |_: Uri| {
+        dialer::channel(&endpoint, move || {
             let peers = peers.clone();
-            async move { peers.connect(node).await.map(TokioIo::new) }
-        }))
+            async move { peers.connect(node).await }
+        })
     }
 
     async fn connect(&self, node: NodeId) -> io::Result<PeerStream> {

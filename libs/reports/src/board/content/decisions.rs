@@ -1,6 +1,8 @@
 //! What staff decided in the month, and the risks that are accepted.
 
-use super::phrases::{count, excerpt, join, number, short_day, today};
+use common::text::series;
+
+use super::phrases::{count, excerpt, number, short_day, today};
 use super::weaknesses::{plain_title, rating, reference, which_devices};
 use crate::board::figures::{Acceptance, DecisionCounts, Report};
 use crate::document::{Block, Column, Section, Table, Text, Tone};
@@ -73,7 +75,7 @@ fn made(it: &DecisionCounts) -> String {
         parts.map(|(value, verb, one, other)| format!("{verb} {}", count(value, one, other)));
     match Vec::from_iter(parts).as_slice() {
         [] => "recorded no decision".to_owned(),
-        parts => join(parts, "and"),
+        parts => series(parts, "and"),
     }
 }
 

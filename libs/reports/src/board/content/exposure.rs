@@ -1,7 +1,9 @@
 //! The sections that describe the month: where the devices stood, and the trend.
 
+use common::text::series;
+
 use super::chart;
-use super::phrases::{EXPLOITED, LESSER, SERIOUS, UNRATED, count, day, join, number};
+use super::phrases::{EXPLOITED, LESSER, SERIOUS, UNRATED, count, day, number};
 use crate::board::figures::{Exposure, Report};
 use crate::document::{Block, Column, Section, Table, Text, Tone};
 
@@ -61,7 +63,7 @@ fn overlap(it: &Exposure) -> String {
     } else {
         format!(
             "{open} Of the devices in the table, {}.",
-            join(&parts, "and")
+            series(&parts, "and")
         )
     }
 }

@@ -1,5 +1,6 @@
 //! Numbers, dates and foreign text as the report prints them.
 
+use common::text::grouped;
 use jiff::tz::TimeZone;
 
 use crate::board::month::{date, date_in};
@@ -13,10 +14,7 @@ pub(super) const LESSER: (&str, Tone) = ("Less serious", Tone::Text);
 
 /// In groups of three digits, which no line break divides.
 pub(super) fn number(value: u64) -> String {
-    match value {
-        0..1_000 => value.to_string(),
-        _ => format!("{}\u{a0}{:03}", number(value / 1_000), value % 1_000),
-    }
+    grouped(value).replace(' ', "\u{a0}")
 }
 
 /// A number, and the form that agrees with it: `1 device has`, `2 devices have`.
@@ -41,17 +39,6 @@ pub(super) fn short_day(zone: &TimeZone, time_ms: u64) -> String {
 /// The period of a section that describes the day of the report.
 pub(super) fn today(time_ms: u64) -> String {
     format!("as of today, {}", day(time_ms))
-}
-
-/// `a`, `a and b`, `a, b and c`.
-pub(super) fn join<T: AsRef<str>>(parts: &[T], conjunction: &str) -> String {
-    let parts: Vec<_> = parts.iter().map(AsRef::as_ref).collect();
-    match parts.split_last() {
-        Some((last, first)) if !first.is_empty() => {
-            format!("{} {conjunction} {last}", first.join(", "))
-        }
-        Some(_) | None => parts.concat(),
-    }
 }
 
 /// Foreign text as one line of limited length, without characters that control its display.

@@ -1,6 +1,8 @@
 //! The conclusion, and what is asked of the board.
 
-use super::phrases::{count, day, devices, join, number, today};
+use common::text::series;
+
+use super::phrases::{count, day, devices, number, today};
 use crate::board::figures::{Exposure, Report};
 use crate::document::{Block, Section, Text};
 use crate::limits::ENDING_DAYS;
@@ -121,7 +123,7 @@ fn unchecked(report: &Report, it: &Exposure) -> Option<String> {
     ];
     let causes: Vec<_> = causes.into_iter().flatten().collect();
     (!causes.is_empty())
-        .then(|| format!("The true number may be higher: {}.", join(&causes, "and")))
+        .then(|| format!("The true number may be higher: {}.", series(&causes, "and")))
 }
 
 fn since_then(report: &Report, then: &Exposure) -> Option<String> {
@@ -220,6 +222,6 @@ fn gaps(report: &Report) -> Option<Text> {
         (report.has_old_feeds()).then(|| "load current lists of known weaknesses".to_owned()),
     ];
     let tasks: Vec<_> = tasks.into_iter().flatten().collect();
-    let rest = format!("Staff should {}.", join(&tasks, "and"));
+    let rest = format!("Staff should {}.", series(&tasks, "and"));
     (!tasks.is_empty()).then(|| Text::new("Have the checks completed.", rest))
 }

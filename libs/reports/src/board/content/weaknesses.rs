@@ -1,10 +1,11 @@
 //! The worst open findings in plain language, and the state of patches.
 
+use common::text::series;
 use findings::{Rating, Severity};
 
 use super::phrases::{
-    EXPLOITED, LESSER, SERIOUS, UNRATED, count, devices, excerpt, join, number, sentence,
-    short_day, today,
+    EXPLOITED, LESSER, SERIOUS, UNRATED, count, devices, excerpt, number, sentence, short_day,
+    today,
 };
 use crate::board::figures::{PatchCounts, Report, Weakness};
 use crate::document::{Block, Column, Section, Table, Text, Tone};
@@ -40,7 +41,7 @@ pub(super) fn section(report: &Report) -> Section {
         let rest = format!(
             "A manufacturer's warning applies to {}, accepted risks included. The update is {}.",
             devices(now.patches.devices),
-            join(&patch_parts(&now.patches), "and")
+            series(&patch_parts(&now.patches), "and")
         );
         blocks.push(Block::Paragraph(Text::new("Updates.", rest)));
     }
@@ -154,7 +155,7 @@ fn consequence(vector: &str) -> String {
         "N" => ", without logging in",
         _ => "",
     };
-    format!("{who} could {}{login}.", join(&effects, "or"))
+    format!("{who} could {}{login}.", series(&effects, "or"))
 }
 
 fn patch_parts(it: &PatchCounts) -> Vec<String> {

@@ -4,10 +4,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use collector::ServerVerifier;
+use net::external::Trust;
 use net::tls::pem_file::{certificates, private_key};
-use rustls::sign::SingleCertAndKey;
-use rustls::{ClientConfig, Error};
+use rustls::Error;
 use rustls_pki_types::ServerName;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -28,26 +27,20 @@ impl TlsClient {
         let name = ServerName::try_from(name.unwrap_or(arguments.to.host()).to_owned());
         let name = name.map_err(|error| invalid("--server-name", error))?;
         let named = arguments.ca.as_deref().map(certificates).transpose()?;
-        let system = || rustls_native_certs::load_native_certs().certs;
-        let verifier = ServerVerifier::new(named, system).ok_or_else(|| {
+        let trust = named.map_or_else(Trust::system, Trust::authorities_or_servers);
+        if trust.is_empty() {
             let sentence = "there is no usable authority: name the receiver's with --ca";
-            Failure::new(Reason::INVALID_ARGUMENT, sentence)
-        })?;
-        let builder = ClientConfig::builder_with_provider(net::crypto_provider::provider())
-            .with_safe_default_protocol_versions()
-            .expect("the provider has cipher suites for the default versions")
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(verifier));
-        let config = match arguments.cert.as_ref().zip(arguments.key.as_ref()) {
-            None => builder.with_no_client_auth(),
+            return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+        }
+        let own = match arguments.cert.as_ref().zip(arguments.key.as_ref()) {
+            None => None,
             Some((chain, key)) => {
                 let secret = private_key(key)?;
                 let own = net::tls::certified_key(certificates(chain)?, secret);
-                let own = own.map_err(|error| invalid("--key with --cert", error))?;
-                builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)))
+                Some(own.map_err(|error| invalid("--key with --cert", error))?)
             }
         };
-        let connector = Arc::new(config).into();
+        let connector = Arc::new(trust.client_config(own)).into();
         Ok(Self { connector, name })
     }
 

@@ -1,10 +1,10 @@
 //! CreateImport, ImportKey, and expired imports.
 
+use common::time::HOUR_MS;
+
 use super::*;
 use crate::commands::testing::create_typed_key;
 use crate::commands::{CreateImport, ImportKey};
-
-const HOUR_MS: u64 = 3_600_000;
 
 pub(super) fn begin_import(number: u8, name: &str) -> CreateImport {
     CreateImport {

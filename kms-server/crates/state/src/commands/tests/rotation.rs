@@ -1,12 +1,13 @@
 //! SetKeyRotation, and what becomes of the next time when a key is rotated, disabled, enabled.
 
+use common::time::HOUR_MS;
+
 use super::*;
 use crate::commands::testing::{create_typed_key, public_key};
 use crate::commands::{RotateSigningKey, SetKeyRotation};
 use crate::{KeyRotation, PERIOD_MAX_S, PERIOD_MIN_S};
 
 const HOUR_S: u32 = 3_600;
-const HOUR_MS: u64 = 3_600_000;
 
 pub(super) fn every(number: u64, period_s: u32, early_s: u32) -> Command {
     Command::SetKeyRotation(SetKeyRotation {

@@ -1,44 +1,92 @@
-//! Verifies a server that is no process of Ward: a SIEM, a feed, or the receiver of a replay.
+//! The TLS client for a server that is no process of Ward: a SIEM, a feed, a login provider, or the
+//! receiver of a replay. It speaks TLS 1.2 and 1.3.
 
 use std::sync::Arc;
 
-use net::tls::PinnedCertificate;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
-/// The usual verification, which also accepts a certificate that the user has named itself,
-/// whoever has issued it (RFC 5425, 5.1). Its alternative names are checked if it has any.
+use crate::crypto_provider::provider;
+use crate::tls::PinnedCertificate;
+
+/// Which servers a client accepts. Certificates that cannot be parsed are left out.
 #[derive(Debug)]
-pub struct ServerVerifier {
+pub struct Trust {
+    roots: RootCertStore,
+    named: Vec<PinnedCertificate>,
+}
+
+impl Trust {
+    /// The servers of this host's authorities. It reads files, so it blocks.
+    #[must_use]
+    pub fn system() -> Self {
+        Self::authorities(rustls_native_certs::load_native_certs().certs)
+    }
+
+    /// The servers of these authorities.
+    #[must_use]
+    pub fn authorities(certificates: Vec<CertificateDer<'static>>) -> Self {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(certificates);
+        let named = Vec::new();
+        Self { roots, named }
+    }
+
+    /// As [`Self::authorities`], and also a server that shows one of these certificates itself,
+    /// whoever has issued it (RFC 5425, 5.1). Its alternative names are checked if it has any.
+    #[must_use]
+    pub fn authorities_or_servers(certificates: Vec<CertificateDer<'static>>) -> Self {
+        let named = certificates.iter().filter_map(PinnedCertificate::read);
+        Self {
+            named: named.collect(),
+            ..Self::authorities(certificates)
+        }
+    }
+
+    /// Whether no certificate is usable, so that no server is accepted.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.roots.is_empty()
+    }
+
+    /// The configuration of a client that shows the certificate `own`, if it has one.
+    #[must_use]
+    pub fn client_config(self, own: Option<CertifiedKey>) -> ClientConfig {
+        let builder = ClientConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()
+            .expect("the provider has cipher suites for the default versions");
+        let webpki = WebPkiServerVerifier::builder_with_provider(self.roots.into(), provider());
+        let builder = match webpki.build() {
+            Ok(webpki) => {
+                let named = self.named;
+                let verifier = Arc::new(ServerVerifier { webpki, named });
+                builder
+                    .dangerous()
+                    .with_custom_certificate_verifier(verifier)
+            }
+            // There is no authority. A client that also speaks plain HTTP still needs a
+            // configuration.
+            Err(_) => builder.with_root_certificates(RootCertStore::empty()),
+        };
+        match own {
+            Some(own) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own))),
+            None => builder.with_no_client_auth(),
+        }
+    }
+}
+
+/// The usual verification, which also accepts the named certificates.
+#[derive(Debug)]
+struct ServerVerifier {
     webpki: Arc<WebPkiServerVerifier>,
     named: Vec<PinnedCertificate>,
 }
 
 impl ServerVerifier {
-    /// Trusts the certificates that the user has named, or else those of the system. None if not
-    /// one of them is usable.
-    #[must_use]
-    pub fn new(
-        named: Option<Vec<CertificateDer<'static>>>,
-        system: impl FnOnce() -> Vec<CertificateDer<'static>>,
-    ) -> Option<Self> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(named.clone().unwrap_or_else(system));
-        let provider = net::crypto_provider::provider();
-        let webpki = WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build();
-        Some(Self {
-            webpki: webpki.ok()?,
-            named: named
-                .iter()
-                .flatten()
-                .filter_map(PinnedCertificate::read)
-                .collect(),
-        })
-    }
-
     fn pinned(&self, server: &CertificateDer<'_>) -> Option<&PinnedCertificate> {
         self.named.iter().find(|it| it.der == *server)
     }
@@ -103,15 +151,13 @@ mod tests {
     use std::path::Path;
     use std::process::Command;
 
-    use net::crypto_provider::provider;
-    use net::tls::certified_key;
+    use rustls::ServerConfig;
     use rustls::pki_types::PrivateKeyDer;
     use rustls::pki_types::pem::PemObject;
-    use rustls::sign::{CertifiedKey, SingleCertAndKey};
-    use rustls::{ClientConfig, ServerConfig};
     use tokio_rustls::{TlsAcceptor, TlsConnector};
 
     use super::*;
+    use crate::tls::certified_key;
 
     #[tokio::test]
     async fn a_named_certificate_needs_its_key_and_its_dates_but_no_alternative_name() {
@@ -143,9 +189,19 @@ mod tests {
             (&v1, &copied, false),
             (&named, &named, false),
         ] {
-            assert_eq!(handshakes(trusted, shown).await, [expected; 2]);
+            let trust = Trust::authorities_or_servers(trusted.cert.clone());
+            assert_eq!(handshakes(trust, shown).await, [expected; 2]);
         }
-        let verifier = ServerVerifier::new(Some(v1.cert.clone()), Vec::new).unwrap();
+        for trust in [
+            Trust::authorities(v3.cert.clone()),
+            Trust::authorities_or_servers(Vec::new()),
+        ] {
+            assert_eq!(handshakes(trust, &v3).await, [false; 2]);
+        }
+        let Trust { roots, named } = Trust::authorities_or_servers(v1.cert.clone());
+        let webpki = WebPkiServerVerifier::builder_with_provider(roots.into(), provider());
+        let webpki = webpki.build().unwrap();
+        let verifier = ServerVerifier { webpki, named };
         for seconds in [0, 1 << 40] {
             let now = UnixTime::since_unix_epoch(std::time::Duration::from_secs(seconds));
             assert!(
@@ -167,23 +223,17 @@ mod tests {
     }
 
     /// Whether it succeeds, with each version of TLS.
-    async fn handshakes(trusted: &CertifiedKey, shown: &CertifiedKey) -> Vec<bool> {
+    async fn handshakes(trust: Trust, shown: &CertifiedKey) -> Vec<bool> {
+        let client = TlsConnector::from(Arc::new(trust.client_config(None)));
         let mut results = Vec::new();
         for version in rustls::ALL_VERSIONS {
-            let verifier = ServerVerifier::new(Some(trusted.cert.clone()), Vec::new).unwrap();
-            let client = ClientConfig::builder_with_provider(provider())
-                .with_protocol_versions(&[version])
-                .unwrap()
-                .dangerous()
-                .with_custom_certificate_verifier(Arc::new(verifier))
-                .with_no_client_auth();
             let server = ServerConfig::builder_with_provider(provider())
-                .with_safe_default_protocol_versions()
+                .with_protocol_versions(&[version])
                 .unwrap()
                 .with_no_client_auth()
                 .with_cert_resolver(Arc::new(SingleCertAndKey::from(shown.clone())));
             let (near, far) = tokio::io::duplex(1 << 16);
-            let connect = TlsConnector::from(Arc::new(client)).connect(name(), near);
+            let connect = client.connect(name(), near);
             let accept = TlsAcceptor::from(Arc::new(server)).accept(far);
             results.push(tokio::join!(connect, accept).0.is_ok());
         }

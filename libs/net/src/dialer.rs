@@ -1,0 +1,73 @@
+//! Connects to another process of Ward: TLS with the caller's configuration, and gRPC over it.
+
+use std::io;
+use std::sync::Arc;
+
+use hyper_util::rt::TokioIo;
+use rustls::ClientConfig;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use tonic::transport::{Channel, Endpoint};
+
+/// Connects to `address`, `host:port`, and does the handshake. The caller limits its time.
+///
+/// # Errors
+/// Nothing answers there, or the handshake failed; then the error has the `rustls::Error` inside.
+pub async fn connect(address: &str, config: Arc<ClientConfig>) -> io::Result<TlsStream<TcpStream>> {
+    let tcp = sys::connect::tcp(address).await?;
+    tcp.set_nodelay(true)?;
+    let connector = TlsConnector::from(config);
+    connector.connect(crate::tls::server_name(), tcp).await
+}
+
+/// The settings of a [`channel`], to which the caller adds its timeouts. `address` only fills the
+/// `:authority` header.
+///
+/// # Errors
+/// `address` is not `host:port`.
+pub fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
+    // `http`, so that gRPC does no TLS of its own.
+    Endpoint::from_shared(format!("http://{address}"))
+}
+
+/// A channel that calls `connect` on its first use, and again whenever the connection is gone. It
+/// needs a tokio runtime.
+pub fn channel<F, S>(endpoint: &Endpoint, connect: impl Fn() -> F + Send + 'static) -> Channel
+where
+    F: Future<Output = io::Result<S>> + Send + 'static,
+    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
+{
+    endpoint.connect_with_connector_lazy(tower::service_fn(move |_| {
+        let connecting = connect();
+        async move { connecting.await.map(TokioIo::new) }
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use tonic::body::Body;
+    use tonic::codegen::http::Request;
+    use tower::ServiceExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_channel_connects_when_it_is_used_and_again_after_a_failure() {
+        static ATTEMPTS: AtomicUsize = AtomicUsize::new(0);
+        assert!(endpoint("no address").is_err());
+        let channel = channel(&endpoint("node.invalid:1").unwrap(), || async {
+            ATTEMPTS.fetch_add(1, Ordering::Relaxed);
+            Err::<TcpStream, _>(io::Error::other("refused"))
+        });
+        for attempts in 0..2 {
+            assert_eq!(ATTEMPTS.load(Ordering::Relaxed), attempts);
+            let answer = channel.clone().oneshot(Request::new(Body::empty())).await;
+            assert!(answer.is_err());
+        }
+        assert_eq!(ATTEMPTS.load(Ordering::Relaxed), 2);
+    }
+}
