@@ -80,6 +80,11 @@ const RESERVED: &[Reserved] = &[
         why: "SQL stays in the collector's store",
     },
     Reserved {
+        names: &["pdf_writer"],
+        homes: &["libs/reports/src/document/"],
+        why: "a report makes a `Document`, which has the writers",
+    },
+    Reserved {
         names: &["libc", "std::os::raw"],
         homes: &["libs/sys/"],
         why: "`sys` is the one door to the operating system",

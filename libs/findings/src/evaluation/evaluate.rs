@@ -12,7 +12,8 @@ use inventory::Row;
 use inventory::phrases::make;
 
 use super::register::{Change, Entry, Register, Update};
-use super::rule::{Detection, Input, Rule};
+use super::rule::Rule;
+use super::detection::{Detection, Input};
 use super::transition::{Detected, Step, advance, resolve};
 use super::{identities, product, rating, resolution, rules};
 use crate::decision::Outcome;

@@ -4,6 +4,7 @@
 //! decisions with the `register`, and makes the update that is stored; `list` answers queries.
 //! What is no longer detected is resolved only with the evidence that `resolution` finds.
 
+mod detection;
 mod evaluate;
 mod identities;
 mod list;
@@ -23,9 +24,10 @@ mod tests;
 pub mod totals;
 mod transition;
 
+pub use detection::Input;
 pub use evaluate::evaluate;
 pub use identities::Identities;
 pub use list::list;
 pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;
-pub use rule::{Input, Rule};
+pub use rule::Rule;

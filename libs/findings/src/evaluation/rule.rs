@@ -1,18 +1,7 @@
-//! The names of the rules, what a rule gets, and what it returns.
+//! The names of the rules.
 
-use std::sync::Arc;
-
-use advisories::Catalog;
 use collector_api::finding::{ADVISORY, QUESTION};
-use collector_api::v1::{DecisionInForce, Finding, FindingAdvisory};
-use inventory::{Row, Snapshot};
-
-use super::identities::Identities;
-use super::refused::Refused;
-use crate::host::StoredHosts;
-use crate::in_force::Decisions;
-use crate::patch::PatchState;
-use crate::severity::Severity;
+use collector_api::v1::Finding;
 
 /// What a finding is about. Each has a file in `rules`, and an arm in `resolution`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,49 +28,6 @@ pub enum Rule {
     UnusedRoute,
     WeakTls,
     ZeekNotice,
-}
-
-pub struct Input<'a> {
-    pub snapshot: &'a Snapshot,
-    pub catalog: &'a Catalog,
-    pub identities: &'a Identities,
-    pub decisions: &'a Decisions,
-    pub refused: &'a [Refused],
-    /// Whether `refused` has a recent answer of the nodes.
-    pub is_refused_current: bool,
-    pub hosts: &'a StoredHosts,
-    pub now_ms: u64,
-}
-
-/// One finding on one device or host. Of several with one subject and row, the worst counts.
-#[derive(Clone, Debug)]
-pub(crate) struct Detection<'a> {
-    pub(crate) row: &'a Row,
-    /// Detections of a rule with the same subject are one finding. Decisions name it.
-    pub(crate) subject: String,
-    pub(crate) title: String,
-    pub(crate) severity: Severity,
-    /// The evidence in a few words. It is stored when it changes, so it has no relative times.
-    pub(crate) why: String,
-    /// What to do; whole sentences.
-    pub(crate) remedy: String,
-    /// Since when it is so; 0 if that is not known.
-    pub(crate) since_ms: u64,
-    /// Only from the rule for advisories.
-    pub(crate) advisory: Option<AdvisoryDetection>,
-}
-
-/// What an advisory adds to a detection.
-#[derive(Clone, Debug)]
-pub(crate) struct AdvisoryDetection {
-    /// With the vulnerabilities that concern this device.
-    pub(crate) advisory: Arc<FindingAdvisory>,
-    pub(crate) entry: String,
-    pub(crate) patch: PatchState,
-    pub(crate) unfixed: Vec<String>,
-    pub(crate) is_question: bool,
-    /// The answer that has turned a question into a finding.
-    pub(crate) answer: Option<DecisionInForce>,
 }
 
 impl Rule {
@@ -154,12 +100,5 @@ impl Rule {
     /// `None` for a finding that a later version has stored.
     pub(super) fn of(finding: &Finding) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.as_str() == finding.rule)
-    }
-}
-
-impl<'a> Input<'a> {
-    /// The devices that are neither revoked nor retired.
-    pub(crate) fn devices(&self) -> impl Iterator<Item = &'a Row> + use<'a> {
-        self.snapshot.rows.iter().filter(|row| row.is_in_service())
     }
 }

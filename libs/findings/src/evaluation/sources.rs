@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use common::text::{counted_ungrouped, first_of};
 use common::time::{DAY_MS, date};
 
-use super::rule::Input;
+use super::detection::Input;
 use super::rules::evidence::is_recent;
 use crate::host::Source;
 use crate::limits::{LOG_PAUSE_MAX_MS, UNUSED_MS};

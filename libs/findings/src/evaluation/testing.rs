@@ -17,11 +17,11 @@ use serde_json::json;
 
 use crate::decision::{Decision, Outcome, Target, Who};
 use crate::documents::Named;
+use crate::evaluation::detection::Input;
 use crate::evaluation::evaluate::evaluate;
 use crate::evaluation::identities::Identities;
 use crate::evaluation::refused::Refused;
 use crate::evaluation::register::Register;
-use crate::evaluation::rule::Input;
 use crate::evaluation::{list, totals};
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;

@@ -5,9 +5,9 @@ use std::collections::HashSet;
 use collector_api::finding::{ADVISORY, QUESTION, state};
 use collector_api::v1::{Finding, FindingTotals, Occurrence};
 
+use super::detection::Input;
 use super::rating::worst_on;
 use super::register::Register;
-use super::rule::Input;
 use super::{product, sources};
 use crate::severity::{Rating, Severity};
 

@@ -7,7 +7,7 @@ use collector_api::v1::Occurrence;
 use common::status::Status;
 use inventory::Row;
 
-use crate::evaluation::rule::Input;
+use crate::evaluation::detection::Input;
 use crate::host::{StoredHost, Transport};
 
 /// Only its subject and the text of its evidence are stored, so the port, address

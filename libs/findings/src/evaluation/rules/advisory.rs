@@ -9,9 +9,9 @@ use collector_api::v1::{FindingAdvisory, FindingVulnerability};
 use inventory::Row;
 
 use crate::decision::Outcome;
+use crate::evaluation::detection::{AdvisoryDetection, Detection, Input};
 use crate::evaluation::product;
 use crate::evaluation::rating::Scores;
-use crate::evaluation::rule::{AdvisoryDetection, Detection, Input};
 use crate::patch::PatchState;
 
 /// An assessment other than "not affected", with the scores of its vulnerabilities and the

@@ -5,7 +5,7 @@ use common::time::{DAY_MS, date};
 use inventory::limits::CERTIFICATE_WARNING_MS;
 
 use super::evidence::{detection, observed};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

@@ -3,7 +3,7 @@
 use collector_api::password;
 
 use super::evidence::{conversations, detection, direction};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

@@ -4,7 +4,7 @@
 use collector_api::fact;
 
 use super::evidence::{detection, observed};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

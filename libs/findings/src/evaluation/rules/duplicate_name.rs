@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::evidence::{detection, is_recent, observed};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

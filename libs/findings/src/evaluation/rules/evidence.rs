@@ -3,7 +3,7 @@
 use collector_api::v1;
 use inventory::{Peer, Row};
 
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::limits::UNUSED_MS;
 use crate::severity::Severity;
 

@@ -25,7 +25,8 @@ mod unused_route;
 mod weak_tls;
 mod zeek_notice;
 
-use super::rule::{Detection, Input, Rule};
+use super::detection::{Detection, Input};
+use super::rule::Rule;
 
 pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
     match rule {

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use inventory::Row;
 
 use super::evidence::{detection, is_recent, port, recent_peers};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::limits::MEDICAL_PORTS;
 use crate::severity::Severity;
 

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use inventory::{Peer, Row};
 
 use super::evidence::{detection, recent_peers};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::host::{is_network_service, port_class};
 use crate::severity::Severity;
 

@@ -1,7 +1,7 @@
 //! A device whose latest flow went past the tunnel, by an order for plain text.
 
 use super::evidence::{conversations, detection, direction};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

@@ -1,7 +1,7 @@
 //! Somebody calls with a key that was revoked or replaced.
 
 use super::evidence::detection;
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

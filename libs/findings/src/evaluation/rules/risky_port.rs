@@ -3,7 +3,7 @@
 use collector_api::v1::ScannedPort;
 
 use super::evidence::{detection, hosts};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

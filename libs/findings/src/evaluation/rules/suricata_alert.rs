@@ -3,7 +3,7 @@
 use collector_api::alert;
 
 use super::evidence::{of_alerts, traffic};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     of_alerts(input, (alert::SIGNATURE, REMEDY), |alert| {

@@ -5,7 +5,7 @@ pub(super) use inventory::{Peer, Row, Snapshot, State};
 
 use common::time::DAY_MS;
 
-use crate::evaluation::rule::Input;
+use crate::evaluation::detection::Input;
 pub(super) use crate::evaluation::rule::Rule;
 pub(super) use crate::evaluation::testing::{device, direct};
 

@@ -3,7 +3,7 @@
 use common::time::date;
 
 use super::evidence::{detection, hosts};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::limits::UNUSED_MS;
 use crate::severity::Severity;
 

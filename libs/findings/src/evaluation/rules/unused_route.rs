@@ -7,7 +7,7 @@ use common::time::date;
 use inventory::{Row, RowRoute, State};
 
 use super::evidence::detection;
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::limits::UNUSED_MS;
 use crate::severity::Severity;
 

@@ -1,7 +1,7 @@
 //! A device and its server that agree on TLS before 1.2 (RFC 8996), or on none on a `tls` route.
 
 use super::evidence::{conversations, detection, direction};
-use crate::evaluation::rule::{Detection, Input};
+use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {

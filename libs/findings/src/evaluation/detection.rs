@@ -1,0 +1,64 @@
+//! What a rule gets, and what it returns.
+
+use std::sync::Arc;
+
+use advisories::Catalog;
+use collector_api::v1::{DecisionInForce, FindingAdvisory};
+use inventory::{Row, Snapshot};
+
+use super::identities::Identities;
+use super::refused::Refused;
+use crate::host::StoredHosts;
+use crate::in_force::Decisions;
+use crate::patch::PatchState;
+use crate::severity::Severity;
+
+pub struct Input<'a> {
+    pub snapshot: &'a Snapshot,
+    pub catalog: &'a Catalog,
+    pub identities: &'a Identities,
+    pub decisions: &'a Decisions,
+    pub refused: &'a [Refused],
+    /// Whether `refused` has a recent answer of the nodes.
+    pub is_refused_current: bool,
+    pub hosts: &'a StoredHosts,
+    pub now_ms: u64,
+}
+
+/// One finding on one device or host. Of several with one subject and row, the worst counts.
+#[derive(Clone, Debug)]
+pub(crate) struct Detection<'a> {
+    pub(crate) row: &'a Row,
+    /// Detections of a rule with the same subject are one finding. Decisions name it.
+    pub(crate) subject: String,
+    pub(crate) title: String,
+    pub(crate) severity: Severity,
+    /// The evidence in a few words. It is stored when it changes, so it has no relative times.
+    pub(crate) why: String,
+    /// What to do; whole sentences.
+    pub(crate) remedy: String,
+    /// Since when it is so; 0 if that is not known.
+    pub(crate) since_ms: u64,
+    /// Only from the rule for advisories.
+    pub(crate) advisory: Option<AdvisoryDetection>,
+}
+
+/// What an advisory adds to a detection.
+#[derive(Clone, Debug)]
+pub(crate) struct AdvisoryDetection {
+    /// With the vulnerabilities that concern this device.
+    pub(crate) advisory: Arc<FindingAdvisory>,
+    pub(crate) entry: String,
+    pub(crate) patch: PatchState,
+    pub(crate) unfixed: Vec<String>,
+    pub(crate) is_question: bool,
+    /// The answer that has turned a question into a finding.
+    pub(crate) answer: Option<DecisionInForce>,
+}
+
+impl<'a> Input<'a> {
+    /// The devices that are neither revoked nor retired.
+    pub(crate) fn devices(&self) -> impl Iterator<Item = &'a Row> + use<'a> {
+        self.snapshot.rows.iter().filter(|row| row.is_in_service())
+    }
+}
