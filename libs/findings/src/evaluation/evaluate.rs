@@ -11,9 +11,9 @@ use common::time::{DAY_MS, date_and_minute};
 use inventory::Row;
 use inventory::phrases::make;
 
+use super::detection::{Detection, Input};
 use super::register::{Change, Entry, Register, Update};
 use super::rule::Rule;
-use super::detection::{Detection, Input};
 use super::transition::{Detected, Step, advance, resolve};
 use super::{identities, product, rating, resolution, rules};
 use crate::decision::Outcome;

@@ -1,5 +1,7 @@
 //! A document as one HTML file, which loads nothing and runs nothing.
 
+use common::text::escape_markup;
+
 use crate::document::model::{
     Block, Document, Drawing, Label, Rect, Section, Shape, Table, Text, Tone,
 };
@@ -14,11 +16,15 @@ impl Document {
              <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
              <title>{}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{}</h1>\n\
              {}{}{sections}</main>\n{}</body>\n</html>\n",
-            escape(&self.full_title),
-            escape(&self.title),
-            optional("<p class=\"subtitle\">", &escape(&self.subtitle), "</p>"),
+            escape_markup(&self.full_title),
+            escape_markup(&self.title),
+            optional(
+                "<p class=\"subtitle\">",
+                &escape_markup(&self.subtitle),
+                "</p>"
+            ),
             optional("<p class=\"summary\">", &text(&self.summary), "</p>"),
-            optional("<footer>", &escape(&self.footer), "</footer>"),
+            optional("<footer>", &escape_markup(&self.footer), "</footer>"),
         )
     }
 }
@@ -34,8 +40,8 @@ fn optional(start: &str, content: &str, end: &str) -> String {
 
 fn section(section: &Section) -> String {
     let blocks: String = section.blocks.iter().map(block).collect();
-    let end = format!(" <small>{}</small></h2>", escape(&section.period));
-    let heading = optional("<h2>", &escape(&section.title), &end);
+    let end = format!(" <small>{}</small></h2>", escape_markup(&section.period));
+    let heading = optional("<h2>", &escape_markup(&section.title), &end);
     format!("<section>\n{heading}{blocks}</section>\n")
 }
 
@@ -51,12 +57,12 @@ fn block(block: &Block) -> String {
         Block::Table(it) => table(it),
         Block::Drawing(it) => drawing(it),
         Block::Fields(it) => fields(it),
-        Block::Signature(it) => format!("<p class=\"signature\">{}</p>\n", escape(it)),
+        Block::Signature(it) => format!("<p class=\"signature\">{}</p>\n", escape_markup(it)),
     }
 }
 
 fn text(text: &Text) -> String {
-    let (strong, rest) = (escape(&text.strong), escape(&text.rest));
+    let (strong, rest) = (escape_markup(&text.strong), escape_markup(&text.rest));
     if strong.is_empty() {
         rest
     } else {
@@ -70,7 +76,7 @@ fn table(table: &Table) -> String {
         let (class, percent, title) = (
             class(column.is_number),
             column.percent,
-            escape(column.title),
+            escape_markup(column.title),
         );
         format!("<th scope=\"col\"{class} style=\"width:{percent}%\">{title}</th>")
     });
@@ -86,7 +92,7 @@ fn table(table: &Table) -> String {
 
 fn fields(fields: &[(&str, String)]) -> String {
     let rows = fields.iter().map(|(label, value)| {
-        let (label, value) = (escape(label), escape(value));
+        let (label, value) = (escape_markup(label), escape_markup(value));
         format!("<tr><th scope=\"row\">{label}</th><td>{value}</td></tr>\n")
     });
     format!("<table>\n{}</table>\n", rows.collect::<String>())
@@ -99,7 +105,7 @@ fn drawing(drawing: &Drawing) -> String {
     });
     format!(
         "<svg role=\"img\" aria-label=\"{}\" viewBox=\"0 0 {} {}\">\n{}</svg>\n",
-        escape(&drawing.description),
+        escape_markup(&drawing.description),
         drawing.width,
         drawing.height,
         shapes.collect::<String>()
@@ -112,7 +118,7 @@ fn rect(it: &Rect) -> String {
 }
 
 fn label(it: &Label) -> String {
-    let (x, y, size, fill, text) = (it.x, it.y, it.size, rgb(it.tone), escape(&it.text));
+    let (x, y, size, fill, text) = (it.x, it.y, it.size, rgb(it.tone), escape_markup(&it.text));
     let weight = if it.is_bold { "bold" } else { "normal" };
     let anchor = if it.is_centred { "middle" } else { "start" };
     format!(
@@ -123,11 +129,6 @@ fn label(it: &Label) -> String {
 
 fn rgb(tone: Tone) -> String {
     format!("#{}", hex::encode(tone.rgb()))
-}
-
-fn escape(text: &str) -> String {
-    let text = text.replace('&', "&amp;").replace('"', "&quot;");
-    text.replace('<', "&lt;").replace('>', "&gt;")
 }
 
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'";
