@@ -180,7 +180,7 @@ impl KeyRing {
     }
 
     /// Its record under `root`, with the first term, those from `oldest` on, and perhaps a new one.
-    pub fn wrap(
+    pub(crate) fn wrap(
         &self,
         root: &RootKey,
         (oldest, new): (u32, Option<(u32, &SecretKey)>),

@@ -10,14 +10,14 @@ use crate::{ApprovalId, DocumentKey, ImportId, KeyType, KeyUsage};
 /// The place of one record in the replicated state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordPath {
-    pub purpose: RecordPurpose,
-    pub key_type: record::KeyType,
-    pub key_id: KeyId,
-    pub key_version: KeyVersion,
-    pub tree: &'static str,
+    pub(crate) purpose: RecordPurpose,
+    pub(crate) key_type: record::KeyType,
+    pub(crate) key_id: KeyId,
+    pub(crate) key_version: KeyVersion,
+    pub(crate) tree: &'static str,
     pub(crate) record_id: String,
     /// What never changes while the record exists, in the layout of its purpose.
-    pub attributes: Vec<u8>,
+    pub(crate) attributes: Vec<u8>,
 }
 
 impl RecordPath {

@@ -10,7 +10,7 @@ pub type Write = (RecordId, Option<Record>);
 pub struct Writes(Vec<Write>);
 
 impl Writes {
-    pub fn put(&mut self, id: RecordId, record: Record) {
+    pub(crate) fn put(&mut self, id: RecordId, record: Record) {
         self.set(id, Some(record));
     }
 
@@ -25,16 +25,16 @@ impl Writes {
     }
 
     /// The records that are put.
-    pub fn records(&self) -> impl Iterator<Item = (&RecordId, &Record)> {
+    pub(crate) fn records(&self) -> impl Iterator<Item = (&RecordId, &Record)> {
         let writes = self.0.iter();
         writes.filter_map(|(id, record)| Some((id, record.as_ref()?)))
     }
 
-    pub fn remove(&mut self, id: RecordId) {
+    pub(crate) fn remove(&mut self, id: RecordId) {
         self.set(id, None);
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
