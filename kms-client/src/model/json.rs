@@ -95,7 +95,11 @@ object!(Containment, |order| {
     services: order.services,
     epoch: order.epoch,
     // Empty when nothing was ever ordered.
-    ordered: if order.ordered_ms == 0 { String::new() } else { rfc3339_or_unknown(order.ordered_ms) },
+    ordered: if order.ordered_ms == 0 {
+        String::new()
+    } else {
+        rfc3339_or_unknown(order.ordered_ms)
+    },
     by: order.by,
     case_id: order.case_id,
 });

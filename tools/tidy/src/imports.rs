@@ -63,6 +63,7 @@ const RESERVED: &[Reserved] = &[
         homes: &[
             "libs/net/",
             "cluster-tests/",
+            "gateway-proxy/tests/",
             "kms-client/src/client/testing/",
             "tools/bench/",
         ],
