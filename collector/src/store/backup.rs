@@ -84,6 +84,9 @@ fn write(dir: &Path, file: &File, partial: &str, target: PathBuf) -> Result<Back
 }
 
 fn count(copy: &Connection) -> rusqlite::Result<(u64, u64)> {
-    let select = "SELECT (SELECT count(*) FROM devices), (SELECT count(*) FROM events)";
-    copy.query_row(select, [], |row| Ok((uint(row, 0)?, uint(row, 1)?)))
+    let select = "SELECT (SELECT count(*) FROM devices) AS devices,
+                         (SELECT count(*) FROM events) AS events";
+    copy.query_row(select, [], |row| {
+        Ok((uint(row, "devices")?, uint(row, "events")?))
+    })
 }

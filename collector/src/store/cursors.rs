@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use common::error::Error;
-use rusqlite::params;
+use rusqlite::named_params;
 
 use super::sql::{from_json, int, json, uint};
 use super::{Reader, Store};
@@ -39,17 +39,21 @@ impl Store {
     /// Stores these cursors durably; those of other streams stay.
     pub(crate) fn save_cursors(&mut self, name: &str, cursors: &Cursors) -> Result<(), Error> {
         self.write(|transaction| {
-            let save = "REPLACE INTO siem_cursors VALUES (?, ?, ?, ?, ?, ?)";
-            let mut save = transaction.prepare_cached(save)?;
+            let mut save = transaction.prepare_cached(
+                "REPLACE INTO siem_cursors
+                     (destination, stream, number, missing, delivered_ms, line)
+                 VALUES
+                     (:destination, :stream, :number, :missing, :delivered_ms, :line)",
+            )?;
             for (stream, cursor) in cursors {
-                save.execute(params![
-                    name,
-                    stream,
-                    int(cursor.number),
-                    int(cursor.missing),
-                    int(cursor.delivered_ms),
-                    json(&cursor.line)?,
-                ])?;
+                save.execute(named_params! {
+                    ":destination": name,
+                    ":stream": stream,
+                    ":number": int(cursor.number),
+                    ":missing": int(cursor.missing),
+                    ":delivered_ms": int(cursor.delivered_ms),
+                    ":line": json(&cursor.line)?,
+                })?;
             }
             Ok(())
         })
@@ -60,16 +64,17 @@ impl Reader {
     /// The cursors of a destination.
     pub(crate) fn cursors(&mut self, name: &str) -> Result<Cursors, Error> {
         self.read(|transaction| {
-            let select = "SELECT * FROM siem_cursors WHERE destination = ?";
+            let select = "SELECT stream, number, missing, delivered_ms, line
+                          FROM siem_cursors WHERE destination = ?";
             let mut select = transaction.prepare(select)?;
             let rows = select.query_map([name], |row| {
                 let cursor = Cursor {
-                    number: uint(row, 2)?,
-                    missing: uint(row, 3)?,
-                    delivered_ms: uint(row, 4)?,
-                    line: from_json(row, 5)?,
+                    number: uint(row, "number")?,
+                    missing: uint(row, "missing")?,
+                    delivered_ms: uint(row, "delivered_ms")?,
+                    line: from_json(row, "line")?,
                 };
-                Ok((row.get(1)?, cursor))
+                Ok((row.get("stream")?, cursor))
             })?;
             rows.collect()
         })
@@ -78,10 +83,11 @@ impl Reader {
     /// The ids of the last event and of the last change of a finding, also if they were deleted.
     pub(crate) fn last_ids(&mut self) -> Result<(u64, u64), Error> {
         self.read(|transaction| {
-            let select = "SELECT (SELECT last_event_id FROM meta),
-                coalesce((SELECT seq FROM sqlite_sequence WHERE name = 'finding_changes'), 0)";
+            let select = "SELECT (SELECT last_event_id FROM meta) AS event,
+                coalesce((SELECT seq FROM sqlite_sequence WHERE name = 'finding_changes'), 0)
+                    AS change";
             let mut select = transaction.prepare_cached(select)?;
-            select.query_row([], |row| Ok((uint(row, 0)?, uint(row, 1)?)))
+            select.query_row([], |row| Ok((uint(row, "event")?, uint(row, "change")?)))
         })
     }
 }

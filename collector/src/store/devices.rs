@@ -4,28 +4,25 @@ use std::collections::BTreeMap;
 
 use collector_api::v1::{CertificateSeen, ObservedCertificate, ObservedFact};
 use prost::Message;
-use rusqlite::{Row, Transaction, params};
+use rusqlite::{Row, Transaction, named_params};
 
 use super::sql::{from_json, int, json, message, uint};
 use crate::model::{ActiveHours, Changes, Conversation, Device};
 
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<String, Device>> {
-    let mut select = transaction.prepare("SELECT * FROM devices")?;
-    let rows = select.query_map([], |row| Ok((row.get(0)?, read_device(row)?)))?;
+    let mut select = transaction.prepare(SELECT_DEVICES)?;
+    let rows = select.query_map([], |row| Ok((row.get("device_id")?, read_device(row)?)))?;
     let mut devices = rows.collect::<rusqlite::Result<BTreeMap<String, Device>>>()?;
     let details: [(&str, AddRow); 3] = [
-        (
-            "SELECT * FROM conversations ORDER BY 1, 2",
-            add_conversation,
-        ),
-        ("SELECT * FROM facts ORDER BY 1, 2, 3", add_fact),
-        ("SELECT * FROM certificates ORDER BY 1, 2", add_certificate),
+        (SELECT_CONVERSATIONS, add_conversation),
+        (SELECT_FACTS, add_fact),
+        (SELECT_CERTIFICATES, add_certificate),
     ];
     for (select, add) in details {
         let mut select = transaction.prepare(select)?;
         let mut rows = select.query([])?;
         while let Some(row) = rows.next()? {
-            if let Some(device) = devices.get_mut(&row.get::<_, String>(0)?) {
+            if let Some(device) = devices.get_mut(&row.get::<_, String>("device_id")?) {
                 add(device, row)?;
             }
         }
@@ -61,54 +58,62 @@ pub(super) fn save(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite
 type AddRow = fn(&mut Device, &Row<'_>) -> rusqlite::Result<()>;
 
 fn read_device(row: &Row<'_>) -> rusqlite::Result<Device> {
+    let active_hours: Vec<u8> = row.get("active_hours")?;
     Ok(Device {
-        first_seen_ms: uint(row, 1)?,
-        last_seen_ms: uint(row, 2)?,
-        gateway: row.get(3)?,
-        active_hours: ActiveHours::from_stored(uint(row, 4)?, &row.get::<_, Vec<u8>>(5)?),
-        silent_since_ms: uint(row, 6)?,
-        last_refusal: message(row, 7)?.map(Box::new),
-        last_archive_gap_ms: uint(row, 8)?,
+        first_seen_ms: uint(row, "first_seen_ms")?,
+        last_seen_ms: uint(row, "last_seen_ms")?,
+        gateway: row.get("gateway")?,
+        active_hours: ActiveHours::from_stored(uint(row, "latest_hour")?, &active_hours),
+        silent_since_ms: uint(row, "silent_since_ms")?,
+        last_refusal: message(row, "last_refusal")?.map(Box::new),
+        last_archive_gap_ms: uint(row, "last_archive_gap_ms")?,
         ..Device::default()
     })
 }
 
 fn save_device(transaction: &Transaction<'_>, id: &str, device: &Device) -> rusqlite::Result<()> {
     let (latest_hour, active_hours) = device.active_hours.to_stored();
-    let replace = "REPLACE INTO devices VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)";
-    transaction.prepare_cached(replace)?.execute(params![
-        id,
-        int(device.first_seen_ms),
-        int(device.last_seen_ms),
-        device.gateway,
-        int(latest_hour),
-        active_hours,
-        int(device.silent_since_ms),
-        device.last_refusal.as_ref().map(|it| it.encode_to_vec()),
-        int(device.last_archive_gap_ms),
-    ])?;
+    let mut replace = transaction.prepare_cached(
+        "REPLACE INTO devices
+             (device_id, first_seen_ms, last_seen_ms, gateway, latest_hour, active_hours,
+              silent_since_ms, last_refusal, last_archive_gap_ms)
+         VALUES
+             (:device_id, :first_seen_ms, :last_seen_ms, :gateway, :latest_hour, :active_hours,
+              :silent_since_ms, :last_refusal, :last_archive_gap_ms)",
+    )?;
+    replace.execute(named_params! {
+        ":device_id": id,
+        ":first_seen_ms": int(device.first_seen_ms),
+        ":last_seen_ms": int(device.last_seen_ms),
+        ":gateway": device.gateway,
+        ":latest_hour": int(latest_hour),
+        ":active_hours": active_hours,
+        ":silent_since_ms": int(device.silent_since_ms),
+        ":last_refusal": device.last_refusal.as_ref().map(|it| it.encode_to_vec()),
+        ":last_archive_gap_ms": int(device.last_archive_gap_ms),
+    })?;
     Ok(())
 }
 
 fn add_conversation(device: &mut Device, row: &Row<'_>) -> rusqlite::Result<()> {
     device.conversations.push(Conversation {
-        number: uint(row, 1)?,
-        service: row.get(2)?,
-        protocol: row.get(3)?,
-        reverse: row.get(4)?,
-        first_seen_ms: uint(row, 5)?,
-        last_seen_ms: uint(row, 6)?,
-        edge: row.get(7)?,
-        core: row.get(8)?,
-        server: row.get(9)?,
-        device_tls: row.get(10)?,
-        server_tls: row.get(11)?,
-        plaintext_fallback: row.get(12)?,
-        message_kinds: from_json(row, 13)?,
-        server_facts: from_json(row, 14)?,
-        listen: row.get(15)?,
-        passwords: from_json(row, 16)?,
-        answers: message(row, 17)?,
+        number: uint(row, "number")?,
+        service: row.get("service")?,
+        protocol: row.get("protocol")?,
+        reverse: row.get("reverse")?,
+        first_seen_ms: uint(row, "first_seen_ms")?,
+        last_seen_ms: uint(row, "last_seen_ms")?,
+        edge: row.get("edge")?,
+        core: row.get("core")?,
+        server: row.get("server")?,
+        device_tls: row.get("device_tls")?,
+        server_tls: row.get("server_tls")?,
+        plaintext_fallback: row.get("plaintext_fallback")?,
+        message_kinds: from_json(row, "message_kinds")?,
+        server_facts: from_json(row, "server_facts")?,
+        listen: row.get("listen")?,
+        passwords: from_json(row, "passwords")?,
+        answers: message(row, "answers")?,
         recent: Vec::new(),
     });
     Ok(())
@@ -119,38 +124,46 @@ fn save_conversation(
     device_id: &str,
     conversation: &Conversation,
 ) -> rusqlite::Result<()> {
-    let replace =
-        "REPLACE INTO conversations VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-    transaction.prepare_cached(replace)?.execute(params![
-        device_id,
-        int(conversation.number),
-        conversation.service,
-        conversation.protocol,
-        conversation.reverse,
-        int(conversation.first_seen_ms),
-        int(conversation.last_seen_ms),
-        conversation.edge,
-        conversation.core,
-        conversation.server,
-        conversation.device_tls,
-        conversation.server_tls,
-        conversation.plaintext_fallback,
-        json(&conversation.message_kinds)?,
-        json(&conversation.server_facts)?,
-        conversation.listen,
-        json(&conversation.passwords)?,
-        conversation.answers.as_ref().map(Message::encode_to_vec),
-    ])?;
+    let mut replace = transaction.prepare_cached(
+        "REPLACE INTO conversations
+             (device_id, number, service, protocol, reverse, first_seen_ms, last_seen_ms, edge,
+              core, server, device_tls, server_tls, plaintext_fallback, message_kinds,
+              server_facts, listen, passwords, answers)
+         VALUES
+             (:device_id, :number, :service, :protocol, :reverse, :first_seen_ms, :last_seen_ms,
+              :edge, :core, :server, :device_tls, :server_tls, :plaintext_fallback,
+              :message_kinds, :server_facts, :listen, :passwords, :answers)",
+    )?;
+    replace.execute(named_params! {
+        ":device_id": device_id,
+        ":number": int(conversation.number),
+        ":service": conversation.service,
+        ":protocol": conversation.protocol,
+        ":reverse": conversation.reverse,
+        ":first_seen_ms": int(conversation.first_seen_ms),
+        ":last_seen_ms": int(conversation.last_seen_ms),
+        ":edge": conversation.edge,
+        ":core": conversation.core,
+        ":server": conversation.server,
+        ":device_tls": conversation.device_tls,
+        ":server_tls": conversation.server_tls,
+        ":plaintext_fallback": conversation.plaintext_fallback,
+        ":message_kinds": json(&conversation.message_kinds)?,
+        ":server_facts": json(&conversation.server_facts)?,
+        ":listen": conversation.listen,
+        ":passwords": json(&conversation.passwords)?,
+        ":answers": conversation.answers.as_ref().map(Message::encode_to_vec),
+    })?;
     Ok(())
 }
 
 fn add_fact(device: &mut Device, row: &Row<'_>) -> rusqlite::Result<()> {
     device.facts.push(ObservedFact {
-        name: row.get(1)?,
-        value: row.get(3)?,
-        source: row.get(4)?,
-        first_seen_ms: uint(row, 5)?,
-        last_seen_ms: uint(row, 6)?,
+        name: row.get("name")?,
+        value: row.get("value")?,
+        source: row.get("source")?,
+        first_seen_ms: uint(row, "first_seen_ms")?,
+        last_seen_ms: uint(row, "last_seen_ms")?,
     });
     Ok(())
 }
@@ -160,19 +173,23 @@ fn save_facts(
     device_id: &str,
     facts: &[ObservedFact],
 ) -> rusqlite::Result<()> {
-    let mut insert =
-        transaction.prepare_cached("INSERT INTO facts VALUES (?, ?, ?, ?, ?, ?, ?)")?;
+    let mut insert = transaction.prepare_cached(
+        "INSERT INTO facts
+             (device_id, name, position, value, source, first_seen_ms, last_seen_ms)
+         VALUES
+             (:device_id, :name, :position, :value, :source, :first_seen_ms, :last_seen_ms)",
+    )?;
     let by_name = facts.chunk_by(|one, next| one.name == next.name);
     for (position, fact) in by_name.flat_map(|values| (0_i64..).zip(values)) {
-        insert.execute(params![
-            device_id,
-            fact.name,
-            position,
-            fact.value,
-            fact.source,
-            int(fact.first_seen_ms),
-            int(fact.last_seen_ms),
-        ])?;
+        insert.execute(named_params! {
+            ":device_id": device_id,
+            ":name": fact.name,
+            ":position": position,
+            ":value": fact.value,
+            ":source": fact.source,
+            ":first_seen_ms": int(fact.first_seen_ms),
+            ":last_seen_ms": int(fact.last_seen_ms),
+        })?;
     }
     Ok(())
 }
@@ -180,13 +197,13 @@ fn save_facts(
 fn add_certificate(device: &mut Device, row: &Row<'_>) -> rusqlite::Result<()> {
     device.certificates.push(ObservedCertificate {
         certificate: Some(CertificateSeen {
-            usage: row.get(2)?,
-            subject: row.get(3)?,
-            sha256: row.get(4)?,
-            not_after_ms: uint(row, 5)?,
+            usage: row.get("usage")?,
+            subject: row.get("subject")?,
+            sha256: row.get("sha256")?,
+            not_after_ms: uint(row, "not_after_ms")?,
         }),
-        source: row.get(6)?,
-        last_seen_ms: uint(row, 7)?,
+        source: row.get("source")?,
+        last_seen_ms: uint(row, "last_seen_ms")?,
     });
     Ok(())
 }
@@ -196,22 +213,43 @@ fn save_certificates(
     device_id: &str,
     certificates: &[ObservedCertificate],
 ) -> rusqlite::Result<()> {
-    let insert = "INSERT INTO certificates VALUES (?, ?, ?, ?, ?, ?, ?, ?)";
-    let mut insert = transaction.prepare_cached(insert)?;
+    let mut insert = transaction.prepare_cached(
+        "INSERT INTO certificates
+             (device_id, position, usage, subject, sha256, not_after_ms, source, last_seen_ms)
+         VALUES
+             (:device_id, :position, :usage, :subject, :sha256, :not_after_ms, :source,
+              :last_seen_ms)",
+    )?;
     for (position, observed) in (0_i64..).zip(certificates) {
         let Some(certificate) = &observed.certificate else {
             continue;
         };
-        insert.execute(params![
-            device_id,
-            position,
-            certificate.usage,
-            certificate.subject,
-            certificate.sha256,
-            int(certificate.not_after_ms),
-            observed.source,
-            int(observed.last_seen_ms),
-        ])?;
+        insert.execute(named_params! {
+            ":device_id": device_id,
+            ":position": position,
+            ":usage": certificate.usage,
+            ":subject": certificate.subject,
+            ":sha256": certificate.sha256,
+            ":not_after_ms": int(certificate.not_after_ms),
+            ":source": observed.source,
+            ":last_seen_ms": int(observed.last_seen_ms),
+        })?;
     }
     Ok(())
 }
+
+const SELECT_DEVICES: &str = "
+    SELECT device_id, first_seen_ms, last_seen_ms, gateway, latest_hour, active_hours,
+           silent_since_ms, last_refusal, last_archive_gap_ms
+    FROM devices";
+const SELECT_CONVERSATIONS: &str = "
+    SELECT device_id, number, service, protocol, reverse, first_seen_ms, last_seen_ms, edge,
+           core, server, device_tls, server_tls, plaintext_fallback, message_kinds, server_facts,
+           listen, passwords, answers
+    FROM conversations ORDER BY device_id, number";
+const SELECT_FACTS: &str = "
+    SELECT device_id, name, value, source, first_seen_ms, last_seen_ms
+    FROM facts ORDER BY device_id, name, position";
+const SELECT_CERTIFICATES: &str = "
+    SELECT device_id, usage, subject, sha256, not_after_ms, source, last_seen_ms
+    FROM certificates ORDER BY device_id, position";

@@ -3,11 +3,10 @@
 use collector_api::v1::{Event, ListEventsRequest, ListEventsResponse};
 use common::error::Error;
 use prost::Message;
-use rusqlite::types::Value;
-use rusqlite::{Row, Transaction, params, params_from_iter};
+use rusqlite::{Row, Transaction, named_params, params_from_iter};
 
 use super::Reader;
-use super::sql::{int, message, uint};
+use super::sql::{Filter, int, message, uint};
 use crate::limits::{EVENTS_PAGE_DEFAULT, EVENTS_PAGE_MAX};
 
 impl Reader {
@@ -20,12 +19,14 @@ impl Reader {
             0 => EVENTS_PAGE_DEFAULT,
             limit => limit.min(EVENTS_PAGE_MAX),
         } as usize;
-        let (filter, values) = filter(request);
-        let more = limit + 1;
-        let select = format!("SELECT * FROM events WHERE {filter} ORDER BY id DESC LIMIT {more}");
+        let filter = filter(request);
+        let (condition, more) = (filter.condition(), limit + 1);
+        let select = format!("{SELECT_EVENTS} WHERE {condition} ORDER BY id DESC LIMIT {more}");
         let mut events: Vec<Event> = self.read(|transaction| {
             let mut select = transaction.prepare(&select)?;
-            select.query_map(params_from_iter(values), read)?.collect()
+            select
+                .query_map(params_from_iter(filter.values), read)?
+                .collect()
         })?;
         let more = events.len() > limit;
         events.truncate(limit);
@@ -35,8 +36,8 @@ impl Reader {
     /// The events that follow one, the oldest first.
     pub(crate) fn events_after(&mut self, id: u64, limit: usize) -> Result<Vec<Event>, Error> {
         self.read(|transaction| {
-            let select = "SELECT * FROM events WHERE id > ? ORDER BY id LIMIT ?";
-            let mut select = transaction.prepare_cached(select)?;
+            let select = format!("{SELECT_EVENTS} WHERE id > ? ORDER BY id LIMIT ?");
+            let mut select = transaction.prepare_cached(&select)?;
             let values = [int(id), int(limit as u64)];
             select.query_map(values, read)?.collect()
         })
@@ -45,65 +46,62 @@ impl Reader {
 
 /// Stores an event. Refusals pass here once each, in the transaction of their report.
 pub(super) fn insert(transaction: &Transaction<'_>, event: &Event) -> rusqlite::Result<()> {
-    let insert = "INSERT INTO events VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-    transaction.prepare_cached(insert)?.execute(params![
-        int(event.id),
-        int(event.time_ms),
-        event.kind,
-        event.device_id,
-        event.gateway,
-        int(event.sequence),
-        event.message,
-        event.refused.as_ref().map(Message::encode_to_vec),
-        event.subject,
-        event.before,
-        event.after,
-    ])?;
+    let mut insert = transaction.prepare_cached(
+        "INSERT INTO events
+             (id, time_ms, kind, device_id, gateway, sequence, message, refused, subject,
+              value_before, value_after)
+         VALUES
+             (:id, :time_ms, :kind, :device_id, :gateway, :sequence, :message, :refused,
+              :subject, :value_before, :value_after)",
+    )?;
+    insert.execute(named_params! {
+        ":id": int(event.id),
+        ":time_ms": int(event.time_ms),
+        ":kind": event.kind,
+        ":device_id": event.device_id,
+        ":gateway": event.gateway,
+        ":sequence": int(event.sequence),
+        ":message": event.message,
+        ":refused": event.refused.as_ref().map(Message::encode_to_vec),
+        ":subject": event.subject,
+        ":value_before": event.before,
+        ":value_after": event.after,
+    })?;
     Ok(())
 }
 
-/// The condition, and the values that it binds.
-fn filter(request: &ListEventsRequest) -> (String, Vec<Value>) {
-    let mut conditions = vec!["1".to_owned()];
-    let mut values = Vec::new();
+fn filter(request: &ListEventsRequest) -> Filter {
     // A `+` keeps SQLite from using a column's index; that of the device is the most selective.
-    let unindexed = if request.device_id.is_empty() {
-        ""
+    let (kind, since) = if request.device_id.is_empty() {
+        ("kind", "time_ms >= ?")
     } else {
-        "+"
+        ("+kind", "+time_ms >= ?")
     };
-    if !request.device_id.is_empty() {
-        conditions.push("device_id = ?".to_owned());
-        values.push(Value::Text(request.device_id.clone()));
-    }
-    if !request.kinds.is_empty() {
-        let marks = vec!["?"; request.kinds.len()].join(", ");
-        conditions.push(format!("{unindexed}kind IN ({marks})"));
-        values.extend(request.kinds.iter().cloned().map(Value::Text));
-    }
-    if request.since_ms != 0 {
-        conditions.push(format!("{unindexed}time_ms >= ?"));
-        values.push(Value::Integer(int(request.since_ms)));
-    }
-    if request.before_id != 0 {
-        conditions.push("id < ?".to_owned());
-        values.push(Value::Integer(int(request.before_id)));
-    }
-    (conditions.join(" AND "), values)
+    let mut filter = Filter::default();
+    filter.text("device_id = ?", &request.device_id);
+    filter.one_of(kind, &request.kinds);
+    filter.number(since, request.since_ms);
+    filter.number("id < ?", request.before_id);
+    filter
 }
 
 fn read(row: &Row<'_>) -> rusqlite::Result<Event> {
     Ok(Event {
-        id: uint(row, 0)?,
-        time_ms: uint(row, 1)?,
-        kind: row.get(2)?,
-        device_id: row.get(3)?,
-        gateway: row.get(4)?,
-        sequence: uint(row, 5)?,
-        message: row.get(6)?,
-        refused: message(row, 7)?,
-        subject: row.get(8)?,
-        before: row.get(9)?,
-        after: row.get(10)?,
+        id: uint(row, "id")?,
+        time_ms: uint(row, "time_ms")?,
+        kind: row.get("kind")?,
+        device_id: row.get("device_id")?,
+        gateway: row.get("gateway")?,
+        sequence: uint(row, "sequence")?,
+        message: row.get("message")?,
+        refused: message(row, "refused")?,
+        subject: row.get("subject")?,
+        before: row.get("value_before")?,
+        after: row.get("value_after")?,
     })
 }
+
+const SELECT_EVENTS: &str = "
+    SELECT id, time_ms, kind, device_id, gateway, sequence, message, refused, subject,
+           value_before, value_after
+    FROM events";

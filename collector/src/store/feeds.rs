@@ -1,7 +1,7 @@
 //! The tables of feeds and of their files.
 
 use common::error::Error;
-use rusqlite::{Transaction, params};
+use rusqlite::{Transaction, named_params, params};
 
 use super::Reader;
 use super::sql::{from_json, json};
@@ -11,7 +11,9 @@ impl Reader {
     pub(crate) fn feeds(&mut self) -> Result<Vec<Feed>, Error> {
         self.read(|transaction| {
             let mut select = transaction.prepare("SELECT feed FROM feeds")?;
-            select.query_map([], |row| from_json(row, 0))?.collect()
+            select
+                .query_map([], |row| from_json(row, "feed"))?
+                .collect()
         })
     }
 
@@ -27,10 +29,10 @@ impl Reader {
             let mut rows = select.query([feed])?;
             while let Some(row) = rows.next()? {
                 each(FeedFile {
-                    key: row.get(0)?,
-                    name: row.get(1)?,
-                    validators: from_json(row, 2)?,
-                    content: row.get(3)?,
+                    key: row.get("key")?,
+                    name: row.get("name")?,
+                    validators: from_json(row, "validators")?,
+                    content: row.get("content")?,
                 });
             }
             Ok(())
@@ -45,12 +47,22 @@ pub(super) fn save(transaction: &Transaction<'_>, change: &FeedChange) -> rusqli
         transaction.execute("DELETE FROM feeds WHERE name = ?", [name])?;
         return Ok(());
     };
-    let replace = "REPLACE INTO feeds VALUES (?, ?)";
+    let replace = "REPLACE INTO feeds (name, feed) VALUES (?, ?)";
     transaction.execute(replace, params![name, json(feed)?])?;
-    let mut replace = transaction.prepare("REPLACE INTO feed_files VALUES (?, ?, ?, ?, ?)")?;
+    let mut replace = transaction.prepare(
+        "REPLACE INTO feed_files
+             (feed, key, name, validators, content)
+         VALUES
+             (:feed, :key, :name, :validators, :content)",
+    )?;
     for file in &change.files {
-        let validators = json(&file.validators)?;
-        replace.execute(params![name, file.key, file.name, validators, file.content])?;
+        replace.execute(named_params! {
+            ":feed": name,
+            ":key": file.key,
+            ":name": file.name,
+            ":validators": json(&file.validators)?,
+            ":content": file.content,
+        })?;
     }
     for key in &change.removed_keys {
         let delete = "DELETE FROM feed_files WHERE feed = ? AND key = ?";

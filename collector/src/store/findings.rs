@@ -1,16 +1,16 @@
 //! The tables of findings: their present state, their history, and the totals of each day.
 
 use collector_api::v1::{
-    FindingChange, FindingTotals, ListFindingChangesRequest, ListFindingChangesResponse, Occurrence,
+    Finding, FindingChange, FindingTotals, ListFindingChangesRequest, ListFindingChangesResponse,
+    Occurrence,
 };
 use common::error::Error;
 use common::time::DAY_MS;
-use findings::evaluation::{Register, Update};
+use findings::evaluation::{Register, Update, Change};
 use prost::Message;
-use rusqlite::types::Value;
-use rusqlite::{OptionalExtension, Row, Transaction, params, params_from_iter};
+use rusqlite::{OptionalExtension, Row, Transaction, named_params, params, params_from_iter};
 
-use super::sql::{int, message, uint};
+use super::sql::{Filter, int, message, uint};
 use super::{Reader, Store};
 use crate::limits::{CHANGES_PAGE_BYTES_MAX, CHANGES_PAGE_MAX, EVENTS_PAGE_DEFAULT};
 
@@ -19,18 +19,22 @@ impl Store {
         self.write(|transaction| {
             let mut update = Update::default();
             let mut select = transaction.prepare("SELECT finding FROM findings")?;
-            let all = select.query_map([], |row| Ok(message(row, 0)?.unwrap_or_default()))?;
+            let all =
+                select.query_map([], |row| Ok(message(row, "finding")?.unwrap_or_default()))?;
             update.findings = all.collect::<Result<_, _>>()?;
             let mut select = transaction.prepare("SELECT number, occurrence FROM occurrences")?;
-            let read = |row: &Row<'_>| Ok((uint(row, 0)?, message(row, 1)?.unwrap_or_default()));
+            let read = |row: &Row<'_>| {
+                let occurrence = message(row, "occurrence")?.unwrap_or_default();
+                Ok((uint(row, "number")?, occurrence))
+            };
             update.occurrences = select.query_map([], read)?.collect::<Result<_, _>>()?;
             let select = "SELECT seq FROM sqlite_sequence WHERE name = 'findings'";
             let last_number = transaction
-                .query_row(select, [], |row| uint(row, 0))
+                .query_row(select, [], |row| uint(row, "seq"))
                 .optional()?;
             let select = "SELECT totals FROM finding_days ORDER BY day DESC LIMIT 1";
             let totals = transaction
-                .query_row(select, [], |row| message(row, 0))
+                .query_row(select, [], |row| message(row, "totals"))
                 .optional()?;
             let mut register = Register {
                 last_number: last_number.unwrap_or(0),
@@ -45,39 +49,14 @@ impl Store {
     /// Writes all of an update durably, or none.
     pub(crate) fn save_findings(&mut self, update: &Update, now_ms: u64) -> Result<(), Error> {
         self.write(|transaction| {
-            let mut save =
-                transaction.prepare_cached("REPLACE INTO findings VALUES (?, ?, ?, ?, ?)")?;
-            for it in &update.findings {
-                save.execute(params![
-                    int(it.number),
-                    it.rule,
-                    it.subject,
-                    it.title,
-                    it.encode_to_vec()
-                ])?;
+            for finding in &update.findings {
+                save_finding(transaction, finding)?;
             }
-            let mut save =
-                transaction.prepare_cached("REPLACE INTO occurrences VALUES (?, ?, ?, ?)")?;
-            for (number, it) in &update.occurrences {
-                save.execute(params![
-                    int(*number),
-                    it.device_id,
-                    it.state,
-                    it.encode_to_vec()
-                ])?;
+            for (number, occurrence) in &update.occurrences {
+                save_occurrence(transaction, *number, occurrence)?;
             }
-            let insert = "INSERT INTO finding_changes VALUES (NULL, ?, ?, ?, ?, ?, ?)";
-            let mut insert = transaction.prepare_cached(insert)?;
-            for it in &update.changes {
-                let (id, encoded) = (&it.occurrence.device_id, it.occurrence.encode_to_vec());
-                insert.execute(params![
-                    int(now_ms),
-                    int(it.number),
-                    id,
-                    it.kind,
-                    it.message,
-                    encoded
-                ])?;
+            for change in &update.changes {
+                insert_change(transaction, change, now_ms)?;
             }
             delete_expired(transaction, &update.expired)
         })
@@ -86,10 +65,8 @@ impl Store {
     /// Replaces the totals of their day.
     pub(crate) fn save_finding_totals(&mut self, totals: &FindingTotals) -> Result<(), Error> {
         let values = (int(totals.time_ms / DAY_MS), totals.encode_to_vec());
-        self.write(|it| {
-            it.execute("REPLACE INTO finding_days VALUES (?, ?)", values)
-                .map(drop)
-        })
+        let replace = "REPLACE INTO finding_days (day, totals) VALUES (?, ?)";
+        self.write(|transaction| transaction.execute(replace, values).map(drop))
     }
 }
 
@@ -103,12 +80,13 @@ impl Reader {
             0 => EVENTS_PAGE_DEFAULT,
             limit => limit.min(CHANGES_PAGE_MAX),
         };
-        let (filter, values) = filter(request);
-        let (changes, more) = self.changes(
-            &format!("{filter} ORDER BY id DESC"),
-            values,
-            limit as usize,
-        )?;
+        let mut filter = Filter::default();
+        filter.number("number = ?", request.number);
+        filter.number("+time_ms >= ?", request.since_ms);
+        filter.number("id < ?", request.before_id);
+        filter.text("device_id = ?", &request.device_id);
+        filter.one_of("kind", &request.kinds);
+        let (changes, more) = self.changes(filter, "id DESC", limit as usize)?;
         Ok(ListFindingChangesResponse { changes, more })
     }
 
@@ -119,8 +97,9 @@ impl Reader {
         after_id: u64,
         limit: usize,
     ) -> Result<Vec<FindingChange>, Error> {
-        let after = vec![Value::Integer(int(after_id))];
-        Ok(self.changes("id > ? ORDER BY id", after, limit)?.0)
+        let mut filter = Filter::default();
+        filter.number("id > ?", after_id);
+        Ok(self.changes(filter, "id", limit)?.0)
     }
 
     /// The totals of each day, the oldest first.
@@ -128,7 +107,7 @@ impl Reader {
         self.read(|transaction| {
             let select = "SELECT totals FROM finding_days WHERE day >= ? ORDER BY day";
             let mut select = transaction.prepare(select)?;
-            let read = |row: &Row<'_>| Ok(message(row, 0)?.unwrap_or_default());
+            let read = |row: &Row<'_>| Ok(message(row, "totals")?.unwrap_or_default());
             select.query_map([int(since_ms / DAY_MS)], read)?.collect()
         })
     }
@@ -136,17 +115,18 @@ impl Reader {
     /// A page of changes, and whether more follow.
     fn changes(
         &mut self,
-        selection: &str,
-        values: Vec<Value>,
+        filter: Filter,
+        order: &str,
         limit: usize,
     ) -> Result<(Vec<FindingChange>, bool), Error> {
+        let condition = filter.condition();
         let select = format!(
             "SELECT id, time_ms, kind, message, finding, occurrence
-             FROM finding_changes LEFT JOIN findings USING (number) WHERE {selection}"
+             FROM finding_changes LEFT JOIN findings USING (number) WHERE {condition} ORDER BY {order}"
         );
         self.read(|transaction| {
             let mut select = transaction.prepare(&select)?;
-            let mut rows = select.query_map(params_from_iter(values), read_change)?;
+            let mut rows = select.query_map(params_from_iter(filter.values), read_change)?;
             let (mut page, mut bytes) = (Vec::new(), 0);
             while page.len() < limit
                 && bytes < CHANGES_PAGE_BYTES_MAX
@@ -158,6 +138,59 @@ impl Reader {
             Ok((page, rows.next().is_some()))
         })
     }
+}
+
+fn save_finding(transaction: &Transaction<'_>, finding: &Finding) -> rusqlite::Result<()> {
+    let mut replace = transaction.prepare_cached(
+        "REPLACE INTO findings (number, rule, subject, title, finding)
+         VALUES (:number, :rule, :subject, :title, :finding)",
+    )?;
+    replace.execute(named_params! {
+        ":number": int(finding.number),
+        ":rule": finding.rule,
+        ":subject": finding.subject,
+        ":title": finding.title,
+        ":finding": finding.encode_to_vec(),
+    })?;
+    Ok(())
+}
+
+fn save_occurrence(
+    transaction: &Transaction<'_>,
+    number: u64,
+    occurrence: &Occurrence,
+) -> rusqlite::Result<()> {
+    let mut replace = transaction.prepare_cached(
+        "REPLACE INTO occurrences (number, device_id, state, occurrence)
+         VALUES (:number, :device_id, :state, :occurrence)",
+    )?;
+    replace.execute(named_params! {
+        ":number": int(number),
+        ":device_id": occurrence.device_id,
+        ":state": occurrence.state,
+        ":occurrence": occurrence.encode_to_vec(),
+    })?;
+    Ok(())
+}
+
+fn insert_change(
+    transaction: &Transaction<'_>,
+    change: &Change,
+    now_ms: u64,
+) -> rusqlite::Result<()> {
+    let mut insert = transaction.prepare_cached(
+        "INSERT INTO finding_changes (time_ms, number, device_id, kind, message, occurrence)
+         VALUES (:time_ms, :number, :device_id, :kind, :message, :occurrence)",
+    )?;
+    insert.execute(named_params! {
+        ":time_ms": int(now_ms),
+        ":number": int(change.number),
+        ":device_id": change.occurrence.device_id,
+        ":kind": change.kind,
+        ":message": change.message,
+        ":occurrence": change.occurrence.encode_to_vec(),
+    })?;
+    Ok(())
 }
 
 /// Deletes occurrences, and with the last one its finding and what is left of its history.
@@ -183,41 +216,13 @@ fn delete_expired(
     Ok(())
 }
 
-/// The condition, and the values that it binds.
-fn filter(request: &ListFindingChangesRequest) -> (String, Vec<Value>) {
-    let mut conditions = vec!["1".to_owned()];
-    let mut values = Vec::new();
-    for (condition, value) in [
-        ("number = ?", request.number),
-        ("+time_ms >= ?", request.since_ms),
-        ("id < ?", request.before_id),
-    ] {
-        if value != 0 {
-            conditions.push(condition.to_owned());
-            values.push(Value::Integer(int(value)));
-        }
-    }
-    if !request.device_id.is_empty() {
-        conditions.push("device_id = ?".to_owned());
-        values.push(Value::Text(request.device_id.clone()));
-    }
-    if !request.kinds.is_empty() {
-        conditions.push(format!(
-            "kind IN ({})",
-            vec!["?"; request.kinds.len()].join(", ")
-        ));
-        values.extend(request.kinds.iter().cloned().map(Value::Text));
-    }
-    (conditions.join(" AND "), values)
-}
-
 fn read_change(row: &Row<'_>) -> rusqlite::Result<FindingChange> {
     Ok(FindingChange {
-        id: uint(row, 0)?,
-        time_ms: uint(row, 1)?,
-        kind: row.get(2)?,
-        message: row.get(3)?,
-        finding: message(row, 4)?,
-        occurrence: message::<Occurrence>(row, 5)?,
+        id: uint(row, "id")?,
+        time_ms: uint(row, "time_ms")?,
+        kind: row.get("kind")?,
+        message: row.get("message")?,
+        finding: message(row, "finding")?,
+        occurrence: message::<Occurrence>(row, "occurrence")?,
     })
 }

@@ -13,17 +13,18 @@ use crate::model::Changes;
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<IpAddr, Host>> {
     let mut select = transaction.prepare("SELECT address, host FROM hosts")?;
     let rows = select.query_map([], |row| {
-        let address = row.get::<_, String>(0)?.parse::<IpAddr>();
+        let address = row.get::<_, String>("address")?.parse::<IpAddr>();
         let address =
             address.map_err(|it| Error::FromSqlConversionFailure(0, Type::Text, it.into()));
-        Ok((address?, from_json(row, 1)?))
+        Ok((address?, from_json(row, "host")?))
     })?;
     rows.collect()
 }
 
 pub(super) fn save(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite::Result<()> {
     for (address, host) in &changes.hosts {
-        let mut replace = transaction.prepare_cached("REPLACE INTO hosts VALUES (?, ?)")?;
+        let mut replace =
+            transaction.prepare_cached("REPLACE INTO hosts (address, host) VALUES (?, ?)")?;
         replace.execute(params![address.to_string(), json(host)?])?;
     }
     for address in &changes.removed_hosts {

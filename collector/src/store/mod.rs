@@ -2,6 +2,9 @@
 //!
 //! [`Store`] is the only connection that writes; a commit returns when it is on disk. A [`Reader`]
 //! sees the last commit and does not wait for the next.
+//!
+//! Statements name their columns. SQLite checks names only at run time, and binds NULL to a
+//! parameter that is left out, so `tests` writes and reads each column.
 
 mod backup;
 mod counters;
@@ -29,7 +32,7 @@ use common::reason::Reason;
 use common::time::HOUR_MS;
 pub(crate) use cursors::{Cursor, Cursors, LinePosition};
 pub(crate) use retention::Usage;
-use rusqlite::{Connection, OpenFlags, OptionalExtension, Transaction, params};
+use rusqlite::{Connection, OpenFlags, OptionalExtension, Transaction, named_params};
 use sys::file::Lock;
 
 use self::sql::{failed, int, uint};
@@ -169,10 +172,15 @@ fn connect(path: &Path, mode: OpenFlags) -> Result<Connection, Error> {
 
 /// The version of the tables, 0 in an empty file. Refuses a file of another program.
 fn version(connection: &Connection, path: &Path) -> Result<usize, Error> {
-    let read = "SELECT application_id, user_version, (SELECT count(*) FROM sqlite_schema)
+    let read = "SELECT application_id, user_version, (SELECT count(*) FROM sqlite_schema) AS tables
                 FROM pragma_application_id, pragma_user_version";
     let found = connection.query_row(read, [], |row| {
-        Ok((row.get::<_, i64>(0)?, uint(row, 1)?, uint(row, 2)?))
+        let application: i64 = row.get("application_id")?;
+        Ok((
+            application,
+            uint(row, "user_version")?,
+            uint(row, "tables")?,
+        ))
     });
     let path = path.display();
     let (application, version, tables) = found.map_err(|error| {
@@ -195,13 +203,15 @@ fn version(connection: &Connection, path: &Path) -> Result<usize, Error> {
 }
 
 fn load_meta(transaction: &Transaction<'_>, now_ms: u64) -> rusqlite::Result<Meta> {
-    let stored = transaction.query_row("SELECT * FROM meta", [], |row| {
+    let select = "SELECT created_ms, last_event_id, last_number, deleted_early_ms, deleted_early
+                  FROM meta";
+    let stored = transaction.query_row(select, [], |row| {
         Ok(Meta {
-            created_ms: uint(row, 1)?,
-            last_event_id: uint(row, 2)?,
-            last_number: uint(row, 3)?,
-            deleted_early_ms: uint(row, 4)?,
-            deleted_early: row.get(5)?,
+            created_ms: uint(row, "created_ms")?,
+            last_event_id: uint(row, "last_event_id")?,
+            last_number: uint(row, "last_number")?,
+            deleted_early_ms: uint(row, "deleted_early_ms")?,
+            deleted_early: row.get("deleted_early")?,
         })
     });
     if let Some(meta) = stored.optional()? {
@@ -215,14 +225,19 @@ fn load_meta(transaction: &Transaction<'_>, now_ms: u64) -> rusqlite::Result<Met
 }
 
 fn save_meta(transaction: &Transaction<'_>, meta: &Meta) -> rusqlite::Result<()> {
-    let mut save = transaction.prepare_cached("REPLACE INTO meta VALUES (1, ?, ?, ?, ?, ?)")?;
-    save.execute(params![
-        int(meta.created_ms),
-        int(meta.last_event_id),
-        int(meta.last_number),
-        int(meta.deleted_early_ms),
-        meta.deleted_early,
-    ])?;
+    let mut save = transaction.prepare_cached(
+        "REPLACE INTO meta
+             (id, created_ms, last_event_id, last_number, deleted_early_ms, deleted_early)
+         VALUES
+             (1, :created_ms, :last_event_id, :last_number, :deleted_early_ms, :deleted_early)",
+    )?;
+    save.execute(named_params! {
+        ":created_ms": int(meta.created_ms),
+        ":last_event_id": int(meta.last_event_id),
+        ":last_number": int(meta.last_number),
+        ":deleted_early_ms": int(meta.deleted_early_ms),
+        ":deleted_early": meta.deleted_early,
+    })?;
     Ok(())
 }
 

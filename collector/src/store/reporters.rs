@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use common::error::Error;
-use rusqlite::{Transaction, params};
+use rusqlite::{Transaction, named_params};
 
 use super::Store;
 use super::sql::{failed, from_json, int, json, uint};
@@ -28,22 +28,26 @@ impl Store {
 }
 
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<String, Reporter>> {
-    let mut select = transaction.prepare("SELECT * FROM reporters")?;
+    let mut select = transaction.prepare(
+        "SELECT gateway, role, last_report_ms, caught_up_ms, resumed_ms, records, lost, backlog,
+                clock_offset_ms, ignored, ignored_event_ms, logs, first_report_ms
+         FROM reporters",
+    )?;
     let rows = select.query_map([], |row| {
         let reporter = Reporter {
-            gateway: row.get(0)?,
-            role: row.get(1)?,
-            last_report_ms: uint(row, 2)?,
-            caught_up_ms: uint(row, 3)?,
-            resumed_ms: uint(row, 4)?,
-            records: uint(row, 5)?,
-            lost: uint(row, 6)?,
-            backlog: uint(row, 7)?,
-            clock_offset_ms: row.get(8)?,
-            ignored: uint(row, 9)?,
-            ignored_event_ms: uint(row, 10)?,
-            logs: from_json(row, 11)?,
-            first_report_ms: uint(row, 12)?,
+            gateway: row.get("gateway")?,
+            role: row.get("role")?,
+            last_report_ms: uint(row, "last_report_ms")?,
+            caught_up_ms: uint(row, "caught_up_ms")?,
+            resumed_ms: uint(row, "resumed_ms")?,
+            records: uint(row, "records")?,
+            lost: uint(row, "lost")?,
+            backlog: uint(row, "backlog")?,
+            clock_offset_ms: row.get("clock_offset_ms")?,
+            ignored: uint(row, "ignored")?,
+            ignored_event_ms: uint(row, "ignored_event_ms")?,
+            logs: from_json(row, "logs")?,
+            first_report_ms: uint(row, "first_report_ms")?,
         };
         Ok((reporter.gateway.clone(), reporter))
     })?;
@@ -53,10 +57,10 @@ pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<S
 pub(super) fn load_assignments(
     transaction: &Transaction<'_>,
 ) -> rusqlite::Result<HashMap<String, Assignment>> {
-    let mut select = transaction.prepare("SELECT * FROM assignments")?;
+    let mut select = transaction.prepare("SELECT device_id, gateway, former FROM assignments")?;
     let rows = select.query_map([], |row| {
-        let (gateway, former) = (row.get(1)?, from_json(row, 2)?);
-        Ok((row.get(0)?, Assignment { gateway, former }))
+        let (gateway, former) = (row.get("gateway")?, from_json(row, "former")?);
+        Ok((row.get("device_id")?, Assignment { gateway, former }))
     })?;
     rows.collect()
 }
@@ -70,9 +74,16 @@ pub(super) fn save(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite
             forget_records(transaction, log.number, log.last_sequence)?;
         }
     }
-    let mut replace = transaction.prepare_cached("REPLACE INTO assignments VALUES (?, ?, ?)")?;
+    let mut replace = transaction.prepare_cached(
+        "REPLACE INTO assignments (device_id, gateway, former)
+         VALUES (:device_id, :gateway, :former)",
+    )?;
     for (id, assignment) in &changes.assignments {
-        replace.execute(params![id, assignment.gateway, json(&assignment.former)?])?;
+        replace.execute(named_params! {
+            ":device_id": id,
+            ":gateway": assignment.gateway,
+            ":former": json(&assignment.former)?,
+        })?;
     }
     Ok(())
 }
@@ -80,15 +91,19 @@ pub(super) fn save(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite
 fn save_records(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite::Result<()> {
     // For a gateway that returns to the same copy again and again.
     let mut limit = transaction.prepare_cached(
-        "DELETE FROM records WHERE log = ?1 AND sequence = ?2
-             AND (SELECT count(*) FROM records WHERE log = ?1 AND sequence = ?2) >= ?3",
+        "DELETE FROM records WHERE log = :log AND sequence = :sequence
+             AND (SELECT count(*) FROM records WHERE log = :log AND sequence = :sequence) >= :max",
     )?;
-    let mut insert = transaction.prepare_cached("INSERT INTO records VALUES (?, ?, ?)")?;
+    let mut insert = transaction.prepare_cached(
+        "INSERT INTO records (log, sequence, hash) VALUES (:log, :sequence, :hash)",
+    )?;
     let mut keys: Vec<_> = changes.records.iter().collect();
     keys.sort_unstable();
     for key in keys {
-        limit.execute([key.log, key.sequence, HASHES_PER_SEQUENCE_MAX].map(int))?;
-        insert.execute([int(key.log), int(key.sequence), key.hash])?;
+        let (log, sequence) = (int(key.log), int(key.sequence));
+        let max = int(HASHES_PER_SEQUENCE_MAX);
+        limit.execute(named_params! { ":log": log, ":sequence": sequence, ":max": max })?;
+        insert.execute(named_params! { ":log": log, ":sequence": sequence, ":hash": key.hash })?;
     }
     Ok(())
 }
@@ -119,21 +134,28 @@ fn save_reporter(transaction: &Transaction<'_>, reporter: &Reporter) -> rusqlite
              EXCEPT SELECT value ->> 'number' FROM json_each(?))",
     )?;
     forget_logs.execute([&reporter.gateway, &logs])?;
-    let replace = "REPLACE INTO reporters VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-    transaction.prepare_cached(replace)?.execute(params![
-        reporter.gateway,
-        reporter.role,
-        int(reporter.last_report_ms),
-        int(reporter.caught_up_ms),
-        int(reporter.resumed_ms),
-        int(reporter.records),
-        int(reporter.lost),
-        int(reporter.backlog),
-        reporter.clock_offset_ms,
-        int(reporter.ignored),
-        int(reporter.ignored_event_ms),
-        logs,
-        int(reporter.first_report_ms),
-    ])?;
+    let mut replace = transaction.prepare_cached(
+        "REPLACE INTO reporters
+             (gateway, role, last_report_ms, caught_up_ms, resumed_ms, records, lost, backlog,
+              clock_offset_ms, ignored, ignored_event_ms, logs, first_report_ms)
+         VALUES
+             (:gateway, :role, :last_report_ms, :caught_up_ms, :resumed_ms, :records, :lost,
+              :backlog, :clock_offset_ms, :ignored, :ignored_event_ms, :logs, :first_report_ms)",
+    )?;
+    replace.execute(named_params! {
+        ":gateway": reporter.gateway,
+        ":role": reporter.role,
+        ":last_report_ms": int(reporter.last_report_ms),
+        ":caught_up_ms": int(reporter.caught_up_ms),
+        ":resumed_ms": int(reporter.resumed_ms),
+        ":records": int(reporter.records),
+        ":lost": int(reporter.lost),
+        ":backlog": int(reporter.backlog),
+        ":clock_offset_ms": reporter.clock_offset_ms,
+        ":ignored": int(reporter.ignored),
+        ":ignored_event_ms": int(reporter.ignored_event_ms),
+        ":logs": logs,
+        ":first_report_ms": int(reporter.first_report_ms),
+    })?;
     Ok(())
 }

@@ -40,10 +40,10 @@ enum Detail {
 impl Store {
     /// How much space it uses now.
     pub(crate) fn usage(&self) -> Result<Usage, Error> {
-        let select = "SELECT page_count * page_size, freelist_count * page_size
+        let select = "SELECT page_count * page_size AS file, freelist_count * page_size AS unused
                       FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
         let mut select = self.connection.prepare_cached(select).map_err(failed)?;
-        let sizes = select.query_row([], |row| Ok((uint(row, 0)?, uint(row, 1)?)));
+        let sizes = select.query_row([], |row| Ok((uint(row, "file")?, uint(row, "unused")?)));
         let (file_bytes, unused_bytes) = sizes.map_err(failed)?;
         let growth_bytes = self.free_bytes().saturating_sub(DISK_HEADROOM_BYTES);
         let on_disk_bytes = file_bytes.saturating_add(growth_bytes).max(CAPACITY_MIN);
@@ -72,10 +72,11 @@ impl Store {
 
     /// Whether the oldest hour or event has expired by the wall clock alone.
     pub(crate) fn is_expiry_postponed(&self, clock: &ClockReading) -> Result<bool, Error> {
-        let select = "SELECT coalesce((SELECT min(hour) + 1 FROM hours), 0),
-                             coalesce((SELECT min(time_ms) FROM events), 0)";
-        let oldest =
-            (self.connection).query_row(select, [], |row| Ok((uint(row, 0)?, uint(row, 1)?)));
+        let select = "SELECT coalesce((SELECT min(hour) + 1 FROM hours), 0) AS hour,
+                             coalesce((SELECT min(time_ms) FROM events), 0) AS event_ms";
+        let oldest = self.connection.query_row(select, [], |row| {
+            Ok((uint(row, "hour")?, uint(row, "event_ms")?))
+        });
         let (hour, event_ms) = oldest.map_err(failed)?;
         let waits = |date_ms, age_ms| date_ms != 0 && clock.is_postponed(date_ms, age_ms);
         Ok(waits(hour * HOUR_MS, HOURS_RETENTION_MS) || waits(event_ms, RETENTION_MS))
@@ -207,10 +208,10 @@ const EARLY_DELETION: [(Detail, u64); 11] = [
 
 const DELETE_HOURS: &str = "DELETE FROM hours WHERE (hour, conversation) IN (
     SELECT hour, conversation FROM hours WHERE hour >= ? AND hour < ?
-    ORDER BY 1, 2 LIMIT 2000) RETURNING hour";
+    ORDER BY hour, conversation LIMIT 2000) RETURNING hour";
 const DELETE_DAYS: &str = "DELETE FROM days WHERE (day, conversation) IN (
     SELECT day, conversation FROM days WHERE day >= ? AND day < ?
-    ORDER BY 1, 2 LIMIT 2000) RETURNING day";
+    ORDER BY day, conversation LIMIT 2000) RETURNING day";
 const DELETE_REPEATED: &str = "DELETE FROM events WHERE id IN (
     SELECT id FROM events WHERE time_ms >= ? AND time_ms < ?
     AND +kind IN ('refused', 'rejected', 'flows_cut', 'archive_gap')
