@@ -92,13 +92,13 @@ impl<'a> Summaries<'a> {
         ];
         let version = versions.into_iter().find_map(|name| device.fact(name));
         let fingerprint = fingerprint::of(device);
-        let is_other = |it: &&v1::ObservedFact| {
-            !NOT_NAMES.contains(&it.name.as_str())
-                && !fact::EQUIPMENT.contains(&it.name.as_str())
+        let is_other = |stated: &&v1::ObservedFact| {
+            !NOT_NAMES.contains(&stated.name.as_str())
+                && !fact::EQUIPMENT.contains(&stated.name.as_str())
                 && !fingerprint
                     .facts
                     .iter()
-                    .any(|known| known.value == it.value)
+                    .any(|known| known.value == stated.value)
         };
         let names = device.current_facts().filter(is_other);
         let conversations = device.conversations.iter();
@@ -208,14 +208,14 @@ fn open_refusal(device: &Device) -> Option<&v1::Event> {
 /// that the device has outlived by a month is no longer in use.
 fn current_certificates(device: &Device) -> Vec<v1::CertificateSeen> {
     let mut holders = HashSet::new();
-    let certificates = device.certificates.iter().filter_map(|it| {
-        let certificate = it.certificate.as_ref()?;
-        let last_ms = it.last_seen_ms.max(certificate.not_after_ms);
+    let certificates = device.certificates.iter().filter_map(|observed| {
+        let certificate = observed.certificate.as_ref()?;
+        let last_ms = observed.last_seen_ms.max(certificate.not_after_ms);
         (device.last_seen_ms.saturating_sub(last_ms) < UNUSED_MS).then_some(certificate)
     });
-    let current = certificates.filter(|it| match it.usage.as_str() {
+    let current = certificates.filter(|certificate| match certificate.usage.as_str() {
         "tunnel" => false,
-        "server" => holders.insert(("server", it.subject.as_str())),
+        "server" => holders.insert(("server", certificate.subject.as_str())),
         usage => holders.insert((usage, "")),
     });
     current.filter(|it| it.not_after_ms != 0).cloned().collect()

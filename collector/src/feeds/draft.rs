@@ -7,7 +7,6 @@ use advisories::Document;
 use collector_api::event;
 use collector_api::v1::{Event, FeedContent, UploadFeedFilesResponse};
 use common::error::Error;
-use common::reason::Reason;
 use common::time::date;
 use sys::terminal::visible_value;
 
@@ -65,7 +64,7 @@ impl Draft {
     /// The feed, which must exist.
     pub(crate) fn entry(&mut self) -> Result<&mut Entry, Error> {
         self.entry.as_mut().ok_or_else(|| {
-            invalid("there is no feed with this name; `ward advisory feeds` lists them")
+            Error::invalid("there is no feed with this name; `ward advisory feeds` lists them")
         })
     }
 
@@ -77,7 +76,7 @@ impl Draft {
         caller: &str,
     ) -> Result<(), Error> {
         if !common::ids::is_id(&self.name, NAME_BYTES_MAX) {
-            return Err(invalid(format!(
+            return Err(Error::invalid(format!(
                 "a feed's name has 1 to {NAME_BYTES_MAX} of the characters a-z 0-9 - . _"
             )));
         }
@@ -91,7 +90,7 @@ impl Draft {
         };
         let Some(entry) = &mut self.entry else {
             if self.before.len() >= FEEDS_MAX {
-                return Err(invalid(format!(
+                return Err(Error::invalid(format!(
                     "there are {FEEDS_MAX} feeds: remove one, or add files to one with --name"
                 )));
             }
@@ -101,7 +100,7 @@ impl Draft {
         let former = &entry.feed;
         let is_same = former.origin == feed.origin;
         if !is_same && former.source != FeedSource::Copy && !entry.documents.is_empty() {
-            return Err(invalid(format!(
+            return Err(Error::invalid(format!(
                 "the feed {} follows {}: choose another --name, or remove it first",
                 former.name, former.origin
             )));
@@ -127,7 +126,7 @@ impl Draft {
                 count(&mut content, &document, remark.skipped);
                 Ok(remark)
             });
-            let remark = Some(added.unwrap_or_else(Remark::refusal));
+            let remark = Some(added.unwrap_or_else(|error| Remark::refusal(error.to_string())));
             let remark = remark.filter(|remark| !remark.message.is_empty());
             remarks.extend(remark.as_ref().map(|remark| remark.view(&file)));
             self.set_remark(&file, remark);
@@ -152,14 +151,14 @@ impl Draft {
         let (mut keys, names): (Vec<_>, BTreeSet<_>) = named.unzip();
         if names.len() > 1 {
             let names = Vec::from_iter(names).join(" or ");
-            return Err(invalid(format!(
+            return Err(Error::invalid(format!(
                 "several publishers use this id; name {names}"
             )));
         }
         let is_named = |key: &&String| id_in(key) == Some(&id.to_lowercase());
         keys.extend(entry.unreadable.keys().filter(is_named).cloned());
         let Some(first) = keys.first() else {
-            return Err(invalid(
+            return Err(Error::invalid(
                 "the feed has no advisory with this id; `ward advisory list` shows them",
             ));
         };
@@ -200,8 +199,8 @@ impl Draft {
         mut file: FeedFile,
         new: Parsed,
         usage: &mut Usage,
-    ) -> Result<Remark, String> {
-        let entry = self.entry().map_err(|error| error.to_string())?;
+    ) -> Result<Remark, Error> {
+        let entry = self.entry()?;
         let [key, second_key] = entry.keys(&new.document, &new.name);
         let [former, second] = [&key, &second_key].map(|key| entry.documents.get(key).cloned());
         file.key = key;
@@ -242,7 +241,9 @@ impl Draft {
                 former.name
             );
             if !is_second && second.is_some_and(|it| it.sha256 != new.sha256) {
-                return Err(format!("{claim}, and so has a third file: correct them"));
+                return Err(Error::invalid(format!(
+                    "{claim}, and so has a third file: correct them"
+                )));
             }
             notes.push(format!("{claim}; where they disagree, a person is asked"));
             file.key = second_key;
@@ -270,7 +271,7 @@ impl Draft {
         ))
     }
 
-    fn put(&mut self, file: FeedFile, new: Parsed, usage: &mut Usage) -> Result<(), String> {
+    fn put(&mut self, file: FeedFile, new: Parsed, usage: &mut Usage) -> Result<(), Error> {
         let Some(entry) = &mut self.entry else {
             return Ok(());
         };
@@ -284,11 +285,11 @@ impl Draft {
             bytes: usage.bytes + new.bytes - former.map_or(0, |it| it.bytes),
         };
         if after.documents > DOCUMENTS_MAX || after.bytes > self.bytes_max.max(usage.bytes) {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "all feeds together may have {DOCUMENTS_MAX} documents and {} KiB (a quarter of \
                  `store_max_mib`, at most 512 MiB): remove a feed",
                 self.bytes_max >> 10
-            ));
+            )));
         }
         *usage = after;
         let (has_changed, new) = (same.is_none(), Arc::new(new));
@@ -367,7 +368,7 @@ impl Draft {
 }
 
 /// Refuses a revision that is readable, but seems to be cut off.
-fn check_complete(new: &Document, former: &Document) -> Result<(), String> {
+fn check_complete(new: &Document, former: &Document) -> Result<(), Error> {
     let problem = match (new, former) {
         (Document::Advisory(new), Document::Advisory(former))
             if new.entry_count() == 0 && former.entry_count() > 0 && !new.withdrawn =>
@@ -381,10 +382,10 @@ fn check_complete(new: &Document, former: &Document) -> Result<(), String> {
         }
         _ => return Ok(()),
     };
-    Err(format!(
+    Err(Error::invalid(format!(
         "{problem}, so the stored revision still applies; download it again, or remove the stored \
          one with `ward advisory remove`"
-    ))
+    )))
 }
 
 fn superseded(new: &Parsed, newer: &Parsed, feed: &str) -> String {
@@ -394,10 +395,6 @@ fn superseded(new: &Parsed, newer: &Parsed, feed: &str) -> String {
          {newer_day} ({})",
         newer.name
     )
-}
-
-fn invalid(message: impl Into<String>) -> Error {
-    Error::new(Reason::InvalidArgument, message)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicU64;
 
 use advisories::{Advisory, Document};
 use collector_api::v1::FeedContent;
+use common::error::Error;
 use ring::digest::{SHA256, digest};
 
 use super::limits::EPSS_COMPLETE_MIN;
@@ -38,13 +39,13 @@ pub(crate) struct NewFile {
     pub(crate) name: String,
     pub(crate) validators: Validators,
     /// Or why it could not be read.
-    pub(crate) content: Result<Vec<u8>, String>,
+    pub(crate) content: Result<Vec<u8>, Error>,
 }
 
 /// Such a file after parsing: its name, and what to store or why it is refused.
 pub(crate) struct ParsedFile(
     pub(super) String,
-    pub(super) Result<(FeedFile, Parsed), String>,
+    pub(super) Result<(FeedFile, Parsed), Error>,
 );
 
 impl Entry {
@@ -103,7 +104,7 @@ impl Parsed {
 
 impl NewFile {
     /// One of an upload or a folder.
-    pub(crate) fn local(name: String, content: Result<Vec<u8>, String>) -> Self {
+    pub(crate) fn local(name: String, content: Result<Vec<u8>, Error>) -> Self {
         Self {
             name,
             validators: Validators::default(),
@@ -122,7 +123,7 @@ impl NewFile {
                 validators: validators.clone(),
                 sha256,
                 bytes: content.len() as u64,
-                document: document.map_err(|error| error.to_string())?,
+                document: document.map_err(|error| Error::invalid(error.to_string()))?,
             };
             let file = FeedFile {
                 key: key_of(&parsed.document, &name),

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use advisories::FILE_BYTES_MAX;
 use collector_api::v1::FileHash;
+use common::error::Error;
 
 use super::entry::sha256;
 use super::limits::{DOCUMENTS_MAX, FOLDER_ENTRIES_MAX, PATH_BYTES_MAX};
@@ -97,20 +98,22 @@ impl FolderFile {
     /// # Errors
     ///
     /// Why it is refused, for people.
-    pub fn read(&self) -> Result<Vec<u8>, String> {
+    pub fn read(&self) -> Result<Vec<u8>, Error> {
         // Whoever may write to the folder could otherwise make the collector read its own files.
         if self.is_link {
-            return Err("it is a symbolic link; copy the file instead".to_owned());
+            return Err(Error::invalid(
+                "it is a symbolic link; copy the file instead",
+            ));
         }
         if self.name.len() > PATH_BYTES_MAX {
-            return Err("its path is too long; move it".to_owned());
+            return Err(Error::invalid("its path is too long; move it"));
         }
         let mut content = Vec::new();
         let limit = FILE_BYTES_MAX as u64 + 1;
         let read = File::open(&self.path).and_then(|it| it.take(limit).read_to_end(&mut content));
-        read.map_err(|error| format!("it cannot be read: {error}"))?;
+        read.map_err(|error| Error::invalid(format!("it cannot be read: {error}")))?;
         if content.len() > FILE_BYTES_MAX {
-            Err(too_large())
+            Err(Error::invalid(too_large()))
         } else {
             Ok(content)
         }

@@ -39,8 +39,10 @@ impl Feeds {
                     ParsedFile(_, Ok((_, parsed))) => {
                         entry.documents.insert(stored.key, Arc::new(parsed));
                     }
-                    ParsedFile(file, Err(message)) => {
-                        entry.unreadable.insert(stored.key, (file, message));
+                    ParsedFile(file, Err(error)) => {
+                        entry
+                            .unreadable
+                            .insert(stored.key, (file, error.to_string()));
                     }
                 }
             })?;

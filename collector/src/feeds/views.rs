@@ -72,8 +72,8 @@ impl Feeds {
         let feeds = self.list(now_ms);
         let failing = feeds.iter().filter(|it| !it.error.is_empty()).count();
         let followed = feeds.iter().filter(|it| it.kind != COPY);
-        let read_ms = followed.map(|it| match it.last_success_ms {
-            0 => it.added_ms,
+        let read_ms = followed.map(|feed| match feed.last_success_ms {
+            0 => feed.added_ms,
             last_success_ms => last_success_ms,
         });
         let kev_ms = feeds.iter().filter_map(|it| it.content?.kev_ms).max();

@@ -144,8 +144,8 @@ fn add_certificate(stored: &mut Vec<ObservedCertificate>, new: ObservedCertifica
     let at = stored.partition_point(|it| it.last_seen_ms > new.last_seen_ms);
     stored.insert(at, new);
     let mut count = 0;
-    stored.retain(|it| {
-        let is_same = usage(it) == new_usage;
+    stored.retain(|observed| {
+        let is_same = usage(observed) == new_usage;
         count += usize::from(is_same);
         !is_same || count <= CERTIFICATES_PER_USAGE_MAX
     });

@@ -76,8 +76,10 @@ impl Device {
 
     /// The index of a conversation.
     pub(crate) fn find(&self, id: &ConversationId) -> Option<usize> {
-        self.conversations.iter().position(|it| {
-            it.service == id.service && it.protocol == id.protocol && it.reverse == id.reverse
+        self.conversations.iter().position(|known| {
+            known.service == id.service
+                && known.protocol == id.protocol
+                && known.reverse == id.reverse
         })
     }
 

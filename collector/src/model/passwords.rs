@@ -38,17 +38,17 @@ impl Passwords {
     /// The conversation was active. Only activity ends a password: after a long pause, the report
     /// of the first flow may precede that of its password.
     pub(crate) fn mark_active(&mut self, time_ms: u64) {
-        self.0.retain_mut(|it| {
-            time_ms < it.last_seen_ms + FACT_IN_USE_MS
-                || time_ms < *it.unused_since_ms.get_or_insert(time_ms) + PASSWORD_UNUSED_MS
+        self.0.retain_mut(|password| {
+            time_ms < password.last_seen_ms + FACT_IN_USE_MS
+                || time_ms < *password.unused_since_ms.get_or_insert(time_ms) + PASSWORD_UNUSED_MS
         });
     }
 
     pub(crate) fn to_wire(&self) -> Vec<ObservedPassword> {
-        let all = self.0.iter().map(|it| ObservedPassword {
-            mechanism: it.mechanism.clone(),
-            first_seen_ms: it.first_seen_ms,
-            last_seen_ms: it.last_seen_ms,
+        let all = self.0.iter().map(|password| ObservedPassword {
+            mechanism: password.mechanism.clone(),
+            first_seen_ms: password.first_seen_ms,
+            last_seen_ms: password.last_seen_ms,
         });
         all.collect()
     }

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::error::Error;
 use common::ids::is_id;
 use net::address::HostPort;
 use rustls::pki_types::ServerName;
@@ -142,11 +143,13 @@ pub(crate) fn destinations(
     }
     let mut checked: Vec<DestinationConfig> = Vec::new();
     for section in sections {
-        let distinct = |it: DestinationConfig| {
-            if checked.iter().any(|to| to.collides(&it)) {
-                Err("another table has the same `name` or `file`".to_owned())
+        let distinct = |new: DestinationConfig| {
+            if checked.iter().any(|it| it.collides(&new)) {
+                Err(Error::invalid(
+                    "another table has the same `name` or `file`",
+                ))
             } else {
-                Ok(it)
+                Ok(new)
             }
         };
         match section.checked(folder).and_then(distinct) {
@@ -158,25 +161,33 @@ pub(crate) fn destinations(
 }
 
 impl SiemSection {
-    fn checked(&self, folder: &Path) -> Result<DestinationConfig, String> {
+    fn checked(&self, folder: &Path) -> Result<DestinationConfig, Error> {
         if !is_id(&self.name, NAME_BYTES_MAX) {
-            return Err(format!("`name` is 1 to {NAME_BYTES_MAX} of a-z 0-9 - . _"));
+            return Err(Error::invalid(format!(
+                "`name` is 1 to {NAME_BYTES_MAX} of a-z 0-9 - . _"
+            )));
         }
         if self.streams.as_ref().is_some_and(Vec::is_empty) {
-            return Err("`streams` needs one of \"events\", \"findings\", \"audit\"".to_owned());
+            return Err(Error::invalid(
+                "`streams` needs one of \"events\", \"findings\", \"audit\"",
+            ));
         }
         if self
             .message_max_bytes
             .is_some_and(|it| !MESSAGE_BYTES.contains(&it))
         {
             let (min, max) = MESSAGE_BYTES.into_inner();
-            return Err(format!("`message_max_bytes` must be from {min} to {max}"));
+            return Err(Error::invalid(format!(
+                "`message_max_bytes` must be from {min} to {max}"
+            )));
         }
         let target = match (&self.syslog, &self.file) {
             (Some(address), None) => Target::Syslog(self.syslog(address, folder)?),
             (None, Some(path)) => Target::File(self.file(folder.join(path))?),
             (Some(_), Some(_)) | (None, None) => {
-                return Err("write either `syslog = \"HOST:PORT\"` or `file = \"PATH\"`".to_owned());
+                return Err(Error::invalid(
+                    "write either `syslog = \"HOST:PORT\"` or `file = \"PATH\"`",
+                ));
             }
         };
         Ok(DestinationConfig {
@@ -189,27 +200,37 @@ impl SiemSection {
         })
     }
 
-    fn syslog(&self, address: &str, folder: &Path) -> Result<SyslogConfig, String> {
+    fn syslog(&self, address: &str, folder: &Path) -> Result<SyslogConfig, Error> {
         if self.file_max_mib.is_some() {
-            return Err("`file_max_mib` belongs to `file`, not to `syslog`".to_owned());
+            return Err(Error::invalid(
+                "`file_max_mib` belongs to `file`, not to `syslog`",
+            ));
         }
-        let address: HostPort = (address.parse()).map_err(|error| format!("`syslog`: {error}"))?;
+        let address: HostPort = address
+            .parse()
+            .map_err(|error| Error::invalid(format!("`syslog`: {error}")))?;
         if address.port() == 0 {
-            return Err("`syslog` needs a port other than 0; the usual one is 6514".to_owned());
+            return Err(Error::invalid(
+                "`syslog` needs a port other than 0; the usual one is 6514",
+            ));
         }
         let has_tls = self.tls.unwrap_or(true);
         if !has_tls {
             self.check_plain(address.host())?;
         }
         let name = self.server_name.as_deref().unwrap_or(address.host());
-        let server_name = ServerName::try_from(name.to_owned()).map_err(
-            |_| "set `server_name` to the DNS name or IP address in the receiver's certificate",
-        )?;
+        let server_name = ServerName::try_from(name.to_owned()).map_err(|_| {
+            Error::invalid(
+                "set `server_name` to the DNS name or IP address in the receiver's certificate",
+            )
+        })?;
         let client = match (&self.certificate_file, &self.key_file) {
             (Some(chain), Some(key)) => Some((folder.join(chain), folder.join(key))),
             (None, None) => None,
             (Some(_), None) | (None, Some(_)) => {
-                return Err("write both `certificate_file` and `key_file`, or neither".to_owned());
+                return Err(Error::invalid(
+                    "write both `certificate_file` and `key_file`, or neither",
+                ));
             }
         };
         let confirm = self.confirm_seconds.unwrap_or(CONFIRM_SECONDS_DEFAULT);
@@ -227,18 +248,22 @@ impl SiemSection {
         })
     }
 
-    fn check_plain(&self, host: &str) -> Result<(), &'static str> {
+    fn check_plain(&self, host: &str) -> Result<(), Error> {
         if host != "localhost" && !host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback()) {
-            return Err("`tls = false` is only for loopback: run a forwarder on 127.0.0.1 or ::1");
+            return Err(Error::invalid(
+                "`tls = false` is only for loopback: run a forwarder on 127.0.0.1 or ::1",
+            ));
         }
         let files = [&self.ca_file, &self.certificate_file, &self.key_file];
         if self.server_name.is_some() || files.iter().any(|it| it.is_some()) {
-            return Err("`tls = false` takes no certificates and no `server_name`: remove them");
+            return Err(Error::invalid(
+                "`tls = false` takes no certificates and no `server_name`: remove them",
+            ));
         }
         Ok(())
     }
 
-    fn file(&self, path: PathBuf) -> Result<FileConfig, String> {
+    fn file(&self, path: PathBuf) -> Result<FileConfig, Error> {
         let of_syslog = [
             ("framing", self.framing.is_some()),
             ("tls", self.tls.is_some()),
@@ -251,12 +276,16 @@ impl SiemSection {
             ("timeout_seconds", self.timeout_seconds.is_some()),
         ];
         if let Some((name, _)) = of_syslog.iter().find(|(_, is_set)| *is_set) {
-            return Err(format!("`{name}` belongs to `syslog`, not to `file`"));
+            return Err(Error::invalid(format!(
+                "`{name}` belongs to `syslog`, not to `file`"
+            )));
         }
         let mib = self.file_max_mib.unwrap_or(FILE_MIB_DEFAULT);
         if !FILE_MIB.contains(&mib) {
             let max = FILE_MIB.end();
-            return Err(format!("`file_max_mib` must be from 1 to {max}"));
+            return Err(Error::invalid(format!(
+                "`file_max_mib` must be from 1 to {max}"
+            )));
         }
         let bytes_max = mib << 20;
         Ok(FileConfig { path, bytes_max })
@@ -286,10 +315,13 @@ impl DestinationConfig {
     }
 }
 
-fn seconds(name: &str, seconds: u64) -> Result<Duration, String> {
+fn seconds(name: &str, seconds: u64) -> Result<Duration, Error> {
     if SECONDS.contains(&seconds) {
         Ok(Duration::from_secs(seconds))
     } else {
-        Err(format!("`{name}` must be from 1 to {}", SECONDS.end()))
+        Err(Error::invalid(format!(
+            "`{name}` must be from 1 to {}",
+            SECONDS.end()
+        )))
     }
 }

@@ -24,8 +24,8 @@ impl Collector {
         if now_ms.saturating_sub(meta.deleted_early_ms) < DELETION_WARNING_MS {
             warnings.push(meta.deleted_early.clone());
         }
-        let is_member = |it: &&Reporter| {
-            (view.as_ref()).is_none_or(|view| view.routes.roles.contains_key(&it.gateway))
+        let is_member = |reporter: &&Reporter| {
+            (view.as_ref()).is_none_or(|view| view.routes.roles.contains_key(&reporter.gateway))
         };
         let reporters = observations.reporters.values().filter(is_member);
         warnings.extend(reporters.clone().filter_map(|it| warning(it, now_ms)));

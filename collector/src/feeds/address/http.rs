@@ -93,10 +93,10 @@ impl Http {
             ));
         }
         let mut request = self.client.get(url.clone());
-        let conditions = known.into_iter().flat_map(|it| {
+        let conditions = known.into_iter().flat_map(|validators| {
             [
-                (IF_NONE_MATCH, &it.etag),
-                (IF_MODIFIED_SINCE, &it.last_modified),
+                (IF_NONE_MATCH, &validators.etag),
+                (IF_MODIFIED_SINCE, &validators.last_modified),
             ]
         });
         let conditions: Vec<_> = conditions.filter(|(_, it)| !it.is_empty()).collect();

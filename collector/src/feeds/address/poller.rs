@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use common::backoff::Backoff;
+use common::error::Error;
 use url::Url;
 
 use super::http::{FetchError, Http};
@@ -129,7 +130,7 @@ impl Poller {
                     url: link.url.to_string(),
                     ..Validators::default()
                 },
-                content: Err(error.message),
+                content: Err(Error::invalid(error.message)),
             })),
             Err(error) => Err(error.at(&link.url)),
         }

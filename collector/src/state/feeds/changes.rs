@@ -56,10 +56,10 @@ impl Collector {
         request: &v1::FollowFolderRequest,
     ) -> Result<v1::FollowFolderResponse, Error> {
         let entry = self.feeds.entry(&request.feed);
-        let feed = entry.as_ref().map(|it| &it.feed).filter(|it| {
-            it.source == FeedSource::Folder
-                || (it.source == FeedSource::Copy
-                    && folder::has_files(Path::new(&it.origin), &request.files))
+        let feed = entry.as_ref().map(|it| &it.feed).filter(|feed| {
+            feed.source == FeedSource::Folder
+                || (feed.source == FeedSource::Copy
+                    && folder::has_files(Path::new(&feed.origin), &request.files))
         });
         if let Some(Feed { name, origin, .. }) = feed.filter(|it| it.source == FeedSource::Copy) {
             self.add_source(name, origin, FeedSource::Folder, caller)?;

@@ -87,8 +87,8 @@ fn scan(collector: &Collector, feed: &Feed, former: &Scanned) -> Result<Scanned,
 fn status_after(entry: &Entry, scanned: &Scanned) -> FeedStatus {
     let mut status = entry.feed.status.clone();
     status.remarks.retain(|file, _| scanned.contains_key(file));
-    let missing = entry.documents.values().filter(|it| {
-        matches!(it.document, Document::Advisory(_)) && !scanned.contains_key(&it.name)
+    let missing = entry.documents.values().filter(|parsed| {
+        matches!(parsed.document, Document::Advisory(_)) && !scanned.contains_key(&parsed.name)
     });
     status.missing_files = missing.count() as u64;
     (status.error, status.failures) = (String::new(), 0);

@@ -28,6 +28,6 @@ pub use detection::Input;
 pub use evaluate::evaluate;
 pub use identities::Identities;
 pub use list::list;
-pub use register::{Change, Change, Entry, Register, Update};
+pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;
 pub use rule::Rule;

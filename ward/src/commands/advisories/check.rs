@@ -98,7 +98,7 @@ fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
     for path in paths {
         for (shown, file) in files(path)? {
             let parse = |content: Vec<u8>| advisories::parse(&content).map_err(|it| it.to_string());
-            match file.read().and_then(parse) {
+            match file.read().map_err(|it| it.to_string()).and_then(parse) {
                 Ok(document) => {
                     if matches!(&document, Document::Advisory(advisory) if advisory.is_partial) {
                         let notes = document.notes().join("; ");

@@ -36,8 +36,8 @@ pub(super) async fn send(
                 let name = file;
                 batch.push(v1::FeedFile { name, content });
             }
-            Err(message) => {
-                let refused = true;
+            Err(error) => {
+                let (refused, message) = (true, error.to_string());
                 summary.add(
                     None,
                     vec![v1::FileRemark {
