@@ -4,7 +4,7 @@
 //! sees the last commit and does not wait for the next.
 //!
 //! Statements name their columns. SQLite checks names only at run time, and binds NULL to a
-//! parameter that is left out, so `tests` writes and reads each column.
+//! parameter that is left out, so a new column needs a test that writes and reads it.
 
 mod backup;
 mod counters;

@@ -1,13 +1,14 @@
 //! The store in a temporary folder, at given times.
 
+use ::findings::evaluation::{Change, Update};
 use collector_api::event;
-use collector_api::v1::ListEventsRequest;
+use collector_api::v1::{self, ListEventsRequest};
 use common::confirmed_time::ClockReading;
 use common::time::DAY_MS;
 
 use super::*;
 use crate::limits::RETENTION_MS;
-use crate::model::{Traffic, own_event};
+use crate::model::{Traffic, own_event, ActiveHours, Assignment, Conversation, Device, Reporter};
 
 const NOW_MS: u64 = 20_000 * DAY_MS;
 const MIB: u64 = 1 << 20;
@@ -41,6 +42,155 @@ fn a_store_in_use_or_of_a_newer_version_or_another_program_is_refused() {
     assert_eq!(refusal(dir.path()), Reason::VersionNewer);
     file.execute_batch("PRAGMA application_id = 1").unwrap();
     assert_eq!(refusal(dir.path()), Reason::Storage);
+}
+
+/// Fields of one type have different values, so that swapped columns show.
+fn device() -> Device {
+    let mut conversation = Conversation {
+        number: 1,
+        service: "pacs".into(),
+        protocol: "dicom".into(),
+        reverse: true,
+        first_seen_ms: 2,
+        last_seen_ms: 3,
+        edge: "edge-1".into(),
+        core: "core-1".into(),
+        server: "10.0.0.1:104".into(),
+        listen: "10.0.0.2:104".into(),
+        device_tls: "none".into(),
+        server_tls: "TLS 1.3".into(),
+        message_kinds: vec!["C-STORE".into()],
+        server_facts: [("dicom.ae_title".into(), "PACS".into())].into(),
+        answers: Some(v1::Answers::default()),
+        ..Conversation::default()
+    };
+    conversation.passwords.mark_used(Mechanism::Dicom, 4);
+    let mut active_hours = ActiveHours::default();
+    active_hours.mark(5);
+    Device {
+        first_seen_ms: 6,
+        last_seen_ms: 7,
+        gateway: "edge-2".into(),
+        conversations: vec![conversation],
+        facts: vec![v1::ObservedFact {
+            name: "address".into(),
+            value: "10.0.0.3".into(),
+            source: "edge-3".into(),
+            first_seen_ms: 8,
+            last_seen_ms: 9,
+        }],
+        certificates: vec![v1::ObservedCertificate {
+            certificate: Some(v1::CertificateSeen {
+                usage: "device".into(),
+                subject: "CN=ct-1".into(),
+                sha256: "ab".into(),
+                not_after_ms: 10,
+            }),
+            source: "edge-4".into(),
+            last_seen_ms: 11,
+        }],
+        active_hours,
+        silent_since_ms: 12,
+        last_refusal: Some(Box::default()),
+        last_archive_gap_ms: 13,
+    }
+}
+
+#[test]
+fn observations_are_loaded_as_they_were_committed() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    let mut expected = store.load(NOW_MS).unwrap();
+    let mut changes = Changes::to(&expected);
+    changes.put_device("ct-1".into(), device());
+    changes.details.insert("ct-1".into());
+    changes.reporters.push(Reporter {
+        gateway: "edge-1".into(),
+        role: "edge".into(),
+        first_report_ms: 1,
+        last_report_ms: 2,
+        caught_up_ms: 3,
+        resumed_ms: 4,
+        records: 5,
+        lost: 6,
+        backlog: 7,
+        clock_offset_ms: -8,
+        ignored: 9,
+        ignored_event_ms: 10,
+        logs: Vec::new(),
+    });
+    let assignment = Assignment {
+        gateway: "edge-1".into(),
+        former: Vec::new(),
+    };
+    changes.assignments.insert("ct-1".into(), assignment);
+    (changes.meta.last_number, changes.meta.deleted_early_ms) = (11, 12);
+    changes.push_event(v1::Event {
+        gateway: "edge-1".into(),
+        sequence: 13,
+        refused: Some(v1::Refused::default()),
+        subject: "subject".into(),
+        before: "before".into(),
+        after: "after".into(),
+        ..own_event(event::REFUSED, "ct-1", NOW_MS, "message".into())
+    });
+    store.commit(&changes, NOW_MS).unwrap();
+    let events = store.reader().unwrap().events_after(0, 10).unwrap();
+    assert_eq!(events, changes.events);
+    expected.apply(changes);
+    let loaded = store.load(NOW_MS).unwrap();
+    assert_eq!(format!("{loaded:#?}"), format!("{expected:#?}"));
+}
+
+#[test]
+fn findings_are_loaded_as_they_were_saved_and_their_changes_are_filtered() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    store.load(NOW_MS).unwrap();
+    let finding = v1::Finding {
+        number: 7,
+        ..v1::Finding::default()
+    };
+    let occurrence = v1::Occurrence {
+        device_id: "ct-1".into(),
+        ..v1::Occurrence::default()
+    };
+    let change = |kind| Change {
+        number: 7,
+        kind,
+        message: "message".into(),
+        occurrence: occurrence.clone(),
+    };
+    let update = Update {
+        findings: vec![finding.clone()],
+        devices: vec![(7, occurrence.clone())],
+        changes: vec![change(change::OPENED), change(change::RESOLVED)],
+        ..Update::default()
+    };
+    store.save_findings(&update, NOW_MS).unwrap();
+    let register = store.load_findings().unwrap();
+    assert_eq!(register.entries[&7].finding, finding);
+    assert_eq!(register.entries[&7].devices["ct-1"], occurrence);
+    let request = v1::ListFindingChangesRequest {
+        number: 7,
+        device_id: "ct-1".into(),
+        kinds: vec!["resolved".into()],
+        since_ms: NOW_MS,
+        ..v1::ListFindingChangesRequest::default()
+    };
+    let resolved = [v1::FindingChange {
+        id: 2,
+        time_ms: NOW_MS,
+        kind: "resolved".into(),
+        message: "message".into(),
+        finding: Some(finding),
+        occurrence: Some(occurrence),
+    }];
+    let mut reader = store.reader().unwrap();
+    assert_eq!(reader.finding_changes(&request).unwrap().changes, resolved);
+    assert_eq!(reader.finding_changes_after(1, 10).unwrap(), resolved);
+    assert_eq!(reader.finding_changes_after(0, 10).unwrap().len(), 2);
+    assert_eq!(reader.last_ids().unwrap(), (0, 2));
 }
 
 #[test]
