@@ -3,8 +3,9 @@
 //! A device's habit is its longest pause in the four weeks before its last activity, so nights and
 //! weekends count for those that always pause then, in any time zone.
 
+use collector_api::event::EventKind;
+use collector_api::refusal::RefusalReason;
 use collector_api::v1::Refused;
-use collector_api::{event, refusal};
 use common::time::{HOUR_MS, is_future};
 
 use crate::cluster::view::{Absences, ClusterView};
@@ -53,12 +54,12 @@ impl Check<'_> {
                 let pause = duration_text(self.now_ms.saturating_sub(device.last_seen_ms));
                 let message =
                     format!("{id} has sent nothing for {pause}, longer than it usually pauses.");
-                changes.push_event(own_event(event::SILENT, id, self.now_ms, message));
+                changes.push_event(own_event(EventKind::Silent, id, self.now_ms, message));
             } else if has_sent {
                 let pause = duration_text(device.last_seen_ms - device.silent_since_ms);
                 let message = format!("{id} sends again, after {pause}.");
                 changes.push_event(own_event(
-                    event::ACTIVE_AGAIN,
+                    EventKind::ActiveAgain,
                     id,
                     device.last_seen_ms,
                     message,
@@ -138,14 +139,14 @@ fn edge_of<'a>(view: &'a ClusterView, id: &str, device: &'a Device) -> &'a str {
 
 /// When a connection was last refused that the device itself had opened; 0 for never.
 fn last_attempt_ms(device: &Device) -> u64 {
-    const BY_OTHERS: [&str; 5] = [
-        refusal::SOURCE_NOT_PERMITTED,
-        refusal::SERVER_SOURCE_NOT_PERMITTED,
-        refusal::NO_PROXY_HEADER,
-        refusal::EDGE_UNREACHABLE,
-        refusal::DEVICE_UNREACHABLE,
+    const BY_OTHERS: [RefusalReason; 5] = [
+        RefusalReason::SourceNotPermitted,
+        RefusalReason::ServerSourceNotPermitted,
+        RefusalReason::NoProxyHeader,
+        RefusalReason::EdgeUnreachable,
+        RefusalReason::DeviceUnreachable,
     ];
-    let is_own = |it: &Refused| !BY_OTHERS.contains(&it.reason.as_str());
+    let is_own = |it: &Refused| !BY_OTHERS.iter().any(|reason| it.is(*reason));
     let last = device.last_refusal.as_deref();
     last.filter(|it| it.refused.as_ref().is_some_and(is_own))
         .map_or(0, |it| it.time_ms)

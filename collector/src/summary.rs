@@ -2,6 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+use collector_api::refusal::RefusalReason;
+use collector_api::tls::CertificateUsage;
 use collector_api::{fact, v1};
 use findings::limits::UNUSED_MS;
 
@@ -182,18 +184,17 @@ impl<'a> Summaries<'a> {
 /// The latest refusal, unless the device has got through to that service since.
 fn open_refusal(device: &Device) -> Option<&v1::Event> {
     let event = device.last_refusal.as_deref()?;
-    let v1::Refused {
-        service, reason, ..
-    } = event.refused.as_ref()?;
+    let refused = event.refused.as_ref()?;
+    let service = &refused.service;
     // The flow of a refused message is itself open, and is seen until it has ended.
-    let since_ms = if reason == collector_api::refusal::MESSAGE_REFUSED {
+    let since_ms = if refused.is(RefusalReason::MessageRefused) {
         event.time_ms + crate::limits::CLOCK_TOLERANCE_MS
     } else {
         event.time_ms
     };
     // In a loop each round is a flow that reaches its "server", and nothing comes back.
     let passed_ms = |conversation: &Conversation| match &conversation.answers {
-        Some(answers) if reason == collector_api::refusal::ROUTE_LOOP => answers
+        Some(answers) if refused.is(RefusalReason::RouteLoop) => answers
             .received_ms
             .max(conversation.last_seen_ms.saturating_sub(LOOP_ENDED_MS)),
         _ => conversation.last_seen_ms,
@@ -213,10 +214,14 @@ fn current_certificates(device: &Device) -> Vec<v1::CertificateSeen> {
         let last_ms = observed.last_seen_ms.max(certificate.not_after_ms);
         (device.last_seen_ms.saturating_sub(last_ms) < UNUSED_MS).then_some(certificate)
     });
-    let current = certificates.filter(|certificate| match certificate.usage.as_str() {
-        "tunnel" => false,
-        "server" => holders.insert(("server", certificate.subject.as_str())),
-        usage => holders.insert((usage, "")),
+    let current = certificates.filter(|certificate| match certificate.usage() {
+        Some(CertificateUsage::Tunnel) => false,
+        Some(CertificateUsage::Server) => {
+            holders.insert((&certificate.usage, &*certificate.subject))
+        }
+        Some(CertificateUsage::Device | CertificateUsage::Listener) | None => {
+            holders.insert((&certificate.usage, ""))
+        }
     });
     current.filter(|it| it.not_after_ms != 0).cloned().collect()
 }

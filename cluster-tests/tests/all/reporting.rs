@@ -14,7 +14,8 @@ use cluster_tests::process::wait;
 use cluster_tests::scenario::reporting::observed::Observed;
 use cluster_tests::scenario::reporting::{captures, outage, programs};
 use cluster_tests::stack::Plan;
-use collector_api::{event, refusal};
+use collector_api::event::EventKind;
+use collector_api::refusal::RefusalReason;
 use testkit::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
@@ -117,18 +118,21 @@ fn connections_of_servers_and_cut_flows_are_reported() {
     assert_eq!(conversation.server_facts[0].value, "MON");
     hl7::exchange(to_nobody, &hl7::message("1", "DOE")).unwrap_err();
     wait::until("both gateways have reported the refusal", || {
-        let refusals = observed.events(event::REFUSED).into_iter();
+        let refusals = observed.events(EventKind::Refused).into_iter();
         let reasons = refusals.map(|it| (it.device_id, it.refused.unwrap().reason));
-        let expected = ("pump-2".to_owned(), refusal::DEVICE_UNREACHABLE.to_owned());
+        let expected = (
+            "pump-2".to_owned(),
+            RefusalReason::DeviceUnreachable.to_string(),
+        );
         (reasons.filter(|it| *it == expected).count() == 2).then_some(())
     });
     stack.json(&["device", "contain", "pump-1", "--level", "isolate", "--yes"]);
     let cut = wait::until("the cut flow is reported", || {
-        observed.events(event::FLOWS_CUT).pop()
+        observed.events(EventKind::FlowsCut).pop()
     });
     assert_eq!(
         [cut.device_id, cut.subject],
-        ["pump-1", refusal::DEVICE_CONTAINED]
+        ["pump-1", RefusalReason::DeviceContained.as_str()]
     );
 }
 
@@ -180,7 +184,7 @@ fn a_device_and_an_unknown_host_on_the_edge_s_network_are_reported_with_their_ma
             .unwrap_err();
         let observed = Observed::of(&stack);
         let refused = wait::until("the refusal", || {
-            observed.events(event::REFUSED).pop()?.refused
+            observed.events(EventKind::Refused).pop()?.refused
         });
         assert_eq!(
             [refused.source, refused.source_mac],

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::net::IpAddr;
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 use collector_api::v1::{ImportSightingsRequest, ImportSightingsResponse};
 use common::error::Error;
 use common::networks::parse_network;
@@ -136,7 +136,7 @@ impl Import {
         let mut response = self.summary.account.into_response(taken.count() as u64);
         response
             .format
-            .extend(self.summary.formats.first().map(|format| format.as_str()));
+            .extend(self.summary.formats.first().map(<&str>::from));
         response.hosts = self.hosts.len() as u64;
         for (address, host) in self.hosts {
             response.new_hosts += u64::from(!observations.hosts.contains_key(&address));
@@ -212,7 +212,7 @@ impl Import {
             .iter()
             .any(|it| known.routed.forwards(address, it))
         {
-            host.alerts.retain(|it| it.kind != alert::CLEAR_TEXT);
+            host.alerts.retain(|it| !it.is(AlertKind::ClearText));
         }
         if let Some(scan) = scan {
             self.scans.push((address, host.last_seen_ms, scan));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use advisories::Document;
-use collector_api::event;
+use collector_api::event::EventKind;
 use collector_api::v1::{Event, FeedContent, UploadFeedFilesResponse};
 use common::error::Error;
 use common::time::date;
@@ -27,7 +27,7 @@ pub(crate) struct Draft {
     /// Whether it has other documents than before.
     pub(crate) changes_catalog: bool,
     /// The kind and the message of the event that reports it.
-    pub(crate) event: Option<(&'static str, String)>,
+    pub(crate) event: Option<(EventKind, String)>,
     /// An event for each known advisory that gets other content.
     pub(crate) changed_advisories: Vec<Event>,
     pub(crate) now_ms: u64,
@@ -330,7 +330,7 @@ impl Draft {
             subject: id.to_string(),
             before: hex::encode(&former.sha256),
             after: hex::encode(&new.sha256),
-            ..own_event(event::ADVISORY_CHANGED, "", self.now_ms, message)
+            ..own_event(EventKind::AdvisoryChanged, "", self.now_ms, message)
         })
     }
 

@@ -1,9 +1,11 @@
 //! Records of conversations and of their traffic.
 
+use collector_api::event::EventKind;
+use collector_api::fact;
+use collector_api::tls::TlsVersion;
 use collector_api::v1::{
     ConversationCounter, ConversationId, ConversationSeen, Counters, Fact, Rejected,
 };
-use collector_api::{event, fact, password};
 use common::text::counted_ungrouped;
 use kms_client::model::GatewayRole;
 
@@ -67,7 +69,7 @@ impl Ingest<'_> {
             answers::add_rejections(stored, &code, count, time_ms);
             let rejections = counted_ungrouped(count as usize, "rejection");
             let message = format!("{rejections} between {device_id} and {service}: {code}.");
-            let event = ingest.event(event::REJECTED, device_id, message);
+            let event = ingest.event(EventKind::Rejected, device_id, message);
             ingest.push(event, [service, "", &code]);
         })
     }
@@ -145,14 +147,17 @@ impl Ingest<'_> {
         if device.first_seen_ms == 0 {
             (device.first_seen_ms, device.last_seen_ms) = (time_ms, time_ms);
             let message = format!("{device_id} is seen for the first time.");
-            self.push(self.event(event::DEVICE_NEW, device_id, message), [""; 3]);
+            self.push(
+                self.event(EventKind::DeviceNew, device_id, message),
+                [""; 3],
+            );
         }
         let message = if *reverse {
             format!("{service} connects to {device_id} ({protocol}) for the first time.")
         } else {
             format!("{device_id} talks to {service} ({protocol}) for the first time.")
         };
-        let event = self.event(event::CONVERSATION_NEW, device_id, message);
+        let event = self.event(EventKind::ConversationNew, device_id, message);
         self.push(event, [service, "", ""]);
         let conversations = &mut device.conversations;
         if conversations.len() >= CONVERSATIONS_MAX {
@@ -182,14 +187,16 @@ impl Ingest<'_> {
         self.set_tls(&mut stored.device_tls, id, &seen.tls, "device");
         if seen.plaintext_fallback && !stored.plaintext_fallback {
             let message = format!("{device_id} reaches {service} in plain text, past the tunnel.");
-            let event = self.event(event::PLAINTEXT_FALLBACK, device_id, message);
+            let event = self.event(EventKind::PlaintextFallback, device_id, message);
             self.push(event, [service, "", ""]);
         }
         stored.plaintext_fallback = seen.plaintext_fallback;
-        let passwords = seen.passwords.iter();
-        for used in passwords.filter(|it| password::label(&it.mechanism).is_some()) {
-            let time_ms = self.time.earlier(used.last_ms);
-            stored.passwords.mark_used(&used.mechanism, time_ms);
+        for used in &seen.passwords {
+            if let Ok(mechanism) = used.mechanism.parse() {
+                stored
+                    .passwords
+                    .mark_used(mechanism, self.time.earlier(used.last_ms));
+            }
         }
         if let Ok(listen) = seen.listen.parse::<std::net::SocketAddr>() {
             stored.listen = listen.to_string();
@@ -208,7 +215,7 @@ impl Ingest<'_> {
         let server = validate::text(&seen.address);
         if let Some(before) = replace(&mut stored.server, &server) {
             let message = format!("{device_id} reaches {service} at {server}, before at {before}.");
-            let event = self.event(event::PEER_CHANGED, device_id, message);
+            let event = self.event(EventKind::PeerChanged, device_id, message);
             self.push(event, [service, &before, &server]);
             stored.server_facts.clear();
         }
@@ -216,13 +223,13 @@ impl Ingest<'_> {
 
     fn set_tls(&mut self, stored: &mut String, id: &ConversationId, tls: &str, side: &str) {
         let (device_id, service) = (&id.device_id, &id.service);
-        let tls = validate::tls(tls).unwrap_or_default();
+        let tls = tls.parse().map_or("", TlsVersion::as_str);
         if let Some(before) = replace(stored, tls) {
             let message = format!(
                 "Between {device_id} and {service}, the encryption at the {side} is now {tls}, \
                  before {before}."
             );
-            let event = self.event(event::TLS_CHANGED, device_id, message);
+            let event = self.event(EventKind::TlsChanged, device_id, message);
             self.push(event, [service, &before, tls]);
         }
     }

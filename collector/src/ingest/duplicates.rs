@@ -2,8 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use collector_api::event::EventKind;
+use collector_api::fact;
 use collector_api::v1::{Event, ObservedFact};
-use collector_api::{event, fact};
 
 use super::Ingest;
 use crate::limits::DUPLICATES_SHOWN_MAX;
@@ -111,7 +112,7 @@ impl Claim {
     }
 }
 
-const UNIQUE: [(&str, &str); 2] = [
-    (fact::HL7_EUI64, event::DUPLICATE_HARDWARE),
-    (fact::DICOM_AE_TITLE, event::DUPLICATE_AE_TITLE),
+const UNIQUE: [(&str, EventKind); 2] = [
+    (fact::HL7_EUI64, EventKind::DuplicateHardware),
+    (fact::DICOM_AE_TITLE, EventKind::DuplicateAeTitle),
 ];

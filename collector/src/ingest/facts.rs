@@ -1,7 +1,9 @@
 //! Records of a device's facts and certificates.
 
+use collector_api::event::EventKind;
+use collector_api::fact;
+use collector_api::tls::CertificateUsage;
 use collector_api::v1::{CertificateSeen, Fact, FactsSeen, ObservedCertificate, ObservedFact};
-use collector_api::{event, fact};
 use findings::limits::FACT_IN_USE_MS;
 use kms_client::model::GatewayRole;
 
@@ -31,11 +33,14 @@ impl Ingest<'_> {
         device_id: &str,
         seen: CertificateSeen,
     ) -> Result<(), Ignored> {
-        let usages: &[&str] = match self.scope.role {
-            GatewayRole::Edge => &["tunnel", "device", "listener"],
-            GatewayRole::Core => &["tunnel", "server"],
+        let is_own = match seen.usage().ok_or(Ignored::Malformed)? {
+            CertificateUsage::Tunnel => true,
+            CertificateUsage::Device | CertificateUsage::Listener => {
+                self.scope.role == GatewayRole::Edge
+            }
+            CertificateUsage::Server => self.scope.role == GatewayRole::Core,
         };
-        if !usages.contains(&seen.usage.as_str()) || !validate::is_hex(&seen.sha256, 64) {
+        if !is_own || !validate::is_hex(&seen.sha256, 64) {
             return Err(Ignored::Malformed);
         }
         let observed = ObservedCertificate {
@@ -120,9 +125,9 @@ impl Ingest<'_> {
             // It names a peer, and differs between a device's conversations.
             fact::DICOM_CALLED_AE_TITLE => return,
             fact::HL7_SOFTWARE_VERSION | fact::DICOM_IMPLEMENTATION_VERSION => {
-                (event::VERSION_CHANGED, "software version")
+                (EventKind::VersionChanged, "software version")
             }
-            _ => (event::FACT_CHANGED, name),
+            _ => (EventKind::FactChanged, name),
         };
         let message = format!("The {what} of {device_id} is now {after}, before {before}.");
         self.push(self.event(kind, device_id, message), [name, before, after]);

@@ -2,8 +2,9 @@
 
 use std::net::SocketAddr;
 
+use collector_api::event::EventKind;
+use collector_api::refusal::RefusalReason;
 use collector_api::v1::{ArchiveGap, Event, FlowsCut, Refused};
-use collector_api::{event, refusal};
 use common::ids::is_service_name;
 use findings::host::{Host, Sighting, Source, Transport};
 use kms_client::model::GatewayRole;
@@ -34,7 +35,7 @@ impl Ingest<'_> {
         let message = describe(device_id, self.scope.gateway, &refused);
         let event = Event {
             refused: Some(refused),
-            ..self.event(event::REFUSED, device_id, message)
+            ..self.event(EventKind::Refused, device_id, message)
         };
         if device_id.is_empty() {
             self.changes.push_event(event);
@@ -71,7 +72,7 @@ impl Ingest<'_> {
     /// The source of a refusal, if no route permits it.
     fn sighting(&self, refused: &Refused) -> Option<Sighting> {
         let address = refused.source.parse().ok();
-        let address = address.filter(|_| refused.reason == refusal::SOURCE_NOT_PERMITTED)?;
+        let address = address.filter(|_| refused.is(RefusalReason::SourceNotPermitted))?;
         Some(Sighting {
             mac: Some(refused.source_mac.clone()).filter(|mac| !mac.is_empty()),
             peer: refused
@@ -94,7 +95,7 @@ impl Ingest<'_> {
             count => format!("{count} flows"),
         };
         let message = format!("{gateway} has cut {flows} of {device_id} ({reason}).");
-        let event = self.event(event::FLOWS_CUT, device_id, message);
+        let event = self.event(EventKind::FlowsCut, device_id, message);
         self.push(event, [&reason, "", ""]);
         Ok(())
     }
@@ -121,7 +122,7 @@ impl Ingest<'_> {
             device_id
         };
         let message = format!("The archive of {gateway} lacks {amount} of {whose} ({reason}).");
-        let event = self.event(event::ARCHIVE_GAP, device_id, message);
+        let event = self.event(EventKind::ArchiveGap, device_id, message);
         self.push(event, [&reason, "", ""]);
         Ok(())
     }
@@ -139,11 +140,11 @@ fn describe(device_id: &str, gateway: &str, refused: &Refused) -> String {
         1 => "once".to_owned(),
         count => format!("{count} times"),
     };
-    let why = match (reason.as_str(), refused.permitted.join(", ")) {
-        (refusal::SOURCE_NOT_PERMITTED, _) if device_id.is_empty() => {
+    let why = match (refused.reason(), refused.permitted.join(", ")) {
+        (Some(RefusalReason::SourceNotPermitted), _) if device_id.is_empty() => {
             format!("no route of {} permits this address", refused.listen)
         }
-        (refusal::SOURCE_NOT_PERMITTED, permitted) if !permitted.is_empty() => {
+        (Some(RefusalReason::SourceNotPermitted), permitted) if !permitted.is_empty() => {
             format!("it comes from {source}, its route permits {permitted}")
         }
         _ if detail.is_empty() => reason.clone(),

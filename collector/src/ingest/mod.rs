@@ -17,7 +17,7 @@ mod validate;
 
 use std::sync::Arc;
 
-use collector_api::event;
+use collector_api::event::EventKind;
 use collector_api::v1::record::Event as Content;
 use collector_api::v1::{Activity, Event, Record, ReportRequest};
 use common::error::Error;
@@ -212,10 +212,10 @@ impl Ingest<'_> {
     }
 
     /// An event of the record that is being read.
-    fn event(&self, kind: &str, device_id: &str, message: String) -> Event {
+    fn event(&self, kind: EventKind, device_id: &str, message: String) -> Event {
         Event {
             time_ms: self.time.ms,
-            kind: kind.to_owned(),
+            kind: kind.to_string(),
             device_id: device_id.to_owned(),
             gateway: self.scope.gateway.to_owned(),
             sequence: self.sequence,
@@ -272,7 +272,7 @@ impl Ingest<'_> {
             duration_text(offset_ms.unsigned_abs()),
             if offset_ms < 0 { "behind" } else { "ahead of" },
         );
-        self.push(self.event(event::CLOCK_WRONG, "", message), [""; 3]);
+        self.push(self.event(EventKind::ClockWrong, "", message), [""; 3]);
     }
 
     fn report_ignored(&mut self) {
@@ -288,6 +288,6 @@ impl Ingest<'_> {
         };
         let gateway = self.scope.gateway;
         let message = format!("Records of {gateway} were ignored: they are {why}.");
-        self.push(self.event(event::RECORDS_IGNORED, "", message), [""; 3]);
+        self.push(self.event(EventKind::RecordsIgnored, "", message), [""; 3]);
     }
 }

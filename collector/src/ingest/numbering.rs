@@ -1,6 +1,6 @@
 //! Counts each record once, and reports numbers that are missing or used again.
 
-use collector_api::event;
+use collector_api::event::EventKind;
 use collector_api::v1::record::Event as Content;
 use collector_api::v1::{EventsLost, GatewayStarted, Record, ReportRequest};
 use common::error::Error;
@@ -41,7 +41,7 @@ impl Ingest<'_> {
             self.scope.gateway
         );
         self.push(
-            self.event(event::STORE_LOST, "", message),
+            self.event(EventKind::StoreLost, "", message),
             ["", &first, &last],
         );
         Ok(self.now_ms)
@@ -91,7 +91,7 @@ impl Ingest<'_> {
             self.tally.lost = self.tally.lost.saturating_add(count);
         }
         let message = format!("{gateway} has lost {count} of its events{numbers} ({reason}).");
-        self.push(self.event(event::EVENTS_LOST, "", message), values);
+        self.push(self.event(EventKind::EventsLost, "", message), values);
     }
 
     /// Records the start of a gateway.
@@ -103,7 +103,7 @@ impl Ingest<'_> {
             ""
         };
         let message = format!("{gateway} (version {version}) has started{crash}.");
-        let event = self.event(event::GATEWAY_STARTED, "", message);
+        let event = self.event(EventKind::GatewayStarted, "", message);
         self.push(event, ["", "", &version]);
     }
 
@@ -130,7 +130,7 @@ impl Ingest<'_> {
             let (first, last) = (expected.to_string(), (sequence - 1).to_string());
             self.tally.lost = self.tally.lost.saturating_add(sequence - expected);
             let message = format!("Numbers {first} to {last} of {gateway}'s log did not arrive.");
-            let event = self.event(event::SEQUENCE_GAP, "", message);
+            let event = self.event(EventKind::SequenceGap, "", message);
             self.push(event, ["", &first, &last]);
         } else if sequence < expected || !follows(log, record) {
             let last = log.last_sequence.to_string();
@@ -138,7 +138,7 @@ impl Ingest<'_> {
                 "{gateway} sends a new record {sequence} that does not follow its record {last}: \
                  it was restored from a copy, or two gateways have its identity."
             );
-            let event = self.event(event::LOG_RESTORED, "", message);
+            let event = self.event(EventKind::LogRestored, "", message);
             self.push(event, ["", &last, &sequence.to_string()]);
         }
     }

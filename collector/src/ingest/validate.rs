@@ -46,12 +46,6 @@ pub(super) fn mac(text: &str) -> Option<String> {
     is_mac.then(|| text.to_ascii_lowercase())
 }
 
-/// One of the contract's names for the protection of a connection.
-pub(super) fn tls(text: &str) -> Option<&'static str> {
-    let known = ["none", "SSL 3", "TLS 1.0", "TLS 1.1", "TLS 1.2", "TLS 1.3"];
-    known.into_iter().find(|known| *known == text)
-}
-
 /// Whether this is so many hex digits.
 pub(super) fn is_hex(text: &str, digits: usize) -> bool {
     text.len() == digits && text.bytes().all(|byte| byte.is_ascii_hexdigit())

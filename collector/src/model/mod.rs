@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
 
 pub(crate) use active_hours::ActiveHours;
+use collector_api::event::EventKind;
 use collector_api::v1::Event;
 use common::time::HOUR_MS;
 pub(crate) use device::{Conversation, Device, Traffic};
@@ -188,10 +189,10 @@ impl Changes {
 }
 
 /// An event that the collector itself has found; `device_id` may be empty.
-pub(crate) fn own_event(kind: &str, device_id: &str, time_ms: u64, message: String) -> Event {
+pub(crate) fn own_event(kind: EventKind, device_id: &str, time_ms: u64, message: String) -> Event {
     Event {
         time_ms,
-        kind: kind.to_owned(),
+        kind: kind.to_string(),
         device_id: device_id.to_owned(),
         message,
         ..Event::default()

@@ -1,5 +1,6 @@
 //! How one conversation sends passwords, and when it has stopped (ADR 0060).
 
+use collector_api::password::Mechanism;
 use collector_api::v1::ObservedPassword;
 use findings::limits::{FACT_IN_USE_MS, PASSWORD_UNUSED_MS};
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,8 @@ struct Password {
 
 impl Passwords {
     /// A flow with a password was active.
-    pub(crate) fn mark_used(&mut self, mechanism: &str, time_ms: u64) {
+    pub(crate) fn mark_used(&mut self, mechanism: Mechanism, time_ms: u64) {
+        let mechanism = mechanism.as_str();
         let used = |first_seen_ms| Password {
             mechanism: mechanism.to_owned(),
             first_seen_ms,
@@ -63,11 +65,11 @@ mod tests {
     #[test]
     fn a_password_ends_after_three_days_of_traffic_without_it_and_not_after_a_pause() {
         let mut passwords = Passwords::default();
-        passwords.mark_used("ftp", DAY_MS);
+        passwords.mark_used(Mechanism::Ftp, DAY_MS);
         passwords.mark_active(20 * DAY_MS);
-        passwords.mark_used("ftp", 20 * DAY_MS);
+        passwords.mark_used(Mechanism::Ftp, 20 * DAY_MS);
         // A late record changes nothing.
-        passwords.mark_used("ftp", 2 * DAY_MS);
+        passwords.mark_used(Mechanism::Ftp, 2 * DAY_MS);
         for day in 21..=22 {
             passwords.mark_active(day * DAY_MS);
             let used = &passwords.to_wire()[0];

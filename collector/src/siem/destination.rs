@@ -103,7 +103,7 @@ impl Destination {
         v1::SiemDestination {
             name: self.config.name.clone(),
             address: self.config.address(),
-            format: self.config.format.name().to_owned(),
+            format: self.config.format.to_string(),
             backlog: streams
                 .iter()
                 .map(|it| it.backlog)

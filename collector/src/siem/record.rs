@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use collector_api::event::EventKind;
 use collector_api::finding::UNRATED;
-use collector_api::{event, v1};
+use collector_api::v1;
 use common::time::parse_rfc3339;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -128,7 +129,7 @@ impl Record {
 
     pub(super) fn severity(&self) -> Severity {
         match &self.body {
-            Body::Event(event) => event_severity(&event.kind),
+            Body::Event(event) => event.kind().map_or(Severity::Low, event_severity),
             Body::Change(change) => match change.finding.as_ref().map(|it| &*it.severity) {
                 Some("critical") => Severity::Critical,
                 Some("high") => Severity::High,
@@ -171,27 +172,33 @@ impl fmt::Display for Stream {
     }
 }
 
-fn event_severity(kind: &str) -> Severity {
+fn event_severity(kind: EventKind) -> Severity {
     match kind {
-        event::DEVICE_NEW
-        | event::CONVERSATION_NEW
-        | event::ACTIVE_AGAIN
-        | event::GATEWAY_STARTED => Severity::Informational,
-        event::REFUSED
-        | event::REJECTED
-        | event::FLOWS_CUT
-        | event::SILENT
-        | event::DUPLICATE_HARDWARE
-        | event::PEER_CHANGED
-        | event::TLS_CHANGED
-        | event::LOG_RESTORED
-        | event::RECORDS_IGNORED
-        | event::DETAIL_DELETED => Severity::Medium,
-        event::PLAINTEXT_FALLBACK
-        | event::ARCHIVE_GAP
-        | event::SEQUENCE_GAP
-        | event::STORE_LOST
-        | event::EVENTS_LOST => Severity::High,
-        _ => Severity::Low,
+        EventKind::DeviceNew
+        | EventKind::ConversationNew
+        | EventKind::ActiveAgain
+        | EventKind::GatewayStarted => Severity::Informational,
+        EventKind::Refused
+        | EventKind::Rejected
+        | EventKind::FlowsCut
+        | EventKind::Silent
+        | EventKind::DuplicateHardware
+        | EventKind::PeerChanged
+        | EventKind::TlsChanged
+        | EventKind::LogRestored
+        | EventKind::RecordsIgnored
+        | EventKind::DetailDeleted => Severity::Medium,
+        EventKind::PlaintextFallback
+        | EventKind::ArchiveGap
+        | EventKind::SequenceGap
+        | EventKind::StoreLost
+        | EventKind::EventsLost => Severity::High,
+        EventKind::VersionChanged
+        | EventKind::FactChanged
+        | EventKind::DuplicateAeTitle
+        | EventKind::ClockWrong
+        | EventKind::FeedAdded
+        | EventKind::FeedRemoved
+        | EventKind::AdvisoryChanged => Severity::Low,
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use collector_api::event::EventKind;
 use tempfile::TempDir;
 use testkit::wait::until_true;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -39,7 +40,7 @@ impl Site {
         let mut store = Store::open(dir.path(), 1 << 30).unwrap();
         let mut changes = Changes::to(&store.load(1).unwrap());
         for _ in 0..BACKLOG {
-            changes.push_event(own_event("silent", "mon-1", 1, "a\nb".repeat(400)));
+            changes.push_event(own_event(EventKind::Silent, "mon-1", 1, "a\nb".repeat(400)));
         }
         store.commit(&changes, 1).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

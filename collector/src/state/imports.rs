@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use collector_api::finding::state;
+use collector_api::finding::FindingState;
 use collector_api::v1::{
     ImportSightingsRequest, ImportSightingsResponse, ImportedFindings, ListFindingsRequest,
 };
@@ -121,7 +121,10 @@ impl Collector {
         let mut findings = self
             .findings(&ListFindingsRequest {
                 rules: rules.iter().map(|it| it.as_str().to_owned()).collect(),
-                states: vec![state::OPEN.to_owned(), state::ACCEPTED.to_owned()],
+                states: vec![
+                    FindingState::Open.to_string(),
+                    FindingState::Accepted.to_string(),
+                ],
                 with_occurrences: true,
                 ..ListFindingsRequest::default()
             })

@@ -2,7 +2,7 @@
 
 use std::sync::{MutexGuard, PoisonError, RwLockWriteGuard};
 
-use collector_api::event;
+use collector_api::event::EventKind;
 use common::error::Error;
 use common::reason::Reason;
 
@@ -110,7 +110,7 @@ impl Collector {
             return;
         }
         tracing::warn!("{message}");
-        changes.push_event(own_event(event::DETAIL_DELETED, "", now_ms, message));
+        changes.push_event(own_event(EventKind::DetailDeleted, "", now_ms, message));
         if writer.store.commit(&changes, now_ms).is_ok() {
             writer.deletion_event_ms = now_ms;
             self.observations_mut(writer).apply(changes);

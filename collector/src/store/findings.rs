@@ -186,7 +186,7 @@ fn insert_change(
         ":time_ms": int(now_ms),
         ":number": int(change.number),
         ":device_id": change.occurrence.device_id,
-        ":kind": change.kind,
+        ":kind": change.kind.as_str(),
         ":message": change.message,
         ":occurrence": change.occurrence.encode_to_vec(),
     })?;

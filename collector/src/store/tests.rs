@@ -1,7 +1,9 @@
 //! The store in a temporary folder, at given times.
 
 use ::findings::evaluation::{Change, Update};
-use collector_api::event;
+use collector_api::event::EventKind;
+use collector_api::finding::ChangeKind;
+use collector_api::password::Mechanism;
 use collector_api::v1::{self, ListEventsRequest};
 use common::confirmed_time::ClockReading;
 use common::time::DAY_MS;
@@ -14,7 +16,7 @@ const NOW_MS: u64 = 20_000 * DAY_MS;
 const MIB: u64 = 1 << 20;
 
 /// Adds an event of `bytes` for each kind and time.
-fn add(store: &mut Store, events: impl IntoIterator<Item = (&'static str, u64)>, bytes: usize) {
+fn add(store: &mut Store, events: impl IntoIterator<Item = (EventKind, u64)>, bytes: usize) {
     let mut changes = Changes::to(&store.load(NOW_MS).unwrap());
     for (kind, time_ms) in events {
         changes.push_event(own_event(kind, "", time_ms, "x".repeat(bytes)));
@@ -132,7 +134,7 @@ fn observations_are_loaded_as_they_were_committed() {
         subject: "subject".into(),
         before: "before".into(),
         after: "after".into(),
-        ..own_event(event::REFUSED, "ct-1", NOW_MS, "message".into())
+        ..own_event(EventKind::Refused, "ct-1", NOW_MS, "message".into())
     });
     store.commit(&changes, NOW_MS).unwrap();
     let events = store.reader().unwrap().events_after(0, 10).unwrap();
@@ -163,14 +165,14 @@ fn findings_are_loaded_as_they_were_saved_and_their_changes_are_filtered() {
     };
     let update = Update {
         findings: vec![finding.clone()],
-        devices: vec![(7, occurrence.clone())],
-        changes: vec![change(change::OPENED), change(change::RESOLVED)],
+        occurrences: vec![(7, occurrence.clone())],
+        changes: vec![change(ChangeKind::Opened), change(ChangeKind::Resolved)],
         ..Update::default()
     };
     store.save_findings(&update, NOW_MS).unwrap();
     let register = store.load_findings().unwrap();
     assert_eq!(register.entries[&7].finding, finding);
-    assert_eq!(register.entries[&7].devices["ct-1"], occurrence);
+    assert_eq!(register.entries[&7].occurrences["ct-1"], occurrence);
     let request = v1::ListFindingChangesRequest {
         number: 7,
         device_id: "ct-1".into(),
@@ -198,7 +200,7 @@ fn a_commit_that_fails_leaves_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::open(dir.path(), MIB).unwrap();
     let mut changes = Changes::to(&store.load(NOW_MS).unwrap());
-    let event = own_event(event::DEVICE_NEW, "", NOW_MS, String::new());
+    let event = own_event(EventKind::DeviceNew, "", NOW_MS, String::new());
     let with_the_same_id = changes.push_event(event).clone();
     changes.events.push(with_the_same_id);
     store.commit(&changes, NOW_MS).unwrap_err();
@@ -209,7 +211,7 @@ fn a_commit_that_fails_leaves_nothing() {
 fn hours_expire_before_days_and_the_id_of_an_expired_event_is_not_used_again() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::open(dir.path(), MIB).unwrap();
-    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    add(&mut store, [(EventKind::DeviceNew, NOW_MS)], 0);
     let mut changes = Changes::to(&store.load(NOW_MS).unwrap());
     let traffic = Traffic {
         flows: 1,
@@ -229,7 +231,7 @@ fn hours_expire_before_days_and_the_id_of_an_expired_event_is_not_used_again() {
         let left = [points(false), points(true), ids(&store).len()];
         assert_eq!(left, hours_days_events, "after {age_ms} ms");
     }
-    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    add(&mut store, [(EventKind::DeviceNew, NOW_MS)], 0);
     assert_eq!(ids(&store), [2]);
 }
 
@@ -238,7 +240,7 @@ fn a_wrong_clock_expires_nothing_early() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::open(dir.path(), MIB).unwrap();
     let dates = [500, 400, 380, 0].map(|days| NOW_MS - days * DAY_MS);
-    add(&mut store, dates.map(|it| (event::DEVICE_NEW, it)), 0);
+    add(&mut store, dates.map(|it| (EventKind::DeviceNew, it)), 0);
     let mut clock = ClockReading::at(NOW_MS);
     for wrong_ms in [dates[1], NOW_MS, NOW_MS + 400 * DAY_MS] {
         clock.jump(wrong_ms);
@@ -254,9 +256,15 @@ fn a_wrong_clock_expires_nothing_early() {
 fn a_full_store_deletes_repeated_refusals_before_older_events() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::open(dir.path(), 2 * MIB).unwrap();
-    add(&mut store, [(event::DEVICE_NEW, NOW_MS - 30 * DAY_MS)], 0);
+    add(
+        &mut store,
+        [(EventKind::DeviceNew, NOW_MS - 30 * DAY_MS)],
+        0,
+    );
     assert_eq!(store.shrink(NOW_MS).unwrap(), None);
-    let refusals = (1..=3_000).rev().map(|age| (event::REFUSED, NOW_MS - age));
+    let refusals = (1..=3_000)
+        .rev()
+        .map(|age| (EventKind::Refused, NOW_MS - age));
     add(&mut store, refusals, 1_000);
     let deleted = store.shrink(NOW_MS).unwrap().unwrap();
     assert!(deleted.starts_with("refusals"), "{deleted}");
@@ -269,11 +277,11 @@ fn a_full_store_deletes_repeated_refusals_before_older_events() {
 fn pages_of_events_are_filtered_and_follow_each_other() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::open(dir.path(), MIB).unwrap();
-    let kinds = [event::REFUSED, event::DEVICE_NEW].repeat(3);
+    let kinds = [EventKind::Refused, EventKind::DeviceNew].repeat(3);
     add(&mut store, kinds.into_iter().map(|kind| (kind, NOW_MS)), 0);
     for (before_id, expected, more) in [(0, vec![5, 3], true), (3, vec![1], false)] {
         let request = ListEventsRequest {
-            kinds: vec![event::REFUSED.to_owned()],
+            kinds: vec![EventKind::Refused.to_string()],
             limit: 2,
             before_id,
             ..ListEventsRequest::default()
@@ -288,7 +296,7 @@ fn pages_of_events_are_filtered_and_follow_each_other() {
 fn a_backup_opens_as_a_store_and_replaces_no_file() {
     let [dir, copy] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let mut store = Store::open(dir.path(), MIB).unwrap();
-    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    add(&mut store, [(EventKind::DeviceNew, NOW_MS)], 0);
     let cursor = Cursor {
         number: 1,
         ..Cursor::default()
@@ -297,7 +305,7 @@ fn a_backup_opens_as_a_store_and_replaces_no_file() {
     store.save_cursors("siem", &cursors).unwrap();
     let target = copy.path().join(STORE_FILE);
     assert_eq!(backup(dir.path(), &target).unwrap().events, 1);
-    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    add(&mut store, [(EventKind::DeviceNew, NOW_MS)], 0);
     let again = backup(dir.path(), &target).unwrap_err();
     assert_eq!(again.reason(), Reason::InvalidArgument);
     let restored = Store::open(copy.path(), MIB).unwrap();

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use collector_api::refusal;
+use collector_api::refusal::RefusalReason;
 use metrics::counter;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
@@ -108,30 +108,30 @@ impl RejectReason {
     }
 
     /// The reason as a collector gets it, of a flow from a device whose route is known.
-    pub(crate) fn reported(self) -> &'static str {
+    pub(crate) fn reported(self) -> RefusalReason {
         match self {
-            Self::DeviceContained => refusal::DEVICE_CONTAINED,
-            Self::NoLease => refusal::NO_LEASE,
-            Self::CertificateExpired => refusal::CERTIFICATE_EXPIRED,
-            Self::ServiceUnknown => refusal::SERVICE_UNKNOWN,
-            Self::Denied | Self::FlowUnknown => refusal::DENIED,
-            Self::Overloaded => refusal::OVERLOADED,
-            Self::UpstreamRefused => refusal::UPSTREAM_REFUSED,
-            Self::UpstreamUnreachable => refusal::UPSTREAM_UNREACHABLE,
-            Self::CoreUnreachable => refusal::CORE_UNREACHABLE,
-            Self::EdgeUnreachable => refusal::EDGE_UNREACHABLE,
-            Self::SourceDenied => refusal::SERVICE_SOURCE_NOT_PERMITTED,
-            Self::NoProxyHeader => refusal::NO_PROXY_HEADER,
-            Self::DeviceTls => refusal::DEVICE_TLS,
-            Self::UpstreamTls => refusal::UPSTREAM_TLS,
-            Self::RouteLoop => refusal::ROUTE_LOOP,
+            Self::DeviceContained => RefusalReason::DeviceContained,
+            Self::NoLease => RefusalReason::NoLease,
+            Self::CertificateExpired => RefusalReason::CertificateExpired,
+            Self::ServiceUnknown => RefusalReason::ServiceUnknown,
+            Self::Denied | Self::FlowUnknown => RefusalReason::Denied,
+            Self::Overloaded => RefusalReason::Overloaded,
+            Self::UpstreamRefused => RefusalReason::UpstreamRefused,
+            Self::UpstreamUnreachable => RefusalReason::UpstreamUnreachable,
+            Self::CoreUnreachable => RefusalReason::CoreUnreachable,
+            Self::EdgeUnreachable => RefusalReason::EdgeUnreachable,
+            Self::SourceDenied => RefusalReason::ServiceSourceNotPermitted,
+            Self::NoProxyHeader => RefusalReason::NoProxyHeader,
+            Self::DeviceTls => RefusalReason::DeviceTls,
+            Self::UpstreamTls => RefusalReason::UpstreamTls,
+            Self::RouteLoop => RefusalReason::RouteLoop,
         }
     }
 
     /// The same of a flow from a server: what it connects to is the device.
-    pub(crate) fn reported_in_reverse(self) -> &'static str {
+    pub(crate) fn reported_in_reverse(self) -> RefusalReason {
         if self == Self::UpstreamRefused || self == Self::UpstreamUnreachable {
-            refusal::DEVICE_UNREACHABLE
+            RefusalReason::DeviceUnreachable
         } else {
             self.reported()
         }

@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 
 use archive::tap::FlowInfo;
-use collector_api::refusal;
+use collector_api::refusal::RefusalReason;
+use collector_api::tls::CertificateUsage;
 use common::error::with_causes;
 use common::ids::DeviceId;
 
@@ -22,10 +23,9 @@ use crate::tunnel::handshake::HandshakeError;
 pub(super) fn tunnel_refused(source: SocketAddr, error: &HandshakeError) {
     if let HandshakeError::Failed(error @ TunnelError::Tls(_)) = error {
         reporting::refused(|| Refusal {
-            reason: refusal::TUNNEL_TLS,
             source: Some(source.ip()),
             detail: with_causes(error),
-            ..Refusal::default()
+            ..Refusal::new(RefusalReason::TunnelTls)
         });
     }
 }
@@ -68,7 +68,7 @@ pub(super) fn connected(info: &FlowInfo, server: &LocalConnection) {
     if let Some(der) = server.tls().and_then(|tls| tls.peer_certificate()) {
         let used = CertificateUse {
             device: info.device.clone(),
-            usage: "server",
+            usage: CertificateUsage::Server,
             service: Some(info.service.clone()),
         };
         reporting::certificate(used, der);
@@ -78,7 +78,7 @@ pub(super) fn connected(info: &FlowInfo, server: &LocalConnection) {
 /// A connection to a device has come from an address that its listener does not permit.
 pub(super) fn server_not_permitted(listener: &ReverseListener, accepted: &IncomingConnection) {
     reporting::refused(|| {
-        let reason = refusal::SERVER_SOURCE_NOT_PERMITTED;
+        let reason = RefusalReason::ServerSourceNotPermitted;
         let refusal = Refusal {
             source: Some(accepted.source.ip()),
             listen: Some(listener.listen),
@@ -96,7 +96,7 @@ pub(super) fn server_refused(device: &DeviceId, open: &Open, reason: RejectReaso
     });
 }
 
-fn refusal_of(device: &DeviceId, open: &Open, reason: &'static str) -> Refusal {
+fn refusal_of(device: &DeviceId, open: &Open, reason: RefusalReason) -> Refusal {
     Refusal {
         source: open.source.map(|source| source.ip()),
         ..Refusal::of(device, &open.service, reason)

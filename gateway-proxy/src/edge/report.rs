@@ -2,7 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use collector_api::refusal;
+use collector_api::refusal::RefusalReason;
+use collector_api::tls::CertificateUsage;
 use common::error::with_causes;
 use common::ids::{DeviceId, GatewayId};
 
@@ -23,10 +24,9 @@ pub(super) fn source_not_permitted<'a>(
     reporting::refused(|| {
         let first = routes.clone().next();
         let mut refusal = Refusal {
-            reason: refusal::SOURCE_NOT_PERMITTED,
             source: Some(accepted.source.ip()),
             listen: first.map(|route| route.listen),
-            ..Refusal::default()
+            ..Refusal::new(RefusalReason::SourceNotPermitted)
         };
         let is_only = |first: &&Route| routes.clone().all(|route| route.device == first.device);
         let Some(first) = first.filter(is_only) else {
@@ -42,10 +42,9 @@ pub(super) fn source_not_permitted<'a>(
 /// A connection of a proxy was refused before it was known whose it is.
 pub(super) fn proxy_refused(proxy: IpAddr, listen: Option<SocketAddr>, reason: RejectReason) {
     reporting::refused(|| Refusal {
-        reason: reason.reported(),
         source: Some(proxy),
         listen,
-        ..Refusal::default()
+        ..Refusal::new(reason.reported())
     });
 }
 
@@ -103,8 +102,8 @@ pub(super) fn server_refused(route: &ReverseRoute, reason: RejectReason, detail:
 /// A device has made a TLS handshake with this edge.
 pub(super) fn certificates(route: &Route, tls: &TlsStream) {
     let both = [
-        ("device", tls.peer_certificate()),
-        ("listener", tls.own_certificate()),
+        (CertificateUsage::Device, tls.peer_certificate()),
+        (CertificateUsage::Listener, tls.own_certificate()),
     ];
     for (usage, der) in both {
         let used = CertificateUse {
@@ -122,7 +121,7 @@ pub(super) fn certificates(route: &Route, tls: &TlsStream) {
 pub(super) fn tunnel_certificate(device: &DeviceId, der: &[u8]) {
     let used = CertificateUse {
         device: device.clone(),
-        usage: "tunnel",
+        usage: CertificateUsage::Tunnel,
         service: None,
     };
     reporting::certificate(used, der);

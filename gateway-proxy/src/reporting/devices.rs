@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use collector_api::fact;
+use collector_api::tls::CertificateUsage;
 use collector_api::v1::{self, record::Event};
 use common::ids::DeviceId;
 use ring::digest::{SHA256, digest};
@@ -112,7 +113,7 @@ impl Address {
 }
 
 /// Ward's own certificates are named by their URI, others by their subject if they have one.
-fn describe(usage: &str, sha256: String, der: &[u8]) -> Option<v1::CertificateSeen> {
+fn describe(usage: CertificateUsage, sha256: String, der: &[u8]) -> Option<v1::CertificateSeen> {
     let (_, parsed) = X509Certificate::from_der(der).ok()?;
     let names = parsed.subject_alternative_name().ok().flatten();
     let mut names = names.iter().flat_map(|names| &names.value.general_names);
@@ -123,10 +124,10 @@ fn describe(usage: &str, sha256: String, der: &[u8]) -> Option<v1::CertificateSe
         Some(*name)
     });
     let subject = parsed.subject().to_string();
-    let name = name.filter(|_| usage == "tunnel" || subject.is_empty());
+    let name = name.filter(|_| usage == CertificateUsage::Tunnel || subject.is_empty());
     let not_after_s = u64::try_from(parsed.validity().not_after.timestamp());
     Some(v1::CertificateSeen {
-        usage: usage.to_owned(),
+        usage: usage.to_string(),
         subject: bounded_text(name.unwrap_or(&subject)),
         sha256,
         not_after_ms: not_after_s.unwrap_or(0).saturating_mul(1_000),

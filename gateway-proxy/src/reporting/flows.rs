@@ -11,7 +11,9 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use archive::tap::Direction;
-use collector_api::v1::{self, record::Event};
+use collector_api::tls::TlsVersion;
+use collector_api::v1;
+use collector_api::v1::record::Event;
 use protocols::exchange::{Purpose, Rejection};
 use protocols::names::{Disclosure, NameReader, PasswordMechanism};
 use protocols::protocol::Protocol;
@@ -78,10 +80,11 @@ impl Flows {
             return;
         }
         let tls = match (flow.conversation.protocol, flow.tls) {
-            (_, Some("1.3")) => Some("TLS 1.3"),
-            (_, Some(_)) => Some("TLS 1.2"),
-            (protocol, None) => (protocol != Protocol::Tls).then_some("none"),
+            (_, Some("1.3")) => Some(TlsVersion::Tls13),
+            (_, Some(_)) => Some(TlsVersion::Tls12),
+            (protocol, None) => (protocol != Protocol::Tls).then_some(TlsVersion::Plaintext),
         };
+        let tls = tls.map(TlsVersion::as_str);
         let is_full = self.conversations.len() >= CONVERSATIONS_MAX;
         let conversation = match self.conversations.entry(flow.conversation) {
             Entry::Occupied(known) => Rc::clone(known.get()),

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::time::Instant;
 
 use archive::tap::Direction;
+use collector_api::refusal::RefusalReason;
+use collector_api::tls::CertificateUsage;
 use collector_api::v1;
 use common::ids::{DeviceId, ServiceName};
 use common::networks::AllowedSources;
@@ -145,8 +147,7 @@ impl LocalPeer {
 pub(super) enum Incident {
     Refused(Refusal),
     Rejected(ConversationKey, Rejection),
-    /// With a reason of [`collector_api::refusal`].
-    Cut(DeviceId, &'static str),
+    Cut(DeviceId, RefusalReason),
     /// With its cause; counted in bytes.
     ArchiveGap(Option<DeviceId>, &'static str),
     /// Events without numbers, with the reason.
@@ -154,10 +155,9 @@ pub(super) enum Incident {
 }
 
 /// A connection or a message that was refused.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Refusal {
-    /// One of [`collector_api::refusal`].
-    pub(crate) reason: &'static str,
+    pub(crate) reason: RefusalReason,
     pub(crate) device: Option<DeviceId>,
     pub(crate) service: Option<ServiceName>,
     pub(crate) source: Option<IpAddr>,
@@ -169,13 +169,24 @@ pub(crate) struct Refusal {
 }
 
 impl Refusal {
-    /// Of a flow of this device.
-    pub(crate) fn of(device: &DeviceId, service: &ServiceName, reason: &'static str) -> Self {
+    pub(crate) fn new(reason: RefusalReason) -> Self {
         Self {
             reason,
+            device: None,
+            service: None,
+            source: None,
+            listen: None,
+            permitted: Vec::new(),
+            detail: String::new(),
+        }
+    }
+
+    /// Of a flow of this device.
+    pub(crate) fn of(device: &DeviceId, service: &ServiceName, reason: RefusalReason) -> Self {
+        Self {
             device: Some(device.clone()),
             service: Some(service.clone()),
-            ..Self::default()
+            ..Self::new(reason)
         }
     }
 
@@ -190,8 +201,7 @@ impl Refusal {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct CertificateUse {
     pub(crate) device: DeviceId,
-    /// `tunnel`, `device`, `listener` or `server`.
-    pub(crate) usage: &'static str,
+    pub(crate) usage: CertificateUsage,
     /// Each service of a device may have a certificate of its own.
     pub(crate) service: Option<ServiceName>,
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use collector_api::{password, v1};
+use collector_api::password::Mechanism;
+use collector_api::v1;
 use protocols::names::PasswordMechanism;
 
 use super::events::Events;
@@ -28,23 +29,23 @@ impl Passwords {
 
     pub(super) fn to_wire(&self, events: &Events) -> Vec<v1::PasswordSeen> {
         let all = self.0.iter().map(|(mechanism, used_at)| v1::PasswordSeen {
-            mechanism: name_of(*mechanism).to_owned(),
+            mechanism: reported(*mechanism).to_string(),
             last_ms: events.wall_ms(*used_at),
         });
         all.collect()
     }
 }
 
-fn name_of(mechanism: PasswordMechanism) -> &'static str {
+fn reported(mechanism: PasswordMechanism) -> Mechanism {
     match mechanism {
-        PasswordMechanism::HttpBasic => password::HTTP_BASIC,
-        PasswordMechanism::HttpBearer => password::HTTP_BEARER,
-        PasswordMechanism::HttpQuery => password::HTTP_QUERY,
-        PasswordMechanism::HttpForm => password::HTTP_FORM,
-        PasswordMechanism::Mqtt => password::MQTT,
-        PasswordMechanism::Dicom => password::DICOM,
-        PasswordMechanism::Astm => password::ASTM,
-        PasswordMechanism::Ftp => password::FTP,
+        PasswordMechanism::HttpBasic => Mechanism::HttpBasic,
+        PasswordMechanism::HttpBearer => Mechanism::HttpBearer,
+        PasswordMechanism::HttpQuery => Mechanism::HttpQuery,
+        PasswordMechanism::HttpForm => Mechanism::HttpForm,
+        PasswordMechanism::Mqtt => Mechanism::Mqtt,
+        PasswordMechanism::Dicom => Mechanism::Dicom,
+        PasswordMechanism::Astm => Mechanism::Astm,
+        PasswordMechanism::Ftp => Mechanism::Ftp,
     }
 }
 

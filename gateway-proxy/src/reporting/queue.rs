@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock, mpsc};
 use std::thread::Thread;
 
 use arc_swap::ArcSwapOption;
+use collector_api::refusal::RefusalReason;
 use common::ids::DeviceId;
 use envelope::segment::GapCause;
 
@@ -37,7 +38,7 @@ pub(crate) fn refused(refusal: impl FnOnce() -> Refusal) {
 }
 
 /// Reports a flow that an order, a policy or a lease has ended.
-pub(crate) fn flow_cut(device: &DeviceId, reason: &'static str) {
+pub(crate) fn flow_cut(device: &DeviceId, reason: RefusalReason) {
     count(1, || Incident::Cut(device.clone(), reason));
 }
 
@@ -149,7 +150,7 @@ mod tests {
         let queue = receiver.queue();
         let sample = || Observation::Sample(Arc::default(), Direction::ToService, vec![0; 1 << 20]);
         assert_eq!((0..70).filter(|_| queue.push(sample())).count(), 63);
-        let refusal = Box::new(Incident::Refused(Refusal::default()));
+        let refusal = Box::new(Incident::Refused(Refusal::new(RefusalReason::Denied)));
         assert!(queue.push(Observation::Incident(refusal, sys::clock::monotonic(), 1)));
         assert_eq!(receiver.take_dropped(), 7);
         assert_eq!(std::iter::from_fn(|| receiver.next()).count(), 64);

@@ -5,8 +5,9 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use collector_api::refusal::{SERVER_SOURCE_NOT_PERMITTED, SOURCE_NOT_PERMITTED};
-use collector_api::v1::{self, record::Event};
+use collector_api::refusal::RefusalReason;
+use collector_api::v1;
+use collector_api::v1::record::Event;
 use common::ids::DeviceId;
 
 use super::events::{Events, bounded_text};
@@ -47,11 +48,10 @@ impl Tallies {
             let (group, limit) = group(refusal);
             if self.refusals.get(&group) >= Some(&limit) {
                 *refusal = Refusal {
-                    reason: refusal.reason,
                     device: refusal.device.take(),
                     listen: refusal.listen,
                     permitted: std::mem::take(&mut refusal.permitted),
-                    ..Refusal::default()
+                    ..Refusal::new(refusal.reason)
                 };
             }
         }
@@ -132,7 +132,11 @@ impl Tallies {
 
 /// Whose table a refusal is in, and its size. Anybody can cause one of an unknown source.
 fn group(refusal: &Refusal) -> (Option<DeviceId>, usize) {
-    let is_unknown = [SOURCE_NOT_PERMITTED, SERVER_SOURCE_NOT_PERMITTED].contains(&refusal.reason);
+    let is_unknown = [
+        RefusalReason::SourceNotPermitted,
+        RefusalReason::ServerSourceNotPermitted,
+    ]
+    .contains(&refusal.reason);
     match &refusal.device {
         Some(device) if !is_unknown => (Some(device.clone()), TALLIES_PER_DEVICE_MAX),
         Some(_) | None => (None, UNKNOWN_SOURCES_MAX),
@@ -152,7 +156,7 @@ fn describe<'a>(
                 .and_then(|ip| neighbours.current_mac(ip, now));
             let permitted = refusal.permitted.iter().take(PERMITTED_NETWORKS_MAX);
             let refused = v1::Refused {
-                reason: refusal.reason.to_owned(),
+                reason: refusal.reason.to_string(),
                 count,
                 first_ms,
                 source: text(refusal.source),
@@ -173,7 +177,7 @@ fn describe<'a>(
             (Some(&conversation.device), Event::Rejected(rejected))
         }
         Incident::Cut(device, reason) => {
-            let reason = (*reason).to_owned();
+            let reason = reason.to_string();
             (
                 Some(device),
                 Event::FlowsCut(v1::FlowsCut { reason, count }),
@@ -217,7 +221,7 @@ mod tests {
     use super::super::limits::TALLY_INTERVAL_MAX;
     use super::*;
 
-    fn refusal(reason: &'static str, source: u128) -> Incident {
+    fn refusal(reason: RefusalReason, source: u128) -> Incident {
         Incident::Refused(Refusal {
             source: Some(IpAddr::from(Ipv6Addr::from(source))),
             ..Refusal::of(&"ct-2".parse().unwrap(), &"pacs".parse().unwrap(), reason)
@@ -246,7 +250,7 @@ mod tests {
         let mut records = Vec::new();
         for second in 0..3_600 {
             let now = start + Duration::from_secs(second);
-            tallies.add(refusal("DENIED", 1), now, 1);
+            tallies.add(refusal(RefusalReason::Denied, 1), now, 1);
             records.extend(log(&mut tallies, now, second == 3_599));
             assert!(!records.is_empty(), "the first is logged at once");
         }
@@ -259,7 +263,7 @@ mod tests {
         let (mut tallies, start) = (Tallies::default(), sys::clock::monotonic());
         let logged = (0..260).chain(265..290).filter(|second| {
             let now = start + Duration::from_secs(*second);
-            tallies.add(refusal("DENIED", 1), now, 1);
+            tallies.add(refusal(RefusalReason::Denied, 1), now, 1);
             !log(&mut tallies, now, false).is_empty()
         });
         assert!(logged.collect::<Vec<_>>().ends_with(&[127, 255, 275]));
@@ -269,9 +273,9 @@ mod tests {
     fn a_scan_is_counted_in_a_bounded_table_and_hides_no_device() {
         let (mut tallies, now) = (Tallies::default(), sys::clock::monotonic());
         for source in 0..20_000 {
-            tallies.add(refusal(SOURCE_NOT_PERMITTED, source), now, 1);
+            tallies.add(refusal(RefusalReason::SourceNotPermitted, source), now, 1);
         }
-        tallies.add(refusal("DENIED", 7), now, 1);
+        tallies.add(refusal(RefusalReason::Denied, 7), now, 1);
         let records = log(&mut tallies, now, false);
         assert_eq!(records.len(), UNKNOWN_SOURCES_MAX + 2);
         assert_eq!(records.iter().map(|it| it.count).sum::<u64>(), 20_001);
@@ -282,7 +286,11 @@ mod tests {
         );
         let later = now + 2 * TALLY_INTERVAL_MAX;
         tallies.scan(TALLY_INTERVAL_MAX, later);
-        tallies.add(refusal(SOURCE_NOT_PERMITTED, 0xffff_ffff), later, 1);
+        tallies.add(
+            refusal(RefusalReason::SourceNotPermitted, 0xffff_ffff),
+            later,
+            1,
+        );
         assert!(!log(&mut tallies, later, false)[0].source.is_empty());
     }
 }

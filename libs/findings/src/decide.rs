@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use collector_api::finding::{ADVISORY, QUESTION, state};
+use collector_api::finding::{ADVISORY, FindingState, QUESTION};
 use collector_api::v1::{Finding, Occurrence};
 use common::document::DocumentKind;
 use common::error::Error;
@@ -149,7 +149,7 @@ fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrenc
     let candidates = finding
         .occurrences
         .iter()
-        .filter(|it| it.state != state::RESOLVED);
+        .filter(|it| !it.is(FindingState::Resolved));
     let mut candidates: Vec<_> = candidates
         .filter(|it| !is_withdrawal || it.decision.is_some())
         .collect();
@@ -170,18 +170,18 @@ fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrenc
         }
         candidates.retain(|it| ids.contains(&it.device_id));
     } else if choice.outcome == Outcome::Accepted {
-        let has_open = candidates.iter().any(|it| it.state == state::OPEN);
+        let has_open = candidates.iter().any(|it| it.is(FindingState::Open));
         let chosen = if has_open {
-            state::OPEN
+            FindingState::Open
         } else {
-            state::ACCEPTED
+            FindingState::Accepted
         };
-        candidates.retain(|it| it.state == chosen);
+        candidates.retain(|it| it.is(chosen));
     } else if choice.outcome == Outcome::Withdrawn
-        && candidates.iter().any(|it| it.state != state::OPEN)
+        && candidates.iter().any(|it| !it.is(FindingState::Open))
     {
         // The answer `affected` is withdrawn only where there is nothing else to withdraw.
-        candidates.retain(|it| it.state != state::OPEN || it.decision.is_none());
+        candidates.retain(|it| !it.is(FindingState::Open) || it.decision.is_none());
     }
     if candidates.is_empty() {
         Err(invalid(format!(

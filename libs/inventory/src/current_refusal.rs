@@ -2,7 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use collector_api::{refusal, v1};
+use collector_api::refusal::RefusalReason;
+use collector_api::v1;
 use kms_client::model::{ContainLevel, Device};
 
 use crate::limits::CHANGE_OVER_MS;
@@ -19,11 +20,11 @@ pub(crate) fn current_refusal<'a>(
     let observed = row.observed.as_ref()?;
     let event = observed.last_refusal.as_ref()?;
     let refused = event.refused.as_ref()?;
-    let is_released = refused.reason == refusal::DEVICE_CONTAINED
+    let is_released = refused.is(RefusalReason::DeviceContained)
         && device.containment.level < ContainLevel::Restrict;
     // A listener with one device's routes names that device, whoever connects to it.
     let mut peers = row.peers.iter().filter(|it| it.conversation.is_some());
-    let is_other_host = refused.reason == refusal::SOURCE_NOT_PERMITTED
+    let is_other_host = refused.is(RefusalReason::SourceNotPermitted)
         && peers.any(|peer| {
             let is_same = refused.service.is_empty() || refused.service == peer.name;
             is_same && peer.last_seen_ms > event.time_ms
@@ -45,7 +46,7 @@ pub(crate) fn current_refusal<'a>(
 /// Whether an address was refused whose MAC address is known, and is not the device's.
 fn has_other_mac(row: &Row, refused: &v1::Refused) -> bool {
     let own = row.macs();
-    refused.reason == refusal::SOURCE_NOT_PERMITTED
+    refused.is(RefusalReason::SourceNotPermitted)
         && !refused.source_mac.is_empty()
         && !own.is_empty()
         && !own.contains(&refused.source_mac)
@@ -54,7 +55,7 @@ fn has_other_mac(row: &Row, refused: &v1::Refused) -> bool {
 /// Whether a server has refused, and the service has been changed in the time since.
 fn is_of_former_server(row: &Row, refused: &v1::Refused, since_ms: RangeInclusive<u64>) -> bool {
     let mut routes = row.routes.iter();
-    is_of_server(&refused.reason)
+    is_of_server(refused)
         && routes.any(|route| {
             route.service == refused.service && since_ms.contains(&route.service_changed_ms)
         })

@@ -1,6 +1,7 @@
 //! One gateway of a snapshot.
 
-use collector_api::{refusal, v1};
+use collector_api::refusal::RefusalReason;
+use collector_api::v1;
 use kms_client::model::GatewayFault;
 use routes::NO_FIREWALL_RULES;
 
@@ -42,7 +43,7 @@ impl GatewayRow {
             return None;
         }
         let fault = self.unserved().max_by_key(|fault| fault.devices)?;
-        let what = if fault.reason == refusal::CORE_UNREACHABLE {
+        let what = if fault.reason.parse() == Ok(RefusalReason::CoreUnreachable) {
             "has reached no core gateway".to_owned()
         } else {
             format!("has served no device ({})", fault.reason)

@@ -2,7 +2,8 @@
 
 use std::cmp::Reverse;
 
-use collector_api::{fact, refusal, v1};
+use collector_api::refusal::RefusalReason;
+use collector_api::{fact, v1};
 use common::confirmed_time::TOLERANCE_MS;
 use common::status::Status;
 use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
@@ -179,7 +180,9 @@ impl Join<'_> {
         match diagnosis.status {
             Status::Good(_) if row.is_new => State::New,
             Status::Good(_) => State::Active,
-            Status::Bad { .. } if diagnosis.reason == refusal::SOURCE_NOT_PERMITTED => {
+            Status::Bad { .. }
+                if diagnosis.reason.parse() == Ok(RefusalReason::SourceNotPermitted) =>
+            {
                 State::Refused
             }
             Status::Bad { .. } => State::Failing,

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use collector_api::{CollectorClient, event, v1};
+use collector_api::event::EventKind;
+use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
@@ -56,15 +57,16 @@ impl Observed {
         devices: impl Future<Output = Result<Vec<v1::ObservedDevice>, Error>>,
     ) -> Self {
         // One call for each kind, so that neither displaces the other.
-        let latest = |kind: &str| {
+        let latest = |kind: EventKind| {
             let events = collector.list_events(v1::ListEventsRequest {
-                kinds: vec![kind.to_owned()],
+                kinds: vec![kind.to_string()],
                 limit: REFUSALS_MAX,
                 ..v1::ListEventsRequest::default()
             });
             Box::pin(within(collector, REFUSALS_WAIT, events))
         };
-        let events = futures::future::try_join(latest(event::REFUSED), latest(event::REJECTED));
+        let events =
+            futures::future::try_join(latest(EventKind::Refused), latest(EventKind::Rejected));
         let mut refusals = Ok(Vec::new());
         let devices = Box::pin(devices);
         let both = async {

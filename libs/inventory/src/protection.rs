@@ -1,6 +1,7 @@
 //! How the traffic of a conversation is protected.
 
-use collector_api::{password, v1};
+use collector_api::password::Mechanism;
+use collector_api::v1;
 
 use crate::limits::FTP_DATA_MS;
 use crate::row::{Protection, RowRoute};
@@ -37,7 +38,7 @@ fn is_ftp(conversation: &v1::Conversation) -> bool {
         || conversation
             .passwords
             .iter()
-            .any(|used| used.mechanism == password::FTP)
+            .any(|used| used.mechanism() == Some(Mechanism::Ftp))
 }
 
 /// Whether the services that are named as its data ports are routed, and had traffic with it.

@@ -2,8 +2,10 @@
 
 use std::collections::HashMap;
 
-use collector_api::{event::REJECTED, refusal, v1};
+use collector_api::v1;
 use common::time::is_future;
+use collector_api::event::EventKind;
+use collector_api::refusal::RefusalReason;
 
 use crate::row::Row;
 
@@ -41,7 +43,7 @@ impl Refusals {
         events.dedup_by_key(|event| event.id);
         let mut all = Self::default();
         for event in events {
-            if event.kind == REJECTED {
+            if event.is(EventKind::Rejected) {
                 all.rejections.insert(event.subject.clone(), event.clone());
             }
             let Some(refused) = &event.refused else {
@@ -55,7 +57,7 @@ impl Refusals {
             // At a listener of one device, a MAC address may show that it was another host.
             let may_be_unknown = event.device_id.is_empty() || !refused.source_mac.is_empty();
             if may_be_unknown
-                && refused.reason == refusal::SOURCE_NOT_PERMITTED
+                && refused.is(RefusalReason::SourceNotPermitted)
                 && !refused.source.is_empty()
             {
                 let listeners = all.by_listener.entry(event.gateway.clone()).or_default();
@@ -68,10 +70,12 @@ impl Refusals {
 
     /// Keeps a refusal whose cause other devices would meet too.
     fn add_to_path(&mut self, event: &v1::Event, refused: &v1::Refused) {
-        let by_service = match &*refused.reason {
-            reason if is_of_server(reason) => &mut self.by_server,
-            refusal::CORE_UNREACHABLE => self.by_tunnel.entry(event.gateway.clone()).or_default(),
-            _ => return,
+        let by_service = if is_of_server(refused) {
+            &mut self.by_server
+        } else if refused.is(RefusalReason::CoreUnreachable) {
+            self.by_tunnel.entry(event.gateway.clone()).or_default()
+        } else {
+            return;
         };
         by_service.insert(refused.service.clone(), event.clone());
     }
@@ -113,14 +117,16 @@ impl UnknownSources {
     }
 }
 
-/// Whether a service or its server has caused a refusal with this reason.
-pub(crate) fn is_of_server(reason: &str) -> bool {
+/// Whether a service or its server has caused a refusal.
+pub(crate) fn is_of_server(refused: &v1::Refused) -> bool {
     matches!(
-        reason,
-        refusal::UPSTREAM_REFUSED
-            | refusal::UPSTREAM_UNREACHABLE
-            | refusal::UPSTREAM_TLS
-            | refusal::ROUTE_LOOP
-            | refusal::SERVICE_UNKNOWN
+        refused.reason(),
+        Some(
+            RefusalReason::UpstreamRefused
+                | RefusalReason::UpstreamUnreachable
+                | RefusalReason::UpstreamTls
+                | RefusalReason::RouteLoop
+                | RefusalReason::ServiceUnknown
+        )
     )
 }

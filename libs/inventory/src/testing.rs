@@ -171,14 +171,14 @@ pub fn conversation(service: &str, first_seen_ms: u64, last_seen_ms: u64) -> v1:
 }
 
 /// One refusal of 10.3.0.88 at the listener of [`Site::route`]; a greater `id` is later.
-pub fn refusal(id: u64, device: &str, reason: &str) -> v1::Event {
+pub fn refusal(id: u64, device: &str, reason: impl ToString) -> v1::Event {
     v1::Event {
         id,
         time_ms: NOW_MS - 1_000 + id,
         device_id: device.into(),
         gateway: "edge-1".into(),
         refused: Some(v1::Refused {
-            reason: reason.into(),
+            reason: reason.to_string(),
             count: 1,
             source: "10.3.0.88".into(),
             listen: "10.3.0.1:2575".into(),

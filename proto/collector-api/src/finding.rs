@@ -1,6 +1,8 @@
 //! The names that findings use: rules of advisories, states, and kinds of change.
 
-use crate::v1::{Finding, FindingAdvisory, Occurrence};
+use strum::{Display, EnumIter, EnumString, IntoStaticStr};
+
+use crate::v1::{Finding, FindingAdvisory, FindingChange, Occurrence};
 
 /// The rule for devices that an advisory affects. Its subject is the advisory's id.
 pub const ADVISORY: &str = "advisory";
@@ -10,37 +12,82 @@ pub const QUESTION: &str = "advisory-question";
 /// The severity of a finding whose vulnerability has no readable score.
 pub const UNRATED: &str = "unrated";
 
-/// The states of a finding on a device.
-pub mod state {
+/// The state of a finding on a device, the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumIter, EnumString, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum FindingState {
     /// It is detected, and no decision is in force.
-    pub const OPEN: &str = "open";
+    Open,
     /// It is detected, and accepted until a date.
-    pub const ACCEPTED: &str = "accepted";
+    Accepted,
     /// A person has answered that the advisory does not affect the device.
-    pub const NOT_AFFECTED: &str = "not_affected";
+    NotAffected,
     /// It is no longer detected.
-    pub const RESOLVED: &str = "resolved";
-
-    /// Every state, the most urgent first.
-    pub const ALL: [&str; 4] = [OPEN, ACCEPTED, NOT_AFFECTED, RESOLVED];
+    Resolved,
 }
 
-pub mod change {
+impl FindingState {
+    /// Its name on the wire and in the store.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+}
+
+/// A step in the history of a finding on a device.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumIter, EnumString, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum ChangeKind {
     /// It is detected on a device for the first time.
-    pub const OPENED: &str = "opened";
+    Opened,
     /// It has returned, or its decision no longer applies.
-    pub const REOPENED: &str = "reopened";
-    pub const ACCEPTED: &str = "accepted";
-    pub const ENDING: &str = "ending";
-    pub const EXPIRED: &str = "expired";
-    pub const NOT_AFFECTED: &str = "not_affected";
+    Reopened,
+    Accepted,
+    Ending,
+    Expired,
+    NotAffected,
     /// Its rating or its patch status has changed.
-    pub const UPDATED: &str = "updated";
+    Updated,
     /// It is no longer detected.
-    pub const RESOLVED: &str = "resolved";
+    Resolved,
+}
+
+impl ChangeKind {
+    /// Its name on the wire and in the store.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+}
+
+impl Occurrence {
+    /// `None` for one of a newer version.
+    #[must_use]
+    pub fn state(&self) -> Option<FindingState> {
+        self.state.parse().ok()
+    }
+
+    #[must_use]
+    pub fn is(&self, state: FindingState) -> bool {
+        self.state == state.as_str()
+    }
+}
+
+impl FindingChange {
+    /// `None` for one of a newer version.
+    #[must_use]
+    pub fn kind(&self) -> Option<ChangeKind> {
+        self.kind.parse().ok()
+    }
 }
 
 impl Finding {
+    /// `None` for one of a newer version.
+    #[must_use]
+    pub fn state(&self) -> Option<FindingState> {
+        self.state.parse().ok()
+    }
+
     /// Its number as people write it, such as `F-31`.
     #[must_use]
     pub fn id(&self) -> String {

@@ -1,6 +1,10 @@
 //! The gRPC contract of the collector, its client, and the names that reports use.
 //!
 //! Gateways report through [`CollectorClient`]; the tool and the console query through it.
+//!
+//! Messages have names as text, so that a name of a newer version is still stored and shown. Code
+//! that decides by a name parses it into an enum, as [`v1::Event::kind`] does. The names of facts
+//! are an open set, and are constants.
 
 pub mod alert;
 mod client;
@@ -11,6 +15,9 @@ pub mod limits;
 pub mod password;
 pub mod refusal;
 mod status;
+#[cfg(test)]
+mod tests;
+pub mod tls;
 
 pub use client::CollectorClient;
 pub use status::to_status;

@@ -1,33 +1,57 @@
-//! The names of the mechanisms by which passwords are sent (ADR 0060).
+//! The mechanisms by which passwords are sent (ADR 0060).
 
-/// The scheme `Basic` in `Authorization` or `Proxy-Authorization`.
-pub const HTTP_BASIC: &str = "http-basic";
-pub const HTTP_BEARER: &str = "http-bearer";
-/// A field of a request's query.
-pub const HTTP_QUERY: &str = "http-query";
-/// A field of a URL-encoded body.
-pub const HTTP_FORM: &str = "http-form";
-/// The password of an MQTT CONNECT.
-pub const MQTT: &str = "mqtt";
-/// The passcode of a DICOM user identity.
-pub const DICOM: &str = "dicom";
-/// The access password of an ASTM header record.
-pub const ASTM: &str = "astm";
-/// FTP's command `PASS`, on a `tcp` route.
-pub const FTP: &str = "ftp";
+use strum::{Display, EnumIter, EnumString, IntoStaticStr};
 
-/// A mechanism for people; `None` for any other text.
-#[must_use]
-pub fn label(mechanism: &str) -> Option<&'static str> {
-    Some(match mechanism {
-        HTTP_BASIC => "HTTP Basic",
-        HTTP_BEARER => "HTTP bearer token",
-        HTTP_QUERY => "password in a URL",
-        HTTP_FORM => "HTTP form",
-        MQTT => "MQTT password",
-        DICOM => "DICOM passcode",
-        ASTM => "ASTM password",
-        FTP => "FTP login",
-        _ => return None,
-    })
+use crate::v1::ObservedPassword;
+
+/// How a password was sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumIter, EnumString, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Mechanism {
+    /// The scheme `Basic` in `Authorization` or `Proxy-Authorization`.
+    HttpBasic,
+    HttpBearer,
+    /// A field of a request's query.
+    HttpQuery,
+    /// A field of a URL-encoded body.
+    HttpForm,
+    /// The password of an MQTT CONNECT.
+    Mqtt,
+    /// The passcode of a DICOM user identity.
+    Dicom,
+    /// The access password of an ASTM header record.
+    Astm,
+    /// FTP's command `PASS`, on a `tcp` route.
+    Ftp,
+}
+
+impl Mechanism {
+    /// Its name on the wire and in the store.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+
+    /// Its name for people.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::HttpBasic => "HTTP Basic",
+            Self::HttpBearer => "HTTP bearer token",
+            Self::HttpQuery => "password in a URL",
+            Self::HttpForm => "HTTP form",
+            Self::Mqtt => "MQTT password",
+            Self::Dicom => "DICOM passcode",
+            Self::Astm => "ASTM password",
+            Self::Ftp => "FTP login",
+        }
+    }
+}
+
+impl ObservedPassword {
+    /// `None` for one of a newer version.
+    #[must_use]
+    pub fn mechanism(&self) -> Option<Mechanism> {
+        self.mechanism.parse().ok()
+    }
 }

@@ -1,6 +1,6 @@
 //! Decides about a finding, or records the state of its patch, under the console's identity.
 
-use collector_api::finding::{ADVISORY, parse_number, state};
+use collector_api::finding::{ADVISORY, FindingState, parse_number};
 use collector_api::v1::{Finding, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
@@ -131,7 +131,7 @@ impl Patch {
                 Scope::Devices(ids) => ids.contains(&occurrence.device_id),
                 Scope::Finding | Scope::Class => true,
             };
-            is_in_scope && [state::OPEN, state::ACCEPTED].contains(&&*occurrence.state)
+            is_in_scope && (occurrence.is(FindingState::Open) || occurrence.is(FindingState::Accepted))
         };
         let entry = |occurrence: &Occurrence| PatchEntry {
             advisory: finding.decision_subject().to_owned(),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use collector_api::finding::{parse_number, state};
+use collector_api::finding::{FindingState, parse_number};
 use collector_api::v1::{self, Finding, FindingChange, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
@@ -123,7 +123,7 @@ fn missing() -> Error {
 fn groups(finding: &Finding) -> Vec<Group<'_>> {
     let mut groups = BTreeMap::new();
     let all = finding.occurrences.iter();
-    for it in all.filter(|it| it.state != state::RESOLVED) {
+    for it in all.filter(|it| !it.is(FindingState::Resolved)) {
         let has_decision = it.decision.is_some();
         let key = (&it.vendor, &it.model, &it.version, &it.state, has_decision);
         let group = groups.entry(key).or_insert(Group {

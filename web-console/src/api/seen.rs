@@ -3,7 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use collector_api::finding::state;
+use collector_api::finding::FindingState;
 use collector_api::v1::{Finding, Occurrence};
 use ring::digest::{SHA256, digest};
 use serde_json::json;
@@ -20,7 +20,7 @@ pub(super) fn of_device(finding: &Finding, on: &Occurrence) -> String {
 /// Of all devices on which it is detected.
 pub(super) fn of_finding(finding: &Finding) -> String {
     let all = finding.occurrences.iter();
-    let detected = all.filter(|it| it.state != state::RESOLVED);
+    let detected = all.filter(|it| !it.is(FindingState::Resolved));
     let mut digests: Vec<_> = detected.map(|it| of_device(finding, it)).collect();
     digests.sort();
     encode(&digests.concat())

@@ -1,7 +1,8 @@
 //! The data of the overview, the table of devices, and the page of one device.
 
-use collector_api::finding::state;
-use collector_api::{CollectorClient, event, v1};
+use collector_api::event::EventKind;
+use collector_api::finding::FindingState;
+use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::reason::Reason;
 use common::time::DAY_MS;
@@ -149,10 +150,14 @@ pub(super) async fn device(
 }
 
 async fn findings_of(collector: Option<&CollectorClient>, row: &Row) -> Option<Vec<v1::Finding>> {
-    let states = [state::OPEN, state::ACCEPTED, state::NOT_AFFECTED];
+    let states = [
+        FindingState::Open,
+        FindingState::Accepted,
+        FindingState::NotAffected,
+    ];
     let listed = collector?.list_findings(v1::ListFindingsRequest {
         device_id: row.id.clone(),
-        states: states.map(str::to_owned).to_vec(),
+        states: states.map(|it| it.to_string()).to_vec(),
         ..v1::ListFindingsRequest::default()
     });
     Some(timeout(COLLECTOR_WAIT, listed).await.ok()?.ok()?.findings)
@@ -206,7 +211,7 @@ impl History {
         };
         let gaps = Box::pin(collector.list_events(v1::ListEventsRequest {
             device_id: row.id.clone(),
-            kinds: vec![event::ARCHIVE_GAP.to_owned()],
+            kinds: vec![EventKind::ArchiveGap.to_string()],
             since_ms: row.history_start_ms,
             limit: GAPS_MAX,
             ..v1::ListEventsRequest::default()

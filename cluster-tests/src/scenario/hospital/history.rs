@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use collector_api::refusal;
+use collector_api::refusal::RefusalReason;
 use collector_api::v1::record::Event;
 use collector_api::v1::{self, Activity, ConversationCounter, ConversationSeen};
 use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
@@ -204,7 +204,7 @@ fn certificate(device: &Device, usage: &str, not_after_ms: u64) -> Event {
 fn refused(device: &Device, time_ms: u64) -> Event {
     let route = device.route(0).expect("each model has a service");
     Event::Refused(v1::Refused {
-        reason: refusal::SOURCE_NOT_PERMITTED.to_owned(),
+        reason: RefusalReason::SourceNotPermitted.to_string(),
         count: 1,
         first_ms: time_ms,
         source: "10.3.0.88".to_owned(),
@@ -222,7 +222,7 @@ fn unknown_sources(devices: &[Device], now_ms: u64) -> impl Iterator<Item = Sche
     siblings.filter_map(move |device| {
         let number = 9 + device.index / 401;
         let refused = v1::Refused {
-            reason: refusal::SOURCE_NOT_PERMITTED.to_owned(),
+            reason: RefusalReason::SourceNotPermitted.to_string(),
             count: 14,
             first_ms: now_ms - 90 * MINUTE_MS,
             source: format!("10.7.0.{number}"),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::sync::Arc;
 
+use collector_api::event::EventKind;
 use collector_api::{CollectorClient, v1};
 use net::identity::IdentityDir;
 use tokio::runtime::Runtime;
@@ -58,9 +59,9 @@ impl Observed {
     }
 
     /// The events of one kind, the newest first.
-    pub fn events(&self, kind: &str) -> Vec<v1::Event> {
+    pub fn events(&self, kind: EventKind) -> Vec<v1::Event> {
         let request = v1::ListEventsRequest {
-            kinds: vec![kind.to_owned()],
+            kinds: vec![kind.to_string()],
             ..v1::ListEventsRequest::default()
         };
         self.query(|| self.client.list_events(request.clone()))

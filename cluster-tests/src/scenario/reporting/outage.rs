@@ -6,8 +6,9 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use collector_api::event;
-use collector_api::v1::{self, record::Event};
+use collector_api::event::EventKind;
+use collector_api::v1;
+use collector_api::v1::record::Event;
 use prost::Message;
 use rustix::process::Signal;
 
@@ -69,7 +70,7 @@ pub fn run(ward: &Path, dir: &Path, days: usize) -> Report {
     }
     signal(stack.pid("collector"), Signal::CONT);
     let edge = wait::until("the backlog has arrived", || {
-        let is_named = !observed.events(event::EVENTS_LOST).is_empty();
+        let is_named = !observed.events(EventKind::EventsLost).is_empty();
         let edge = observed.reporter("edge");
         (is_named && edge.backlog == 0).then_some(edge)
     });
@@ -87,16 +88,16 @@ pub fn run(ward: &Path, dir: &Path, days: usize) -> Report {
             .then_some(())
     });
     let counted = observed.traffic("mon-1");
-    let starts = observed.events(event::GATEWAY_STARTED).into_iter();
+    let starts = observed.events(EventKind::GatewayStarted).into_iter();
     Report {
         sent: device.sent,
         counted,
         edge,
         damaged,
-        gaps: [event::SEQUENCE_GAP, event::EVENTS_LOST]
+        gaps: [EventKind::SequenceGap, EventKind::EventsLost]
             .map(|it| observed.events(it))
             .concat(),
-        restores: observed.events(event::LOG_RESTORED),
+        restores: observed.events(EventKind::LogRestored),
         crashes: starts.filter(|it| it.message.contains("crash")).count(),
     }
 }

@@ -8,6 +8,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::time::Duration;
 
+use collector_api::refusal::RefusalReason;
 use collector_api::{CollectorClient, v1};
 use kms_client::Client;
 use kms_client::model::GatewayRole;
@@ -125,7 +126,7 @@ async fn drained(collector: &CollectorClient) -> v1::SiemDestination {
 pub async fn report_refusals(edge: &mut SimulatedGateway, count: usize) {
     for _ in 0..count {
         let refused = v1::Refused {
-            reason: collector_api::refusal::NO_PROXY_HEADER.to_owned(),
+            reason: RefusalReason::NoProxyHeader.to_string(),
             count: 1,
             source: "192.0.2.7".to_owned(),
             listen: "192.0.2.1:2575".to_owned(),

@@ -2,6 +2,7 @@
 
 use cluster_tests::process::service::signal;
 use cluster_tests::scenario::hospital::gateway::{connect, enroll};
+use collector_api::refusal::RefusalReason;
 use collector_api::{fact, v1};
 use common::reason::Reason;
 use common::time::HOUR_MS;
@@ -217,7 +218,7 @@ async fn a_gateway_changes_no_host_of_a_device_that_it_does_not_serve() {
             assert!(answer.warnings[0].contains("10.7.0."), "{answer:?}");
         }
         let refused = v1::Refused {
-            reason: collector_api::refusal::SOURCE_NOT_PERMITTED.to_owned(),
+            reason: RefusalReason::SourceNotPermitted.to_string(),
             source: "10.7.0.2".to_owned(),
             source_mac: "02:00:00:00:00:01".to_owned(),
             ..Default::default()

@@ -1,7 +1,8 @@
 //! Facts, fingerprints and the events about them; and records that are malformed.
 
+use collector_api::event::EventKind;
 use collector_api::v1::record::Event;
-use collector_api::{event, fact, v1};
+use collector_api::{fact, v1};
 use common::reason::Reason;
 use common::time::{DAY_MS, HOUR_MS};
 
@@ -62,13 +63,13 @@ async fn siblings_share_a_fingerprint_that_an_update_does_not_change() {
         ]
     );
     assert_eq!(
-        site.devices_with(event::DUPLICATE_AE_TITLE).await,
+        site.devices_with(EventKind::DuplicateAeTitle).await,
         ["ct-1", "ct-3"]
     );
 
     edge.log(day_ms(3), "ct-2", old("CT2"));
     edge.send_all().await;
-    let changes = site.events(event::VERSION_CHANGED).await;
+    let changes = site.events(EventKind::VersionChanged).await;
     let changes: Vec<_> = changes.iter().map(|it| &it.after).collect();
     assert_eq!(changes, ["OFFIS_DCMTK_368", "OFFIS_DCMTK_367"]);
 }
@@ -94,7 +95,7 @@ async fn two_names_side_by_side_are_no_daily_change() {
         site.device("ct-1").await.fingerprint_facts[0].value,
         "ORDERS"
     );
-    let changes = site.devices_with(event::FACT_CHANGED).await;
+    let changes = site.devices_with(EventKind::FactChanged).await;
     assert_eq!(
         changes.iter().filter(|id| *id == "ct-1").count(),
         2,
@@ -126,7 +127,7 @@ async fn one_hardware_number_is_no_merge_and_a_refusal_ends_with_the_next_flow()
     );
     assert_eq!(device.same_hardware_as, ["mon-2"]);
     assert_eq!(
-        site.devices_with(event::DUPLICATE_HARDWARE).await,
+        site.devices_with(EventKind::DuplicateHardware).await,
         ["mon-1", "mon-2"]
     );
 
@@ -140,13 +141,13 @@ async fn one_hardware_number_is_no_merge_and_a_refusal_ends_with_the_next_flow()
     };
     core.log(then_ms + 1, "mon-1", Event::Refused(refused));
     core.send_all().await;
-    let changes = site.events(event::PEER_CHANGED).await;
+    let changes = site.events(EventKind::PeerChanged).await;
     assert_eq!(
         changes.iter().map(|it| &it.before).collect::<Vec<_>>(),
         ["10.8.0.1:2575"]
     );
     assert_eq!(
-        site.devices_with(event::CONVERSATION_NEW).await,
+        site.devices_with(EventKind::ConversationNew).await,
         ["mon-1", "mon-2"]
     );
     assert!(site.device("mon-1").await.last_refusal.is_some());
@@ -190,7 +191,7 @@ async fn malformed_records_are_bounded_or_ignored_and_hold_up_nothing() {
     site.crash().await;
 
     assert_eq!(site.reporter("edge-1").await.ignored, 4);
-    assert_eq!(site.events(event::RECORDS_IGNORED).await.len(), 1);
+    assert_eq!(site.events(EventKind::RecordsIgnored).await.len(), 1);
     let described = site.describe("mon-1").await;
     let device = described.device.unwrap();
     assert_eq!(

@@ -1,6 +1,6 @@
 //! Each record counts once, whatever happens to gateways, their clocks and the collector.
 
-use collector_api::event;
+use collector_api::event::EventKind;
 use collector_api::v1::EventsLost;
 use collector_api::v1::record::Event;
 use common::time::{DAY_MS, HOUR_MS};
@@ -31,14 +31,14 @@ async fn repeats_count_once_and_restored_logs_and_gaps_are_named() {
     unanswered.unsent.extend(unanswered.unsent.clone());
     unanswered.send_all().await;
     assert_eq!(site.bytes_sent("mon-1").await, 15);
-    assert_eq!(site.events(event::LOG_RESTORED).await, []);
+    assert_eq!(site.events(EventKind::LogRestored).await, []);
 
     // Numbers 1 and 2 again, and other records as 3 and 4.
     log(&mut restored, 16);
     log(&mut restored, 32);
     restored.send_all().await;
     assert_eq!(site.bytes_sent("mon-1").await, 63);
-    let events = site.events(event::LOG_RESTORED).await;
+    let events = site.events(EventKind::LogRestored).await;
     assert_eq!(events.iter().map(|it| it.sequence).collect::<Vec<_>>(), [3]);
 
     (0..3).for_each(|_| log(&mut restored, 1_000));
@@ -51,14 +51,17 @@ async fn repeats_count_once_and_restored_logs_and_gaps_are_named() {
     };
     restored.log(site.now_ms, "", Event::EventsLost(lost));
     restored.send_all().await;
-    let gaps = site.events(event::SEQUENCE_GAP).await;
+    let gaps = site.events(EventKind::SequenceGap).await;
     assert_eq!(
         gaps.iter()
             .map(|it| (&*it.before, &*it.after))
             .collect::<Vec<_>>(),
         [("5", "7")]
     );
-    assert_eq!(site.events(event::EVENTS_LOST).await[0].subject, "log-full");
+    assert_eq!(
+        site.events(EventKind::EventsLost).await[0].subject,
+        "log-full"
+    );
     let reporter = site.reporter("edge-1").await;
     assert_eq!(
         (reporter.records, reporter.lost, reporter.last_sequence),
@@ -107,7 +110,7 @@ async fn wrong_clocks_are_corrected() {
         );
     }
     assert_eq!(site.device("before-reset").await.last_seen_ms, then_ms);
-    let wrong = site.events(event::CLOCK_WRONG).await;
+    let wrong = site.events(EventKind::ClockWrong).await;
     assert_eq!(wrong.iter().filter(|it| it.gateway == "edge-1").count(), 1);
 }
 
@@ -138,7 +141,7 @@ async fn hours_expire_after_a_month_and_the_rest_after_a_year() {
     .await;
     assert!(
         !site
-            .devices_with(event::DEVICE_NEW)
+            .devices_with(EventKind::DeviceNew)
             .await
             .contains(&"ancient".to_owned())
     );

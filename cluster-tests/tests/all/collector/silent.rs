@@ -1,6 +1,7 @@
 //! Which pauses are reported.
 
-use collector_api::{event, v1};
+use collector_api::event::EventKind;
+use collector_api::v1;
 use common::document::DocumentKind;
 use common::time::HOUR_MS;
 use kms_client::model::{Absence, Absences, ContainLevel, ContainOrder};
@@ -63,7 +64,7 @@ async fn only_a_device_that_breaks_its_habit_without_a_known_cause_is_silent() {
     edge.send_all().await;
 
     let silent = until("silent devices", async || {
-        Some(site.devices_with(event::SILENT).await).filter(|it| !it.is_empty())
+        Some(site.devices_with(EventKind::Silent).await).filter(|it| !it.is_empty())
     });
     assert_eq!(
         silent.await,
@@ -86,12 +87,12 @@ async fn only_a_device_that_breaks_its_habit_without_a_known_cause_is_silent() {
     edge.report(0, vec![activity]).await.unwrap();
     assert_eq!(site.device("stopped").await.silent_since_ms, 0);
     let ended = until("the end", async || {
-        site.events(event::ACTIVE_AGAIN).await.pop()
+        site.events(EventKind::ActiveAgain).await.pop()
     })
     .await;
     assert_eq!(ended.device_id, "stopped");
     assert_eq!(
-        site.events(event::SILENT).await.len(),
+        site.events(EventKind::Silent).await.len(),
         3,
         "each is reported once"
     );

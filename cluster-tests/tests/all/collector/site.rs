@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use cluster_tests::scenario::hospital::gateway::{SimulatedGateway, connect};
 use cluster_tests::stack::{Plan, Stack};
+use collector_api::event::EventKind;
 use collector_api::v1::record::Event;
 use collector_api::{CollectorClient, v1};
 use common::time::HOUR_MS;
@@ -121,9 +122,9 @@ impl Site {
     }
 
     /// The oldest first.
-    pub(crate) async fn events(&self, kind: &str) -> Vec<v1::Event> {
+    pub(crate) async fn events(&self, kind: EventKind) -> Vec<v1::Event> {
         let request = v1::ListEventsRequest {
-            kinds: vec![kind.to_owned()],
+            kinds: vec![kind.to_string()],
             ..Default::default()
         };
         let events = self.collector.list_events(request).await.unwrap().events;
@@ -131,7 +132,7 @@ impl Site {
     }
 
     /// The devices of the events of a kind, sorted.
-    pub(crate) async fn devices_with(&self, kind: &str) -> Vec<String> {
+    pub(crate) async fn devices_with(&self, kind: EventKind) -> Vec<String> {
         let mut ids: Vec<_> = self
             .events(kind)
             .await

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use cluster_tests::scenario::hospital::gateway::SimulatedGateway;
-use collector_api::event;
 use common::time::HOUR_MS;
+use collector_api::event::EventKind;
 use testkit::skip;
 
 use crate::collector::site::{Site, folder, log_traffic};
@@ -39,7 +39,7 @@ async fn on_a_full_disk_new_reports_replace_the_oldest_hours() {
     let site = Site::start(&dir).await;
     let (mut edge, ids) = enroll(&site).await;
     send(&site, &mut edge, &ids, 200..HOURS).await;
-    assert_eq!(site.events(event::DETAIL_DELETED).await, []);
+    assert_eq!(site.events(EventKind::DetailDeleted).await, []);
 
     let mut filler = std::fs::File::create(disk.0.join("filler")).unwrap();
     while filler.write_all(&[0; 4096]).is_ok() {}
@@ -78,8 +78,8 @@ async fn assert_oldest_is_deleted(site: &Site, remedy: &str) {
     );
     assert_eq!(hours[0].start_ms, first_ms, "the latest hours are complete");
     assert_eq!(site.bytes_sent("mon-0").await, HOURS << 30, "the days are");
-    assert_eq!(site.events(event::DEVICE_NEW).await.len(), DEVICES);
-    let events = site.events(event::DETAIL_DELETED).await;
+    assert_eq!(site.events(EventKind::DeviceNew).await.len(), DEVICES);
+    let events = site.events(EventKind::DetailDeleted).await;
     assert!(
         events.len() == 1 && events[0].message.contains(remedy),
         "{events:?}"

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use collector_api::event;
 use common::time::HOUR_MS;
+use collector_api::event::EventKind;
 use testkit::skip;
 
 use crate::collector::site::{Site, folder, log_traffic, until};
@@ -96,7 +96,8 @@ async fn the_time_without_reports_does_not_count_as_a_pause() {
     );
     away.send_all().await;
     other.send_all().await;
-    let silent = async || Some(site.devices_with(event::SILENT).await).filter(|it| !it.is_empty());
+    let silent =
+        async || Some(site.devices_with(EventKind::Silent).await).filter(|it| !it.is_empty());
     assert_eq!(until("a silent device", silent).await, ["mon-2"]);
 }
 

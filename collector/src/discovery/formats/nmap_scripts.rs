@@ -1,7 +1,7 @@
 //! The results of nmap's scripts. Of their output only the verdict, the risk and CVE numbers are
 //! read: the rest may have banners, file names and passwords. So may nmap's command line.
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 use findings::Severity;
 use findings::host::Alert;
 
@@ -42,7 +42,7 @@ pub(super) fn vulnerability(id: &str, output: &str) -> Option<Alert> {
     let ids: Vec<_> = values("IDs:").chain([id]).collect();
     Some(Alert {
         cves: cves(&ids.join(" ")),
-        ..Alert::new(alert::VULNERABILITY, id, severity)
+        ..Alert::new(AlertKind::Vulnerability, id, severity)
     })
 }
 

@@ -7,12 +7,14 @@ use common::time::is_future;
 use findings::host::{Sighting, Source, Watched};
 use jiff::Timestamp;
 use jiff::tz::Offset;
+use strum::IntoStaticStr;
 
 use crate::discovery::account::{Account, Omission};
 use crate::limits::{HOSTS_MAX, IMPORT_AHEAD_MAX_MS};
 
 /// The tool that has written a row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum Format {
     Nftables,
     Nmap,
@@ -45,17 +47,6 @@ pub(in crate::discovery) struct Summary {
     pub(in crate::discovery) account: Account,
     /// When a tool saw a host, and had nothing to report.
     pub(in crate::discovery) watched: HashMap<IpAddr, Watched>,
-}
-
-impl Format {
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Nftables => "nftables",
-            Self::Nmap => "nmap",
-            Self::Zeek => "zeek",
-            Self::Suricata => "suricata",
-        }
-    }
 }
 
 impl<'a> Sink<'a> {

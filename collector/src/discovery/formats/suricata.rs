@@ -1,7 +1,7 @@
 //! The alerts in Suricata's eve.json. Only the fields that are named here are read: the others
 //! have payloads, URLs and user names.
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 use findings::Severity;
 use findings::host::{Alert, Source};
 
@@ -48,7 +48,7 @@ fn read_event(field: Fields<'_>, sink: &mut Sink<'_>) -> Row {
     let alert = Alert {
         title: printable(&signature),
         cves: cves(&format!("{} {signature}", text("alert.metadata.cve"))),
-        ..Alert::new(alert::SIGNATURE, &id, severity)
+        ..Alert::new(AlertKind::Signature, &id, severity)
     };
     Ok(both_ends(Source::Suricata, &alert, ends, time_ms))
 }

@@ -1,7 +1,7 @@
 //! The alerts in Zeek's logs: notices, and connections without encryption. Of a notice only the
 //! type is read: `msg` and `sub` quote the traffic.
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 use findings::Severity;
 use findings::host::Alert;
 
@@ -18,7 +18,7 @@ pub(super) fn notice(note: &str) -> Option<Alert> {
     };
     is_identifier(note).then(|| Alert {
         cves: cves(note),
-        ..Alert::new(alert::NOTICE, note, severity)
+        ..Alert::new(AlertKind::Notice, note, severity)
     })
 }
 
@@ -29,7 +29,7 @@ pub(super) fn clear_text(services: &str) -> Option<Alert> {
         .into_iter()
         .filter(|_| !has("ssl") && !has("tls"));
     let (service, severity) = known.find(|(service, _)| has(service))?;
-    Some(Alert::new(alert::CLEAR_TEXT, service, severity))
+    Some(Alert::new(AlertKind::ClearText, service, severity))
 }
 
 const ATTACKS: [&str; 6] = [

@@ -7,6 +7,7 @@ mod times;
 
 use std::sync::Arc;
 
+use collector_api::event::EventKind;
 use collector_api::v1::{ConversationCounter, ConversationId, ConversationSeen, Counters};
 use common::time::{DAY_MS, HOUR_MS};
 use tempfile::TempDir;
@@ -105,9 +106,9 @@ impl Site {
     }
 
     /// The stored events of a kind, the oldest first.
-    fn events(&self, kind: &str) -> Vec<Event> {
+    fn events(&self, kind: EventKind) -> Vec<Event> {
         let all = self.store.reader().unwrap().events_after(0, 1_000).unwrap();
-        all.into_iter().filter(|it| it.kind == kind).collect()
+        all.into_iter().filter(|it| it.is(kind)).collect()
     }
 
     fn pump(&self) -> &Device {

@@ -1,5 +1,7 @@
 //! Each record counts once, and numbers that are missing or used again are reported.
 
+use collector_api::event::EventKind;
+
 use super::*;
 
 #[test]
@@ -12,7 +14,7 @@ fn a_repeated_record_counts_once_also_after_a_restart() {
     let tally = site.report("edge-1", &[first, second]);
     assert_eq!((tally.stored, tally.repeated), (1, 1));
     assert_eq!(site.flows(), [(START_MS, 7)]);
-    assert_eq!(site.events(event::LOG_RESTORED), []);
+    assert_eq!(site.events(EventKind::LogRestored), []);
 }
 
 #[test]
@@ -22,7 +24,7 @@ fn missing_numbers_are_named_and_counted_as_lost() {
         "edge-1",
         &[counted(1, START_MS, 1), counted(5, START_MS, 1)],
     );
-    let gaps = site.events(event::SEQUENCE_GAP);
+    let gaps = site.events(EventKind::SequenceGap);
     let gaps: Vec<_> = gaps.iter().map(|it| (&*it.before, &*it.after)).collect();
     assert_eq!(gaps, [("2", "4")]);
     assert_eq!(site.observations.reporters["edge-1"].lost, 3);
@@ -37,7 +39,7 @@ fn another_record_with_a_known_number_is_stored_and_reported() {
     );
     site.report("edge-1", &[counted(2, START_MS, 10)]);
     assert_eq!(site.flows(), [(START_MS, 12)]);
-    assert_eq!(site.events(event::LOG_RESTORED).len(), 1);
+    assert_eq!(site.events(EventKind::LogRestored).len(), 1);
 }
 
 #[test]
@@ -59,7 +61,7 @@ fn ignored_records_make_one_event_an_hour() {
     for (pause_ms, events) in [(0, 1), (REPEATED_EVENT_MS - 1, 1), (1, 2)] {
         site.now_ms += pause_ms;
         site.report_bytes("edge-1", vec![vec![0xff]]);
-        assert_eq!(site.events(event::RECORDS_IGNORED).len(), events);
+        assert_eq!(site.events(EventKind::RecordsIgnored).len(), events);
     }
 }
 
@@ -76,7 +78,7 @@ fn a_store_that_lacks_acknowledged_records_reports_it_once_and_answers_so_each_t
             site.now_ms += 1;
             site = site.restart();
         }
-        let events = site.events(event::STORE_LOST);
+        let events = site.events(EventKind::StoreLost);
         let events: Vec<_> = events.iter().map(|it| (&*it.before, &*it.after)).collect();
         assert_eq!(events, [(first, "5")]);
     }

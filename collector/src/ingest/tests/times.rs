@@ -1,5 +1,6 @@
 //! Gateways whose clocks are wrong, or were.
 
+use collector_api::event::EventKind;
 use collector_api::v1::Refused;
 
 use super::*;
@@ -15,7 +16,7 @@ fn the_times_of_a_wrong_clock_are_corrected_and_that_is_reported_once() {
         site.report("edge-1", &[]);
         assert_eq!(site.pump().last_seen_ms, time_ms);
         assert_eq!(site.flows(), [(START_MS - HOUR_MS, 1)]);
-        assert_eq!(site.events(event::CLOCK_WRONG).len(), 1);
+        assert_eq!(site.events(EventKind::ClockWrong).len(), 1);
     }
 }
 
@@ -25,7 +26,7 @@ fn a_record_from_before_the_clock_was_set_gets_the_time_of_the_next() {
     let set_ms = START_MS - HOUR_MS;
     site.report("edge-1", &[seen(1, 1_000, ""), seen(2, set_ms, "")]);
     assert_eq!(site.pump().first_seen_ms, set_ms);
-    assert_eq!(site.events(event::CLOCK_WRONG), []);
+    assert_eq!(site.events(EventKind::ClockWrong), []);
 }
 
 #[test]

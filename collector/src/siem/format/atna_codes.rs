@@ -1,6 +1,6 @@
 //! The codes of DICOM for a record (PS3.16, CID 400 and 403), by which a repository reports.
 
-use collector_api::event;
+use collector_api::event::EventKind;
 
 use super::summary::Summary;
 use crate::siem::record::{Body, Record, Severity};
@@ -11,25 +11,31 @@ pub(super) type Code = (&'static str, &'static str);
 pub(super) const APPLICATION_ACTIVITY: Code = ("110100", "Application Activity");
 pub(super) const AUDIT_LOG_USED: Code = ("110101", "Audit Log Used");
 pub(super) const SECURITY_ALERT: Code = ("110113", "Security Alert");
+const APPLICATION_START: Code = ("110120", "Application Start");
+const EMERGENCY_OVERRIDE: Code = ("110127", "Emergency Override Started");
+const NETWORK_CONFIGURATION: Code = ("110128", "Network Configuration");
+const SECURITY_CONFIGURATION: Code = ("110129", "Security Configuration");
 
 /// Its `EventID` and its `EventTypeCode`, where DICOM has one.
 pub(super) fn of(record: &Record, summary: &Summary) -> (Option<Code>, Option<Code>) {
-    let kind = match summary.code.as_str() {
-        _ if summary
-            .call
-            .as_ref()
-            .is_some_and(|it| it.outcome == "denied") =>
-        {
-            Some(("110132", "Use of Restricted Function"))
-        }
-        "ReadAudit" => return (Some(AUDIT_LOG_USED), None),
-        event::GATEWAY_STARTED => {
-            return (
-                Some(APPLICATION_ACTIVITY),
-                Some(("110120", "Application Start")),
-            );
-        }
-        name => alert_type(name),
+    let event = if let Body::Event(event) = &record.body {
+        event.kind()
+    } else {
+        None
+    };
+    if event == Some(EventKind::GatewayStarted) {
+        return (Some(APPLICATION_ACTIVITY), Some(APPLICATION_START));
+    }
+    let is_denied = summary
+        .call
+        .as_ref()
+        .is_some_and(|it| it.outcome == "denied");
+    let kind = if is_denied {
+        Some(("110132", "Use of Restricted Function"))
+    } else if summary.code == "ReadAudit" {
+        return (Some(AUDIT_LOG_USED), None);
+    } else {
+        event.map_or_else(|| action_type(&summary.code), event_type)
     };
     let is_alert = kind.is_some() || is_problem(record);
     (is_alert.then_some(SECURITY_ALERT), kind)
@@ -40,28 +46,49 @@ pub(super) fn is_problem(record: &Record) -> bool {
     matches!(record.body, Body::Change(_)) || record.severity() >= Severity::Medium
 }
 
-fn alert_type(name: &str) -> Option<Code> {
-    Some(match name {
-        "OrderPlain" | event::PLAINTEXT_FALLBACK => ("110127", "Emergency Override Started"),
+fn event_type(kind: EventKind) -> Option<Code> {
+    match kind {
+        EventKind::PlaintextFallback => Some(EMERGENCY_OVERRIDE),
+        EventKind::PeerChanged => Some(NETWORK_CONFIGURATION),
+        EventKind::TlsChanged | EventKind::FeedAdded | EventKind::FeedRemoved => {
+            Some(SECURITY_CONFIGURATION)
+        }
+        EventKind::VersionChanged => Some(("110131", "Software Configuration")),
+        EventKind::DeviceNew
+        | EventKind::ConversationNew
+        | EventKind::FactChanged
+        | EventKind::DuplicateHardware
+        | EventKind::DuplicateAeTitle
+        | EventKind::Refused
+        | EventKind::Rejected
+        | EventKind::FlowsCut
+        | EventKind::ArchiveGap
+        | EventKind::Silent
+        | EventKind::ActiveAgain
+        | EventKind::GatewayStarted
+        | EventKind::SequenceGap
+        | EventKind::EventsLost
+        | EventKind::StoreLost
+        | EventKind::LogRestored
+        | EventKind::ClockWrong
+        | EventKind::RecordsIgnored
+        | EventKind::AdvisoryChanged
+        | EventKind::DetailDeleted => None,
+    }
+}
+
+fn action_type(action: &str) -> Option<Code> {
+    Some(match action {
+        "OrderPlain" => EMERGENCY_OVERRIDE,
         "EndPlain" => ("110138", "Emergency Override Stopped"),
-        "ChangeRoutes" | "MoveDevice" | event::PEER_CHANGED => ("110128", "Network Configuration"),
-        "PutPolicy"
-        | "DeletePolicy"
-        | "PutQuota"
-        | "DeleteQuota"
-        | "AddSeal"
-        | "RemoveSeal"
-        | "RotateKeyRing"
-        | "SealCluster"
-        | "UnsealCluster"
-        | "DeleteBackup"
-        | event::TLS_CHANGED
-        | event::FEED_ADDED
-        | event::FEED_REMOVED => ("110129", "Security Configuration"),
+        "ChangeRoutes" | "MoveDevice" => NETWORK_CONFIGURATION,
+        "PutPolicy" | "DeletePolicy" | "PutQuota" | "DeleteQuota" | "AddSeal" | "RemoveSeal"
+        | "RotateKeyRing" | "SealCluster" | "UnsealCluster" | "DeleteBackup" => {
+            SECURITY_CONFIGURATION
+        }
         "EnrollDevice" | "UpdateDevice" | "RetireDevice" | "RemoveNode" => {
             ("110130", "Hardware Configuration")
         }
-        event::VERSION_CHANGED => ("110131", "Software Configuration"),
         "ContainDevice"
         | "ReleaseDevice"
         | "RevokeDevice"

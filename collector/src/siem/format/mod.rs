@@ -15,8 +15,9 @@ use self::summary::Summary;
 use super::limits::RECORD_BYTES_MAX;
 use super::record::Record;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub enum Format {
     /// JSON by the Open Cybersecurity Schema Framework 1.8.
     Ocsf,
@@ -50,15 +51,6 @@ impl Format {
             }
         }
         line
-    }
-
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Ocsf => "ocsf",
-            Self::Cef => "cef",
-            Self::Atna => "atna",
-        }
     }
 }
 

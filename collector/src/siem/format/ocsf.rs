@@ -4,7 +4,8 @@
 
 use std::net::SocketAddr;
 
-use collector_api::{event, v1};
+use collector_api::event::EventKind;
+use collector_api::v1;
 use serde_json::{Map, Value, json};
 
 use super::budget::Budget;
@@ -58,20 +59,24 @@ pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> Str
 
 fn event_class(record: &Record, event: &v1::Event, summary: &Summary) -> Class {
     let has_device = !event.device_id.is_empty();
-    match event.kind.as_str() {
-        event::CONVERSATION_NEW | event::PLAINTEXT_FALLBACK => (
+    let base = || (BASE_EVENT, OTHER, json!({ "activity_name": event.kind }));
+    let Some(kind) = event.kind() else {
+        return base();
+    };
+    match kind {
+        EventKind::ConversationNew | EventKind::PlaintextFallback => (
             NETWORK_ACTIVITY,
             1,
             endpoints(event, &event.subject, summary),
         ),
-        event::FLOWS_CUT => (NETWORK_ACTIVITY, 3, endpoints(event, "", summary)),
-        event::REJECTED => {
+        EventKind::FlowsCut => (NETWORK_ACTIVITY, 3, endpoints(event, "", summary)),
+        EventKind::Rejected => {
             let mut attributes = endpoints(event, &event.subject, summary);
             attributes["status_id"] = FAILURE.into();
             attributes["status_code"] = json!(event.after);
             (NETWORK_ACTIVITY, 4, attributes)
         }
-        event::REFUSED => {
+        EventKind::Refused => {
             let refused = event.refused.as_ref();
             let mut attributes = endpoints(event, refused.map_or("", |it| &it.service), summary);
             attributes["status_id"] = FAILURE.into();
@@ -79,32 +84,42 @@ fn event_class(record: &Record, event: &v1::Event, summary: &Summary) -> Class {
             attributes["count"] = json!(refused.map(|it| it.count));
             (NETWORK_ACTIVITY, 5, attributes)
         }
-        event::DEVICE_NEW | event::FACT_CHANGED | event::ACTIVE_AGAIN if has_device => {
+        EventKind::DeviceNew | EventKind::FactChanged | EventKind::ActiveAgain if has_device => {
             (DEVICE_INVENTORY_INFO, 2, json!({}))
         }
-        event::VERSION_CHANGED | event::PEER_CHANGED | event::TLS_CHANGED if has_device => {
+        EventKind::VersionChanged | EventKind::PeerChanged | EventKind::TlsChanged
+            if has_device =>
+        {
             (DEVICE_CONFIG_STATE_CHANGE, 2, json!({}))
         }
-        event::DUPLICATE_HARDWARE | event::DUPLICATE_AE_TITLE | event::SILENT => {
+        EventKind::DuplicateHardware | EventKind::DuplicateAeTitle | EventKind::Silent => {
             let info =
                 json!({ "uid": record.uid(), "title": event.message, "types": [event.kind] });
             let attributes = json!({ "finding_info": info });
             (ocsf_finding::DETECTION_FINDING, 1, attributes)
         }
-        event::GATEWAY_STARTED => {
+        EventKind::GatewayStarted => {
             let app =
                 json!({ "name": "Ward gateway", "uid": event.gateway, "version": event.after });
             (APPLICATION_LIFECYCLE, 3, json!({ "app": app }))
         }
-        event::ARCHIVE_GAP
-        | event::SEQUENCE_GAP
-        | event::STORE_LOST
-        | event::EVENTS_LOST
-        | event::LOG_RESTORED
-        | event::CLOCK_WRONG
-        | event::RECORDS_IGNORED
-        | event::DETAIL_DELETED => (APPLICATION_ERROR, 1, json!({})),
-        _ => (BASE_EVENT, OTHER, json!({ "activity_name": event.kind })),
+        EventKind::ArchiveGap
+        | EventKind::SequenceGap
+        | EventKind::StoreLost
+        | EventKind::EventsLost
+        | EventKind::LogRestored
+        | EventKind::ClockWrong
+        | EventKind::RecordsIgnored
+        | EventKind::DetailDeleted => (APPLICATION_ERROR, 1, json!({})),
+        EventKind::DeviceNew
+        | EventKind::FactChanged
+        | EventKind::ActiveAgain
+        | EventKind::VersionChanged
+        | EventKind::PeerChanged
+        | EventKind::TlsChanged
+        | EventKind::FeedAdded
+        | EventKind::FeedRemoved
+        | EventKind::AdvisoryChanged => base(),
     }
 }
 

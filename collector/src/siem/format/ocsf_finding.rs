@@ -1,7 +1,7 @@
 //! The OCSF attributes of a change of a finding: a Vulnerability Finding if it has an advisory,
 //! otherwise a Detection Finding.
 
-use collector_api::finding::{QUESTION, change, state};
+use collector_api::finding::{ChangeKind, FindingState, QUESTION};
 use collector_api::v1;
 use serde_json::{Value, json};
 
@@ -13,16 +13,23 @@ pub(super) fn class(change: &v1::FindingChange, budget: &Budget) -> (u32, u32, V
     let (no_finding, no_occurrence) = Default::default();
     let finding = change.finding.as_ref().unwrap_or(&no_finding);
     let occurrence = change.occurrence.as_ref().unwrap_or(&no_occurrence);
-    let (activity, activity_name) = match change.kind.as_str() {
-        change::OPENED => (1, "Create"),
-        change::RESOLVED | change::NOT_AFFECTED => (3, "Close"),
-        _ => (2, "Update"),
+    let (activity, activity_name) = match change.kind() {
+        Some(ChangeKind::Opened) => (1, "Create"),
+        Some(ChangeKind::Resolved | ChangeKind::NotAffected) => (3, "Close"),
+        Some(
+            ChangeKind::Reopened
+            | ChangeKind::Accepted
+            | ChangeKind::Ending
+            | ChangeKind::Expired
+            | ChangeKind::Updated,
+        )
+        | None => (2, "Update"),
     };
-    let (status, status_name) = match occurrence.state.as_str() {
-        state::OPEN => (1, "New"),
-        state::ACCEPTED | state::NOT_AFFECTED => (3, "Suppressed"),
-        state::RESOLVED => (4, "Resolved"),
-        _ => (0, "Unknown"),
+    let (status, status_name) = match occurrence.state() {
+        Some(FindingState::Open) => (1, "New"),
+        Some(FindingState::Accepted | FindingState::NotAffected) => (3, "Suppressed"),
+        Some(FindingState::Resolved) => (4, "Resolved"),
+        None => (0, "Unknown"),
     };
     let mut attributes = json!({
         "activity_name": activity_name,

@@ -3,7 +3,8 @@
 
 use std::path::Path;
 
-use collector_api::{event, v1};
+use collector_api::event::EventKind;
+use collector_api::v1;
 use common::error::Error;
 use common::reason::Reason;
 use common::text::counted_ungrouped;
@@ -41,7 +42,7 @@ impl Collector {
             let read = count - response.remarks.iter().filter(|it| it.refused).count();
             let files = counted_ungrouped(read, "file");
             let message = format!("{caller} has added {files} of {origin} to the feed {name}.");
-            draft.event = Some((event::FEED_ADDED, message));
+            draft.event = Some((EventKind::FeedAdded, message));
             if read == 0 {
                 draft.discard();
             }
@@ -91,7 +92,7 @@ impl Collector {
             let content = Some(draft.remove(advisory)?);
             let what = advisory.map(|id| format!("{id} from ")).unwrap_or_default();
             let message = format!("{caller} has removed {what}the feed {name}.");
-            draft.event = Some((event::FEED_REMOVED, message));
+            draft.event = Some((EventKind::FeedRemoved, message));
             Ok(v1::RemoveFeedResponse { content })
         })
     }
@@ -130,7 +131,7 @@ impl Collector {
     ) -> Result<(), Error> {
         self.change_feed(name, |draft| {
             let message = format!("{caller} has added the feed {name}, which follows {origin}.");
-            draft.event = Some((event::FEED_ADDED, message));
+            draft.event = Some((EventKind::FeedAdded, message));
             draft.set_source(origin, source, caller)
         })
     }

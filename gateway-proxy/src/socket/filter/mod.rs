@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::task::{Poll, ready};
 
 use archive::tap::FlowInfo;
-use collector_api::refusal::MESSAGE_REFUSED;
+use collector_api::refusal::RefusalReason;
 use protocols::filter::{
     FilterDecision, FilterStep, FilterViolation, ParseStop, ProtocolRequest, RequestParser,
     ViolationReason,
@@ -199,7 +199,11 @@ impl FilteredReader {
         telemetry::unit_refused(&self.flow, &refused);
         reporting::refused(|| Refusal {
             detail: refused.to_string(),
-            ..Refusal::of(&self.flow.device, &self.flow.service, MESSAGE_REFUSED)
+            ..Refusal::of(
+                &self.flow.device,
+                &self.flow.service,
+                RefusalReason::MessageRefused,
+            )
         });
         self.refused = Some(refused);
         self.tidy();

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::net::TcpStream;
 
-use collector_api::refusal;
+use collector_api::refusal::RefusalReason;
 use gateway_proxy::socket::tls::files::certificates;
 use ring::digest::{SHA256, digest};
 
@@ -51,7 +51,7 @@ fn versions_certificates_and_failed_handshakes_are_reported() {
         assert!(seen.not_after_ms > sys::clock::wall_ms());
     }
     assert!(is_refused(&mut connect(None)));
-    let (device, refused) = edge.refusal(|it| it.reason == refusal::DEVICE_TLS);
+    let (device, refused) = edge.refusal(|it| it.is(RefusalReason::DeviceTls));
     assert!(
         device == "mon-1" && refused.detail.contains("certificate"),
         "{refused:?}"
@@ -60,6 +60,6 @@ fn versions_certificates_and_failed_handshakes_are_reported() {
     device.flush().unwrap();
     let mut wrong = hospital.server(accept(&site.server), &edge_files, &VERSIONS, false);
     drop(wrong.flush());
-    let (_, refused) = core.refusal(|it| it.reason == refusal::UPSTREAM_TLS);
+    let (_, refused) = core.refusal(|it| it.is(RefusalReason::UpstreamTls));
     assert!(refused.detail.contains("pacs.hospital"), "{refused:?}");
 }

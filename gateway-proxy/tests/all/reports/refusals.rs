@@ -2,7 +2,8 @@
 
 use std::net::{IpAddr, TcpStream};
 
-use collector_api::{fact, refusal};
+use collector_api::fact;
+use collector_api::refusal::RefusalReason;
 use kms_client::model::ContainLevel;
 
 use super::{hl7, stop, until_reset};
@@ -26,7 +27,7 @@ fn a_source_that_is_not_permitted_is_reported_with_the_networks_and_counted() {
     );
     let _both = site.start_both();
     (0..100).for_each(|_| site.refused_from(IpAddr::from([127, 0, 3, 88])));
-    let (device, refused) = collector.refusal(|it| it.reason == refusal::SOURCE_NOT_PERMITTED);
+    let (device, refused) = collector.refusal(|it| it.is(RefusalReason::SourceNotPermitted));
     assert_eq!(
         [&device, &refused.source, &refused.service],
         ["mon-1", "127.0.3.88", "lab"]
@@ -57,7 +58,7 @@ fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
     let (edge, core) = (site.report("edge"), site.report("core"));
     let edge_process = site.start_edge();
     attempt(&site, b"");
-    let (device, refused) = edge.refusal(|it| it.reason == refusal::CORE_UNREACHABLE);
+    let (device, refused) = edge.refusal(|it| it.is(RefusalReason::CoreUnreachable));
     assert!(
         device == "mon-1" && refused.detail.starts_with("core: "),
         "{refused:?}"
@@ -73,38 +74,35 @@ fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
         (
             "[tunnel]",
             "[tunnel]",
-            refusal::UPSTREAM_REFUSED,
+            RefusalReason::UpstreamRefused,
             down.as_str(),
         ),
         (
             "devices =",
             "from = [\"10.0.0.0/8\"]\ndevices =",
-            refusal::SERVICE_SOURCE_NOT_PERMITTED,
+            RefusalReason::ServiceSourceNotPermitted,
             "",
         ),
         (
             "\"mon-1\"",
             "\"mon-2\"",
-            refusal::DENIED,
+            RefusalReason::Denied,
             "the service does not list the device",
         ),
-        ("\"lab\"", "\"other\"", refusal::SERVICE_UNKNOWN, ""),
+        ("\"lab\"", "\"other\"", RefusalReason::ServiceUnknown, ""),
     ];
     for (what, with, reason, detail) in changes {
         site.edit("core", what, with);
         site.reload("core");
         attempt(&site, &hl7("MON"));
-        let (device, refused) = core.refusal(|it| it.reason == reason);
+        let (device, refused) = core.refusal(|it| it.is(reason));
         assert!(
             device == "mon-1" && refused.detail.starts_with(detail),
             "{refused:?}"
         );
-        let is_source = reason == refusal::SERVICE_SOURCE_NOT_PERMITTED;
+        let is_source = reason == RefusalReason::ServiceSourceNotPermitted;
         assert_eq!(refused.permitted == ["10.0.0.0/8"], is_source);
-        assert_eq!(
-            edge.refusal(|it| it.reason == reason).1.detail,
-            "refused by core"
-        );
+        assert_eq!(edge.refusal(|it| it.is(reason)).1.detail, "refused by core");
     }
     stop(edge_process);
     edge.until("its end", |it| {
@@ -122,14 +120,14 @@ fn containment_and_an_expired_lease_are_reported() {
         (
             Some(sys::clock::boottime()),
             ContainLevel::Isolate,
-            refusal::DEVICE_CONTAINED,
+            RefusalReason::DeviceContained,
         ),
-        (None, ContainLevel::None, refusal::NO_LEASE),
+        (None, ContainLevel::None, RefusalReason::NoLease),
     ] {
         site.save_state("edge", until, level, HOUR);
         let _edge = site.start_edge();
         attempt(&site, b"");
-        assert_eq!(collector.refusal(|it| it.reason == reason).0, "mon-1");
+        assert_eq!(collector.refusal(|it| it.is(reason)).0, "mon-1");
     }
 }
 
@@ -144,7 +142,7 @@ fn a_message_that_the_route_refuses_is_reported_by_its_kind() {
     );
     let _both = site.start_both();
     attempt(&site, &hl7("MON"));
-    let (device, refused) = collector.refusal(|it| it.reason == refusal::MESSAGE_REFUSED);
+    let (device, refused) = collector.refusal(|it| it.is(RefusalReason::MessageRefused));
     assert_eq!([device, refused.detail], ["mon-1", "hl7: ORU^R01"]);
 }
 
@@ -159,13 +157,13 @@ fn a_missing_proxy_header_and_a_failed_tunnel_handshake_are_reported() {
     );
     let _both = site.start_both();
     attempt(&site, &hl7("MON"));
-    let (device, refused) = edge.refusal(|it| it.reason == refusal::NO_PROXY_HEADER);
+    let (device, refused) = edge.refusal(|it| it.is(RefusalReason::NoProxyHeader));
     assert_eq!(
         [device, refused.source, refused.detail],
         ["", "127.0.0.1", ""]
     );
     until_reset(TcpStream::connect(site.tunnel).unwrap(), &hl7("MON"));
-    let (device, refused) = core.refusal(|it| it.reason == refusal::TUNNEL_TLS);
+    let (device, refused) = core.refusal(|it| it.is(RefusalReason::TunnelTls));
     assert!(
         device.is_empty() && !refused.detail.contains("DOE"),
         "{refused:?}"

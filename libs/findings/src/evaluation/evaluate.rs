@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use advisories::Verdict;
-use collector_api::finding::{QUESTION, change, state};
+use collector_api::finding::{ChangeKind, FindingState, QUESTION};
 use collector_api::v1::{Finding, FindingAdvisory, Occurrence, PatchStatus};
 use common::confirmed_time::ClockReading;
 use common::status::Status;
@@ -117,13 +117,13 @@ impl Evaluation<'_> {
             let former = entry.occurrences.get(id);
             let (occurrence, mut steps) =
                 advance(former, self.decide(&finding, detection), self.input.now_ms);
-            if let Some(former) = former.filter(|it| it.state != state::RESOLVED)
+            if let Some(former) = former.filter(|it| !it.is(FindingState::Resolved))
                 && (has_changed || former.vulnerability_ids != occurrence.vulnerability_ids)
             {
                 let before = rating::worst_on(&entry.finding, former);
                 let after = rating::worst_on(&finding, &occurrence);
                 let text = format!("The rating has changed from {before} to {after}.");
-                steps.extend((before != after).then_some((change::UPDATED, text)));
+                steps.extend((before != after).then_some((ChangeKind::Updated, text)));
             }
             if former != Some(&occurrence) || !steps.is_empty() {
                 self.push(finding.number, occurrence, steps);
@@ -189,10 +189,10 @@ impl Evaluation<'_> {
             if detections.contains_key(&**id) {
                 continue;
             }
-            if former.state != state::RESOLVED {
+            if !former.is(FindingState::Resolved) {
                 match self.has_ended(&entry.finding, former) {
                     Status::Good(evidence) => {
-                        let step = (change::RESOLVED, evidence.seen().to_owned());
+                        let step = (ChangeKind::Resolved, evidence.seen().to_owned());
                         self.push(number, resolve(former, now_ms), vec![step]);
                     }
                     Status::Unknown { missing } | Status::Bad { cause: missing, .. } => {

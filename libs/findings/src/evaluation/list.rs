@@ -1,6 +1,6 @@
 //! Answers ListFindings from the register.
 
-use collector_api::finding::state;
+use collector_api::finding::FindingState;
 use collector_api::v1::{Finding, ListFindingsRequest, Occurrence};
 use inventory::MOST_CRITICAL;
 
@@ -30,35 +30,29 @@ fn summarise(entry: &Entry, request: &ListFindingsRequest) -> Option<Ranked> {
     occurrences.retain(|it| request.states.is_empty() || request.states.contains(&it.state));
     occurrences.sort_by_key(|it| order::occurrence_key(it));
     let first: &Occurrence = occurrences.first()?;
-    let in_state = |state| {
-        occurrences
-            .iter()
-            .copied()
-            .filter(move |it| it.state == state)
-    };
-    let ends = in_state(state::ACCEPTED).filter_map(|it| Some(it.decision.as_ref()?.until_ms));
-    let most_critical = in_state(state::OPEN).filter(|it| it.criticality == MOST_CRITICAL);
+    let in_state = |state| occurrences.iter().filter(move |it| it.is(state));
+    let like_first = || occurrences.iter().filter(|it| it.state == first.state);
+    let ends =
+        in_state(FindingState::Accepted).filter_map(|it| Some(it.decision.as_ref()?.until_ms));
+    let most_critical = in_state(FindingState::Open).filter(|it| it.criticality == MOST_CRITICAL);
     let mut finding = Finding {
         state: first.state.clone(),
         why: first.why.clone(),
-        open_devices: in_state(state::OPEN).count() as u64,
-        accepted_devices: in_state(state::ACCEPTED).count() as u64,
+        open_devices: in_state(FindingState::Open).count() as u64,
+        accepted_devices: in_state(FindingState::Accepted).count() as u64,
         open_life_support_devices: most_critical.count() as u64,
-        since_ms: in_state(&first.state)
-            .map(|it| it.since_ms)
-            .min()
-            .unwrap_or(0),
+        since_ms: like_first().map(|it| it.since_ms).min().unwrap_or(0),
         accepted_until_ms: ends.min().unwrap_or(0),
         ..entry.finding.clone()
     };
-    if in_state(&first.state).all(|occurrence| !occurrence.missing_evidence.is_empty()) {
+    if like_first().all(|occurrence| !occurrence.missing_evidence.is_empty()) {
         finding.why += " (no recent evidence)";
     }
     if request.with_occurrences {
         finding.occurrences = occurrences.iter().copied().cloned().collect();
     }
     // Whoever reads the devices needs the vulnerabilities of all of them.
-    if first.state != state::RESOLVED {
+    if !first.is(FindingState::Resolved) {
         let rated = occurrences.iter().copied();
         let is_rated = |it: &&Occurrence| request.with_occurrences || it.state == first.state;
         rating::rate_for(&mut finding, rated.filter(is_rated));

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use collector_api::finding::{QUESTION, state};
+use collector_api::finding::{FindingState, QUESTION};
 use collector_api::v1::{Finding, Occurrence};
 use inventory::criticality_rank;
 
@@ -17,7 +17,7 @@ pub(super) type Ranked = (Finding, u64);
 /// EPSS, CVSS and criticality. Other findings have only a severity: each stands before the first
 /// advisory from which on none is more severe or likely to be exploited.
 pub(super) fn worst_first(findings: Vec<Ranked>) -> Vec<Finding> {
-    let group = |it: &Finding| (state_rank(&it.state), it.rule == QUESTION);
+    let group = |it: &Finding| (state_rank(it.state()), it.rule == QUESTION);
     let tie = |rank, it: &Finding| (rank, Reverse(it.open_devices), it.number);
     let (mut advisories, mut all) = (Vec::new(), Vec::new());
     for (finding, rank) in findings {
@@ -44,14 +44,14 @@ pub(super) fn worst_first(findings: Vec<Ranked>) -> Vec<Finding> {
 /// Orders by state and criticality, and otherwise not at all.
 pub(super) fn occurrence_key(occurrence: &Occurrence) -> (usize, u64) {
     (
-        state_rank(&occurrence.state),
+        state_rank(occurrence.state()),
         criticality_rank(&occurrence.criticality),
     )
 }
 
-fn state_rank(name: &str) -> usize {
-    let found = state::ALL.iter().position(|it| *it == name);
-    found.unwrap_or(state::ALL.len())
+/// A state of a newer version is the last.
+fn state_rank(state: Option<FindingState>) -> usize {
+    state.map_or(usize::MAX, |it| it as usize)
 }
 
 fn level(finding: &Finding, scores: Scores) -> u8 {

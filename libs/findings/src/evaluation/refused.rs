@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use collector_api::finding::state;
+use collector_api::finding::FindingState;
 use common::confirmed_time::ClockReading;
 use common::time::{DAY_MS, date, parse_rfc3339};
 use inventory::{Row, State};
@@ -33,7 +33,7 @@ pub fn recent(
         .values()
         .filter(|it| Rule::of(&it.finding) == Some(Rule::RefusedIdentity));
     let stored = entries.flat_map(|it| it.occurrences.values());
-    let stored = stored.filter(|it| it.state != state::RESOLVED);
+    let stored = stored.filter(|it| !it.is(FindingState::Resolved));
     let stored = stored.filter_map(|it| Some((&it.device_id, day_in(&it.why)?, it.why.clone())));
     let stored = stored.filter(|(_, day, _)| {
         // A day in the future is from a wrong clock: its week begins with the clock's last jump.

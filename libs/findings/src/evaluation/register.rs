@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use collector_api::finding::ChangeKind;
 use collector_api::v1::{Finding, FindingTotals, Occurrence};
 
 /// All findings, resolved ones too.
@@ -43,7 +44,7 @@ pub struct Update {
 #[derive(Debug)]
 pub struct Change {
     pub number: u64,
-    pub kind: &'static str,
+    pub kind: ChangeKind,
     pub message: String,
     pub occurrence: Occurrence,
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use collector_api::finding::{ADVISORY, QUESTION, state};
+use collector_api::finding::{ADVISORY, FindingState, QUESTION};
 use collector_api::v1::{Finding, FindingTotals, Occurrence};
 
 use super::detection::Input;
@@ -20,12 +20,12 @@ pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
         all.map(|(_, it)| &*it.device_id).collect()
     };
     let open = |is_counted: fn(Rating) -> bool| {
-        devices(&|finding, on| on.state == state::OPEN && is_counted(worst_on(finding, on)))
+        devices(&|finding, on| on.is(FindingState::Open) && is_counted(worst_on(finding, on)))
     };
     let affected = devices(&|finding, on| {
-        finding.rule == ADVISORY && [state::OPEN, state::ACCEPTED].contains(&&*on.state)
+        finding.rule == ADVISORY && (on.is(FindingState::Open) || on.is(FindingState::Accepted))
     });
-    let undecided = devices(&|finding, it| finding.rule == QUESTION && it.state == state::OPEN);
+    let undecided = devices(&|finding, it| finding.rule == QUESTION && it.is(FindingState::Open));
     let urgent = open(|it| it >= Rating::Of(Severity::High));
     let unrated = open(|it| it == Rating::Of(Severity::Unrated));
     let mut totals = FindingTotals {
@@ -41,7 +41,7 @@ pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
         exploited_devices: open(|it| it == Rating::Exploited).len() as u64,
         affected_devices: affected.len() as u64,
         question_devices: undecided.difference(&affected).count() as u64,
-        accepted_devices: devices(&|_, it| it.state == state::ACCEPTED).len() as u64,
+        accepted_devices: devices(&|_, it| it.is(FindingState::Accepted)).len() as u64,
         advisories: input
             .catalog
             .advisories()
@@ -56,7 +56,7 @@ pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
         let open = entry
             .occurrences
             .values()
-            .filter(|it| it.state == state::OPEN);
+            .filter(|it| it.is(FindingState::Open));
         if let Some(worst) = open.map(|it| worst_on(&entry.finding, it)).max() {
             *totals.open_findings.entry(worst.to_string()).or_default() += 1;
         }

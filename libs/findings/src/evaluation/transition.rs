@@ -1,6 +1,6 @@
 //! The state of a finding on one device, and what the history says when it changes.
 
-use collector_api::finding::{change, state};
+use collector_api::finding::{ChangeKind, FindingState};
 use collector_api::v1::{DecisionInForce, Occurrence};
 use common::time::{DAY_MS, date_and_minute};
 
@@ -9,7 +9,7 @@ use crate::in_force::same_version;
 use crate::limits::REMINDER_DAYS;
 
 /// The kind of a change, and its sentence.
-pub(super) type Step = (&'static str, String);
+pub(super) type Step = (ChangeKind, String);
 
 /// A detection on a device, with the latest decisions about it.
 pub(super) struct Detected {
@@ -33,9 +33,9 @@ pub(super) fn advance(
         .decision
         .filter(|it| !has_ended(it))
         .or(detected.answer);
-    occurrence.state = state_of(occurrence.decision.as_ref()).to_owned();
+    occurrence.state = state_of(occurrence.decision.as_ref()).to_string();
     occurrence.reminded_days = reminder_days(&occurrence, now_ms);
-    let continued = former.filter(|it| it.state != state::RESOLVED);
+    let continued = former.filter(|it| !it.is(FindingState::Resolved));
     let Some(continued) = continued.filter(|it| it.enrolled_ms == occurrence.enrolled_ms) else {
         let resolved_ms = former.map_or(1, |it| it.changed_ms);
         if !(resolved_ms..now_ms).contains(&occurrence.since_ms) {
@@ -43,9 +43,9 @@ pub(super) fn advance(
         }
         occurrence.changed_ms = now_ms;
         let first = match former {
-            None => (change::OPENED, format!("Found: {}.", occurrence.why)),
+            None => (ChangeKind::Opened, format!("Found: {}.", occurrence.why)),
             Some(_) => (
-                change::REOPENED,
+                ChangeKind::Reopened,
                 format!("Found again: {}.", occurrence.why),
             ),
         };
@@ -58,8 +58,8 @@ pub(super) fn advance(
     } else {
         now_ms
     };
-    let step = if occurrence.state == state::OPEN {
-        (continued.state != state::OPEN).then(|| reopened(continued, &occurrence, ended))
+    let step = if occurrence.is(FindingState::Open) {
+        (!continued.is(FindingState::Open)).then(|| reopened(continued, &occurrence, ended))
     } else if continued.decision != occurrence.decision {
         decided(&occurrence)
     } else {
@@ -76,7 +76,7 @@ pub(super) fn advance(
 /// The occurrence after evidence has shown that it has ended.
 pub(super) fn resolve(former: &Occurrence, now_ms: u64) -> Occurrence {
     Occurrence {
-        state: state::RESOLVED.to_owned(),
+        state: FindingState::Resolved.to_string(),
         changed_ms: now_ms,
         decision: None,
         reminded_days: 0,
@@ -85,11 +85,11 @@ pub(super) fn resolve(former: &Occurrence, now_ms: u64) -> Occurrence {
     }
 }
 
-fn state_of(decision: Option<&DecisionInForce>) -> &'static str {
+fn state_of(decision: Option<&DecisionInForce>) -> FindingState {
     match decision {
-        Some(it) if Outcome::Accepted.is_of(it) => state::ACCEPTED,
-        Some(it) if Outcome::NotAffected.is_of(it) => state::NOT_AFFECTED,
-        Some(_) | None => state::OPEN,
+        Some(it) if Outcome::Accepted.is_of(it) => FindingState::Accepted,
+        Some(it) if Outcome::NotAffected.is_of(it) => FindingState::NotAffected,
+        Some(_) | None => FindingState::Open,
     }
 }
 
@@ -115,16 +115,16 @@ fn decided(occurrence: &Occurrence) -> Option<Step> {
         ..
     } = decision;
     let until = date_and_minute(decision.until_ms);
-    match &*occurrence.state {
-        state::ACCEPTED => {
+    match occurrence.state()? {
+        FindingState::Accepted => {
             let text = format!("Accepted until {until} by {author}, owner {owner}: {reason}");
-            Some((change::ACCEPTED, text))
+            Some((ChangeKind::Accepted, text))
         }
-        state::NOT_AFFECTED => Some((
-            change::NOT_AFFECTED,
+        FindingState::NotAffected => Some((
+            ChangeKind::NotAffected,
             format!("Not affected, says {author}: {reason}"),
         )),
-        _ => None,
+        FindingState::Open | FindingState::Resolved => None,
     }
 }
 
@@ -141,11 +141,11 @@ fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<Decision
             ended.owner,
             date_and_minute(ended.until_ms)
         );
-        return (change::EXPIRED, text);
+        return (ChangeKind::Expired, text);
     } else {
         "The decision was withdrawn, or no longer names this device.".to_owned()
     };
-    (change::REOPENED, text)
+    (ChangeKind::Reopened, text)
 }
 
 fn reminder(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
@@ -154,7 +154,7 @@ fn reminder(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
     let is_due = occurrence.reminded_days != 0 && occurrence.reminded_days != former.reminded_days;
     is_due.then(|| {
         (
-            change::ENDING,
+            ChangeKind::Ending,
             format!("The acceptance of {owner} ends on {until}."),
         )
     })
@@ -168,7 +168,7 @@ fn evidence_changed(former: &Occurrence, occurrence: &Occurrence) -> Option<Step
         "" => format!("Detected again: {}.", occurrence.why),
         missing => format!("No recent evidence, and not known to have ended: {missing}."),
     };
-    Some((change::UPDATED, text))
+    Some((ChangeKind::Updated, text))
 }
 
 fn patch_changed(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
@@ -186,5 +186,5 @@ fn patch_changed(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
             text.extend([before, part]);
         }
     }
-    Some((change::UPDATED, text))
+    Some((ChangeKind::Updated, text))
 }

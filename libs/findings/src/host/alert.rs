@@ -2,7 +2,8 @@
 
 use std::net::IpAddr;
 
-use collector_api::{alert, v1};
+use collector_api::alert::AlertKind;
+use collector_api::v1;
 use serde::{Deserialize, Serialize};
 
 use super::port::Transport;
@@ -34,9 +35,9 @@ pub struct Alert {
 }
 
 impl Alert {
-    pub fn new(kind: &str, id: &str, severity: Severity) -> Self {
+    pub fn new(kind: AlertKind, id: &str, severity: Severity) -> Self {
         Self {
-            kind: kind.to_owned(),
+            kind: kind.to_string(),
             id: id.to_owned(),
             severity: Some(severity),
             ..Self::default()
@@ -53,8 +54,12 @@ impl Alert {
         }
     }
 
+    pub fn is(&self, kind: AlertKind) -> bool {
+        self.kind == kind.as_str()
+    }
+
     pub(super) fn is_of_scan(&self) -> bool {
-        self.kind == alert::VULNERABILITY
+        self.is(AlertKind::Vulnerability)
     }
 
     pub(super) fn is_same(&self, other: &Self) -> bool {
@@ -130,7 +135,7 @@ mod tests {
 
     #[test]
     fn a_severity_is_stored_as_its_name_and_none_as_the_empty_text() {
-        let high = Alert::new(alert::NOTICE, "a", Severity::High);
+        let high = Alert::new(AlertKind::Notice, "a", Severity::High);
         for (alert, name) in [(high, "high"), (Alert::default(), "")] {
             let stored = serde_json::to_value(&alert).unwrap();
             assert_eq!(stored["severity"], name);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use collector_api::alert::VULNERABILITY;
+use collector_api::alert::AlertKind;
 use serde::{Deserialize, Serialize};
 
 use super::alert::Alert;
@@ -143,7 +143,7 @@ impl Host {
         }
         for (id, port) in &retests.scripts {
             let alert = Alert {
-                kind: VULNERABILITY.to_owned(),
+                kind: AlertKind::Vulnerability.to_string(),
                 id: id.clone(),
                 port: *port,
                 closed_ms,

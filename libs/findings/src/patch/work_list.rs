@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use collector_api::finding::{ADVISORY, state};
+use collector_api::finding::{ADVISORY, FindingState};
 use collector_api::v1;
 use common::error::Error;
 use inventory::{Declared, Field, Fields};
@@ -84,7 +84,10 @@ impl WorkList {
     pub async fn load(client: &Client) -> Result<Self, Error> {
         let request = v1::ListFindingsRequest {
             rules: vec![ADVISORY.to_owned()],
-            states: vec![state::OPEN.to_owned(), state::ACCEPTED.to_owned()],
+            states: vec![
+                FindingState::Open.to_string(),
+                FindingState::Accepted.to_string(),
+            ],
             with_occurrences: true,
             refresh: true,
             ..v1::ListFindingsRequest::default()
@@ -123,7 +126,10 @@ impl WorkItem {
         let field = |field| fields.map_or("", |it| it.get(field)).to_owned();
         let (advisory, patch) = (finding.advisory.as_ref(), on.patch.clone());
         let patch = patch.unwrap_or_default();
-        let acceptance = on.decision.as_ref().filter(|_| on.state == state::ACCEPTED);
+        let acceptance = on
+            .decision
+            .as_ref()
+            .filter(|_| on.is(FindingState::Accepted));
         let until = acceptance.and_then(|it| common::time::rfc3339(it.until_ms));
         Self {
             worst: finding.worst.clone(),

@@ -1,5 +1,6 @@
 //! Describes a device's connections, routes and policies in sentences.
 
+use collector_api::tls::TlsVersion;
 use collector_api::v1::Conversation;
 use inventory::Peer;
 use inventory::limits::PEER_CURRENT_MS;
@@ -108,7 +109,7 @@ fn encryption<'a>(peer: &Peer, tls: &'a str) -> &'a str {
     match tls {
         _ if peer.protocol == "tls" => "the device's own TLS",
         "" => "not reported",
-        "none" => "in clear",
+        _ if tls == TlsVersion::Plaintext.as_str() => "in clear",
         version => version,
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use collector_api::finding::{ADVISORY, QUESTION, state};
+use collector_api::finding::{ADVISORY, FindingState, QUESTION};
 use collector_api::{CollectorClient, v1};
 use common::decision::DecisionOutcome;
 use common::error::Error;
@@ -37,11 +37,15 @@ pub struct Subjects {
 pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Error> {
     let collector = Findings::connect(client).await?.collector;
     let (declared, rows) = Box::pin(rows(client, &collector, device)).await?;
-    let states = [state::OPEN, state::ACCEPTED, state::NOT_AFFECTED];
+    let states = [
+        FindingState::Open,
+        FindingState::Accepted,
+        FindingState::NotAffected,
+    ];
     let request = v1::ListFindingsRequest {
         device_id: device.unwrap_or_default().to_owned(),
         rules: vec![ADVISORY.to_owned(), QUESTION.to_owned()],
-        states: states.map(str::to_owned).to_vec(),
+        states: states.map(|it| it.to_string()).to_vec(),
         with_occurrences: true,
         refresh: true,
         ..v1::ListFindingsRequest::default()

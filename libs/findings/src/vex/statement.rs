@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use collector_api::finding::{QUESTION, UNRATED, state};
+use collector_api::finding::{FindingState, QUESTION, UNRATED};
 use collector_api::v1::{Finding, FindingVulnerability, Occurrence};
 use serde_json::{Value, json};
 
@@ -115,7 +115,11 @@ impl<'a> Statement<'a> {
             let (advisory, entry, why) = (finding.decision_subject(), &on.entry, &on.why);
             let text = format!("{advisory} has the entry \"{entry}\": {why}.");
             notes.push(note("details", &format!("Finding {}", finding.id()), &text));
-            if let Some(it) = on.decision.as_ref().filter(|_| on.state == state::ACCEPTED) {
+            if let Some(it) = on
+                .decision
+                .as_ref()
+                .filter(|_| on.is(FindingState::Accepted))
+            {
                 let text = format!(
                     "{} has accepted the risk of {advisory} until {}. Owner: {}. Reason: {}",
                     it.author,
@@ -164,7 +168,7 @@ impl<'a> Statement<'a> {
 
 impl Status {
     fn of((finding, on): (&Finding, &Occurrence)) -> Self {
-        if on.state == state::NOT_AFFECTED && on.decision.is_some() {
+        if on.is(FindingState::NotAffected) && on.decision.is_some() {
             Self::NotAffected
         } else if finding.rule == QUESTION {
             Self::UnderInvestigation

@@ -487,7 +487,7 @@ fn never_seen(row: &Row) -> Diagnosis {
         .as_ref()
         .and_then(|seen| seen.last_refusal.as_ref());
     let refused = last_refusal.and_then(|event| event.refused.as_ref());
-    if refused.is_some_and(|refused| is_of_server(&refused.reason)) {
+    if refused.is_some_and(is_of_server) {
         return Diagnosis::unknown(
             Cause::NeverSeen,
             "not known: its former server has refused it, and it has not connected since.",

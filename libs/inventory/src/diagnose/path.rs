@@ -1,8 +1,8 @@
 //! What became known of a conversation's gateways and server after its last answer. A device
 //! between two transmissions has not noticed their failure yet.
 
-use collector_api::refusal::CORE_UNREACHABLE;
 use common::time::age;
+use collector_api::refusal::RefusalReason;
 use kms_client::model::GatewayRole;
 use routes::ADDRESS_LOST;
 
@@ -64,7 +64,9 @@ impl Path<'_> {
         let edge = &self.edge?.gateway;
         let (what, since) = edge.condition.faults.iter().find_map(|fault| {
             let what = match &*fault.reason {
-                CORE_UNREACHABLE => "reaches no core gateway for",
+                reason if reason.parse() == Ok(RefusalReason::CoreUnreachable) => {
+                    "reaches no core gateway for"
+                }
                 ADDRESS_LOST => "has lost the address of",
                 _ => return None,
             };

@@ -2,13 +2,14 @@
 
 use std::net::IpAddr;
 
-use collector_api::{refusal, v1};
+use collector_api::refusal::RefusalReason;
+use collector_api::v1;
 use common::networks::parse_network;
 use common::time::DAY_MS;
 use routes::FROM_ANY;
 
 use super::diagnosis::{Cause, Diagnosis};
-use super::reasons::{REASONS, UNKNOWN};
+use super::reasons::{UNKNOWN, sentences};
 use crate::limits::{ROUTE_ROLLOUT_MS, SAME_REFUSAL_MS};
 use crate::phrases;
 use crate::row::{Row, RowRoute};
@@ -32,7 +33,7 @@ pub(super) fn describe(
 ) -> Option<Diagnosis> {
     let refused = event.refused.as_ref()?;
     let route = route_of(row, refused);
-    let (why, advice) = if refused.reason == refusal::SOURCE_NOT_PERMITTED {
+    let (why, advice) = if refused.is(RefusalReason::SourceNotPermitted) {
         wrong_source(row, route, refused)
     } else {
         explain(row, route, refused)
@@ -50,7 +51,7 @@ fn refused_message<'a>(row: &Row, events: &'a [v1::Event], now_ms: u64) -> Optio
     let applies = |event: &&v1::Event| {
         event.refused.as_ref().is_some_and(|refused| {
             let is_recent = event.time_ms > rules_since_ms(row, refused, now_ms);
-            refused.reason == refusal::MESSAGE_REFUSED
+            refused.is(RefusalReason::MessageRefused)
                 && is_recent
                 && !is_of_former_rules(row, refused, event.time_ms)
         })
@@ -82,7 +83,7 @@ fn at_core<'a>(row: &Row, event: &v1::Event, events: &'a [v1::Event]) -> Option<
     let is_the_same = |other: &&v1::Event| {
         let is_near = other.time_ms.abs_diff(event.time_ms) < SAME_REFUSAL_MS;
         let is_alike = other.refused.as_ref().is_some_and(|core| {
-            let is_source = core.reason == refusal::SERVICE_SOURCE_NOT_PERMITTED;
+            let is_source = core.is(RefusalReason::ServiceSourceNotPermitted);
             core.service == refused.service && (core.reason == refused.reason || is_source)
         });
         other.gateway != row.gateway && is_near && is_alike
@@ -96,7 +97,7 @@ fn lead(row: &Row, event: &v1::Event, events: &[v1::Event], now_ms: u64) -> Opti
     let refused = event.refused.as_ref()?;
     let peers = row.peers.iter().filter(|it| it.conversation.is_some());
     let peers = peers.filter(|peer| refused.service.is_empty() || peer.name == refused.service);
-    let through_ms = if refused.reason == refusal::MESSAGE_REFUSED {
+    let through_ms = if refused.is(RefusalReason::MessageRefused) {
         rules_since_ms(row, refused, now_ms)
     } else {
         peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0)
@@ -169,15 +170,13 @@ fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (
     (why, advice)
 }
 
-/// The sentences of [`REASONS`], filled in.
+/// The [`sentences`] of its reason, filled in.
 pub(super) fn explain(
     row: &Row,
     route: Option<&RowRoute>,
     refused: &v1::Refused,
 ) -> (String, String) {
-    let mut known = REASONS.iter();
-    let known = known.find(|(reason, ..)| *reason == refused.reason);
-    let (why, advice) = known.map_or((UNKNOWN.0, UNKNOWN.1), |it| (it.1, it.2));
+    let (why, advice) = refused.reason().map_or(UNKNOWN, sentences);
     let or = |text: &str, other: &str| if text.is_empty() { other } else { text }.to_owned();
     let service = or(
         &refused.service,

@@ -1,10 +1,12 @@
 //! One line why, and one what to do.
 
-use collector_api::{refusal as reasons, v1};
+use collector_api::v1;
 use common::time::DAY_MS;
+use collector_api::refusal::RefusalReason;
 use inventory::testing::{NOW_MS, Site, conversation, refusal};
 use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
 use kms_client::model::{ContainLevel, DeviceState};
+use strum::IntoEnumIterator;
 
 /// `ct-2`, with a route and traffic.
 pub(crate) fn site() -> Site {
@@ -42,7 +44,7 @@ fn refused(events: &[v1::Event]) -> Diagnosis {
 
 #[test]
 fn a_wrong_source_is_counted_and_compared_with_the_route() {
-    let mut events = [0, 1, 2, 3].map(|id| refusal(id, "ct-2", reasons::SOURCE_NOT_PERMITTED));
+    let mut events = [0, 1, 2, 3].map(|id| refusal(id, "ct-2", RefusalReason::SourceNotPermitted));
     // Before the device last got through.
     events[0].time_ms = NOW_MS - 60_000;
     let Diagnosis { why, advice, .. } = refused(&events);
@@ -59,19 +61,13 @@ fn a_wrong_source_is_counted_and_compared_with_the_route() {
 
 #[test]
 fn every_reason_of_a_gateway_has_sentences_of_its_own() {
-    let source = include_str!("../../../../proto/collector-api/src/refusal.rs");
-    let constants = source.lines().filter(|line| line.starts_with("pub const"));
-    let reasons: Vec<_> = constants.filter_map(|it| it.split('"').nth(1)).collect();
-    assert!(reasons.len() >= 19);
-    for reason in reasons
-        .iter()
-        .filter(|it| **it != reasons::DEVICE_CONTAINED)
-    {
+    let reasons = RefusalReason::iter().filter(|it| *it != RefusalReason::DeviceContained);
+    for reason in reasons.map(RefusalReason::as_str) {
         let diagnosis = refused(&[refusal(1, "ct-2", reason)]);
         let text = format!("{} {}", diagnosis.why, diagnosis.advice);
         assert_eq!(
             (diagnosis.cause, &*diagnosis.reason),
-            (Cause::Refused, *reason)
+            (Cause::Refused, reason)
         );
         assert!(
             !text.contains(['{', '\n']) && !text.contains(reason),
@@ -87,7 +83,7 @@ fn every_reason_of_a_gateway_has_sentences_of_its_own() {
 
 #[test]
 fn a_refusal_of_a_core_has_its_detail_and_is_counted_once() {
-    let mut events = [1, 2].map(|id| refusal(id, "ct-2", reasons::UPSTREAM_REFUSED));
+    let mut events = [1, 2].map(|id| refusal(id, "ct-2", RefusalReason::UpstreamRefused));
     events[0].gateway = "core-1".into();
     events[0].refused.as_mut().unwrap().detail = "10.30.0.7:2575".into();
     let why = refused(&events).why;
@@ -100,7 +96,7 @@ fn a_refusal_of_a_core_has_its_detail_and_is_counted_once() {
 
 #[test]
 fn refused_messages_count_despite_later_traffic_until_the_route_changes() {
-    let events = [1, 2].map(|id| refusal(id, "ct-2", reasons::MESSAGE_REFUSED));
+    let events = [1, 2].map(|id| refusal(id, "ct-2", RefusalReason::MessageRefused));
     let mut site = site();
     site.observed.devices[0].conversations[0] = conversation("lab", 1, NOW_MS);
     let why = diagnose(&site, &events).why;
@@ -120,7 +116,7 @@ fn refused_messages_count_despite_later_traffic_until_the_route_changes() {
 
 #[test]
 fn a_message_refused_before_the_edge_had_the_change_counts_until_one_is_accepted() {
-    let mut event = refusal(1, "ct-2", reasons::MESSAGE_REFUSED);
+    let mut event = refusal(1, "ct-2", RefusalReason::MessageRefused);
     event.time_ms = NOW_MS - 2_000;
     for (changed_before_ms, accepted_ms, expected) in [
         (100, NOW_MS, Cause::None),
@@ -139,7 +135,7 @@ fn a_message_refused_before_the_edge_had_the_change_counts_until_one_is_accepted
 
 #[test]
 fn a_refusal_at_a_shared_listener_is_only_probably_that_of_a_device() {
-    let events = [refusal(1, "", reasons::SOURCE_NOT_PERMITTED)];
+    let events = [refusal(1, "", RefusalReason::SourceNotPermitted)];
     let mut site = site();
     assert_eq!(diagnose(&site, &events).cause, Cause::None);
     assert!(
@@ -177,7 +173,7 @@ fn an_unknown_address_is_a_failure_only_with_the_mac_address_of_the_device() {
         device.mac = own.into();
         device.conversations = vec![conversation("lab", 1, NOW_MS - pause_s * 1_000), daily];
         let events = macs.iter().zip(1..).map(|(mac, id)| {
-            let mut event = refusal(id, "", reasons::SOURCE_NOT_PERMITTED);
+            let mut event = refusal(id, "", RefusalReason::SourceNotPermitted);
             event.refused.as_mut().unwrap().source_mac = (*mac).into();
             event
         });
@@ -190,7 +186,7 @@ fn an_unknown_address_is_a_failure_only_with_the_mac_address_of_the_device() {
 
 #[test]
 fn a_scan_does_not_excuse_a_silent_device_and_is_only_named_after_a_day() {
-    let (mut site, mut scan) = (site(), [refusal(1, "", reasons::SOURCE_NOT_PERMITTED)]);
+    let (mut site, mut scan) = (site(), [refusal(1, "", RefusalReason::SourceNotPermitted)]);
     site.observed.devices[0].conversations[0] = conversation("lab", 1, NOW_MS - 2 * DAY_MS);
     site.observed.devices[0].silent_since_ms = 1;
     assert!(diagnose(&site, &scan).status.is_bad());
@@ -422,7 +418,7 @@ fn ftp_is_protected_only_with_its_data_ports_and_a_tls_route_only_with_tls() {
 
 #[test]
 fn a_refusal_ends_with_the_route_to_its_service() {
-    let (mut site, mut event) = (site(), refusal(1, "ct-2", reasons::UPSTREAM_REFUSED));
+    let (mut site, mut event) = (site(), refusal(1, "ct-2", RefusalReason::UpstreamRefused));
     (event.time_ms, event.refused.as_mut().unwrap().service) = (NOW_MS - 9_000, "down".into());
     site.observed.devices[0].last_refusal = Some(event);
     assert_eq!(site.row("ct-2").state, State::Refused);

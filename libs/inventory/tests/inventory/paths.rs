@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use collector_api::{event, refusal as reasons, v1};
+use collector_api::event::EventKind;
+use collector_api::refusal::RefusalReason;
+use collector_api::v1;
 use inventory::testing::{NOW_MS, Site, refusal};
 use inventory::{Field, Gateway, State};
 use kms_client::model::{GatewayFault, GatewayRole};
@@ -85,21 +87,31 @@ fn a_fault_of_the_edge_counts_as_far_as_it_can_concern_the_device() {
 
 #[test]
 fn a_later_refusal_of_another_device_counts_if_the_path_has_caused_it() {
-    let mut events = [refusal(1, "ct-1", reasons::UPSTREAM_REFUSED)];
+    let mut events = [refusal(1, "ct-1", RefusalReason::UpstreamRefused)];
     check(&site(), &events, State::Unconfirmed, "ct-1 was refused");
     events[0].time_ms -= 9_000;
     check(&site(), &events, State::Active, "Nothing to do");
     for (reason, edge, service, state) in [
-        (reasons::UPSTREAM_TLS, "edge-2", "lab", State::Unconfirmed),
-        (reasons::UPSTREAM_TLS, "edge-1", "pacs", State::Active),
         (
-            reasons::CORE_UNREACHABLE,
+            RefusalReason::UpstreamTls,
+            "edge-2",
+            "lab",
+            State::Unconfirmed,
+        ),
+        (RefusalReason::UpstreamTls, "edge-1", "pacs", State::Active),
+        (
+            RefusalReason::CoreUnreachable,
             "edge-1",
             "lab",
             State::Unconfirmed,
         ),
-        (reasons::CORE_UNREACHABLE, "edge-2", "lab", State::Active),
-        (reasons::DENIED, "edge-1", "lab", State::Active),
+        (
+            RefusalReason::CoreUnreachable,
+            "edge-2",
+            "lab",
+            State::Active,
+        ),
+        (RefusalReason::Denied, "edge-1", "lab", State::Active),
     ] {
         let mut event = refusal(1, "ct-1", reason);
         event.gateway = edge.into();
@@ -112,7 +124,7 @@ fn a_later_refusal_of_another_device_counts_if_the_path_has_caused_it() {
 fn a_later_rejection_of_another_device_is_named() {
     for (age_ms, text) in [(0, "ct-1 0 s ago (HL7 AR)"), (9_000, "Nothing to do")] {
         let event = v1::Event {
-            kind: event::REJECTED.into(),
+            kind: EventKind::Rejected.to_string(),
             time_ms: NOW_MS - age_ms,
             device_id: "ct-1".into(),
             subject: "lab".into(),
@@ -195,18 +207,18 @@ fn a_host_with_another_mac_address_is_named_and_hides_no_refusal() {
         ("00:a0:37:00:00:01", false, State::Refused, "10.3.0.88"),
         ("", false, State::Refused, "10.3.0.88"),
     ] {
-        let mut event = refusal(2, "ct-2", reasons::SOURCE_NOT_PERMITTED);
+        let mut event = refusal(2, "ct-2", RefusalReason::SourceNotPermitted);
         event.refused.as_mut().unwrap().source_mac = mac.into();
         site.observed.devices[0].last_refusal = Some(event.clone());
         let mut events = vec![event];
-        events.extend(is_denied.then(|| refusal(1, "ct-2", reasons::DENIED)));
+        events.extend(is_denied.then(|| refusal(1, "ct-2", RefusalReason::Denied)));
         check(&site, &events, state, text);
     }
 }
 
 #[test]
 fn a_refusal_of_a_server_ends_with_a_change_of_its_service() {
-    let event = refusal(1, "ct-2", reasons::UPSTREAM_REFUSED);
+    let event = refusal(1, "ct-2", RefusalReason::UpstreamRefused);
     for (changed_ms, state, text) in [
         (NOW_MS - 60_000, State::Refused, "refuses connections"),
         (NOW_MS, State::Idle, "was changed at"),

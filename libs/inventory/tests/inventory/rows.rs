@@ -1,7 +1,8 @@
 //! The join, searches, attention, and the effect of a containment.
 
-use collector_api::{fact, refusal as reasons};
+use collector_api::fact;
 use common::time::DAY_MS;
+use collector_api::refusal::RefusalReason;
 use inventory::testing::{NOW_MS, Site, conversation, refusal, stored};
 use inventory::{
     AttentionKind, Class, Field, Impact, Observed, Protection, Query, Snapshot, Sort, Source, State,
@@ -88,8 +89,8 @@ fn each_state_has_its_cause_and_a_quiet_site_needs_no_attention() {
     site.see("new", "N").first_seen_ms = NOW_MS - DAY_MS;
     site.see("silent", "N").silent_since_ms = NOW_MS - DAY_MS;
     site.see("absent", "N").silent_since_ms = NOW_MS - DAY_MS;
-    site.see("refused", "N").last_refusal = Some(refusal(1, "refused", reasons::DENIED));
-    site.see("released", "N").last_refusal = Some(refusal(2, "", reasons::DEVICE_CONTAINED));
+    site.see("refused", "N").last_refusal = Some(refusal(1, "refused", RefusalReason::Denied));
+    site.see("released", "N").last_refusal = Some(refusal(2, "", RefusalReason::DeviceContained));
     let absences = vec![Absence {
         period_ms: NOW_MS - 1..NOW_MS + 1,
         reason: String::new(),

@@ -1,6 +1,6 @@
 //! Reads what a report is made of.
 
-use collector_api::finding::state;
+use collector_api::finding::FindingState;
 use collector_api::{CollectorClient, v1};
 use common::document::DocumentKind;
 use common::error::Error;
@@ -44,7 +44,10 @@ impl<'a> Sources<'a> {
         month: Option<Month>,
     ) -> Result<Self, Error> {
         let findings = collector.list_findings(v1::ListFindingsRequest {
-            states: vec![state::OPEN.to_owned(), state::ACCEPTED.to_owned()],
+            states: vec![
+                FindingState::Open.to_string(),
+                FindingState::Accepted.to_string(),
+            ],
             with_occurrences: true,
             refresh: true,
             ..v1::ListFindingsRequest::default()

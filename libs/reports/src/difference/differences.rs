@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use collector_api::{event, v1};
+use collector_api::v1;
 use common::text::{counted_ungrouped, first_of};
+use collector_api::event::EventKind;
 use inventory::import::{Outcome, Plan, PlannedRow};
 use inventory::phrases;
 use inventory::{Field, Row, Snapshot, State};
@@ -12,11 +13,11 @@ use super::{Difference, History, Kind, Report};
 use crate::limits::{FIRST_REPORT_MS, REPORT_RECENT_MS};
 
 /// The events that say that others are missing.
-pub(super) const LOSSES: [&str; 4] = [
-    event::STORE_LOST,
-    event::SEQUENCE_GAP,
-    event::EVENTS_LOST,
-    event::DETAIL_DELETED,
+pub(super) const LOSSES: [EventKind; 4] = [
+    EventKind::StoreLost,
+    EventKind::SequenceGap,
+    EventKind::EventsLost,
+    EventKind::DetailDeleted,
 ];
 
 /// Fills the differences and caveats of a report that has its period.
@@ -168,9 +169,11 @@ fn changes(events: &[&v1::Event], row: &Row) -> Vec<(Kind, String)> {
         .iter()
         .filter(|it| it.time_ms >= row.history_start_ms)
     {
-        let (kind, prefix) = match &*event.kind {
-            event::VERSION_CHANGED => (Kind::ChangedVersion, String::new()),
-            event::PEER_CHANGED => (Kind::ChangedPeer, format!("server of {}: ", event.subject)),
+        let (kind, prefix) = match event.kind() {
+            Some(EventKind::VersionChanged) => (Kind::ChangedVersion, String::new()),
+            Some(EventKind::PeerChanged) => {
+                (Kind::ChangedPeer, format!("server of {}: ", event.subject))
+            }
             _ => continue,
         };
         let key = (kind, prefix, &event.subject);
@@ -230,7 +233,7 @@ fn caveats(
             date(history.created_ms)
         ));
     }
-    let is_loss = |event: &v1::Event| LOSSES.contains(&&*event.kind);
+    let is_loss = |event: &v1::Event| LOSSES.iter().any(|kind| event.is(*kind));
     if history.is_truncated || history.events.iter().any(is_loss) {
         caveats.push("some events of the period are missing, and so may be changes".to_owned());
     }

@@ -7,7 +7,8 @@ mod differences;
 mod print;
 mod signed;
 
-use collector_api::{CollectorClient, event, v1};
+use collector_api::event::EventKind;
+use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use serde::{Deserialize, Serialize};
 
@@ -160,10 +161,10 @@ impl History {
         since_ms: u64,
         created_ms: u64,
     ) -> Result<Self, Error> {
-        let changes = [event::VERSION_CHANGED, event::PEER_CHANGED];
+        let changes = [EventKind::VersionChanged, EventKind::PeerChanged];
         let kinds = changes.into_iter().chain(differences::LOSSES);
         let mut request = v1::ListEventsRequest {
-            kinds: kinds.map(str::to_owned).collect(),
+            kinds: kinds.map(|it| it.to_string()).collect(),
             since_ms,
             limit: REPORT_PAGE_EVENTS,
             ..v1::ListEventsRequest::default()

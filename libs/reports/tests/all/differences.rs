@@ -1,6 +1,7 @@
 //! The content of a difference report, and its signature.
 
-use collector_api::{event, v1};
+use collector_api::event::EventKind;
+use collector_api::v1;
 use common::reason::Reason;
 use common::time::DAY_MS;
 use inventory::Field;
@@ -22,9 +23,9 @@ fn signed(identity: &Identity) -> SignedReport {
     SignedReport::sign(report, identity).unwrap()
 }
 
-fn change(kind: &str, device: &str, before: &str, after: &str) -> v1::Event {
+fn change(kind: EventKind, device: &str, before: &str, after: &str) -> v1::Event {
     v1::Event {
-        kind: kind.into(),
+        kind: kind.to_string(),
         device_id: device.into(),
         time_ms: NOW_MS - DAY_MS,
         subject: "lab".into(),
@@ -72,10 +73,10 @@ fn a_report_has_what_differs_since_the_previous_one_and_nothing_else() {
     site.host("10.7.0.9");
     site.host("10.7.0.8").last_seen_ms = NOW_MS - 40 * DAY_MS;
     let events = vec![
-        change(event::VERSION_CHANGED, "updated", "4.2", "4.3"),
-        change(event::VERSION_CHANGED, "updated", "4.1", "4.2"),
-        change(event::PEER_CHANGED, "moved", "a:1", "b:1"),
-        change(event::EVENTS_LOST, "", "", ""),
+        change(EventKind::VersionChanged, "updated", "4.2", "4.3"),
+        change(EventKind::VersionChanged, "updated", "4.1", "4.2"),
+        change(EventKind::PeerChanged, "moved", "a:1", "b:1"),
+        change(EventKind::EventsLost, "", "", ""),
     ];
     let history = History {
         events,
@@ -166,7 +167,7 @@ fn a_change_that_arrives_after_the_report_of_its_period_is_in_the_next_one() {
         history.events.push(v1::Event {
             id,
             time_ms: NOW_MS - 35 * DAY_MS,
-            ..change(event::VERSION_CHANGED, device, "1", "2")
+            ..change(EventKind::VersionChanged, device, "1", "2")
         });
     }
     let report = Report::new(&site.snapshot(), &history, Some(&previous), None);

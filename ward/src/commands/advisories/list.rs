@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use clap::Args;
-use collector_api::finding::{ADVISORY, QUESTION, UNRATED, state};
+use collector_api::finding::{ADVISORY, FindingState, QUESTION, UNRATED};
 use collector_api::{CollectorClient, v1};
 use common::text::grouped;
 use common::time::date;
@@ -73,11 +73,11 @@ pub(super) async fn show(
 
 /// Those that affect devices first, then those with questions, then the newest.
 async fn load(collector: &CollectorClient, id: &str) -> Result<Vec<AdvisoryView>, Failure> {
-    let mut states = vec![state::OPEN, state::ACCEPTED];
-    states.extend((!id.is_empty()).then_some(state::NOT_AFFECTED));
+    let mut states = vec![FindingState::Open, FindingState::Accepted];
+    states.extend((!id.is_empty()).then_some(FindingState::NotAffected));
     let request = v1::ListFindingsRequest {
         rules: vec![ADVISORY.to_owned(), QUESTION.to_owned()],
-        states: states.into_iter().map(str::to_owned).collect(),
+        states: states.into_iter().map(|it| it.to_string()).collect(),
         with_occurrences: !id.is_empty(),
         refresh: true,
         ..v1::ListFindingsRequest::default()
@@ -187,7 +187,7 @@ fn describe(view: &AdvisoryView) -> String {
     let mut table = Table::new(&["DEVICE", "VERSION", "FINDING", "STATE", "WHY"]);
     for finding in &view.findings {
         for on in &finding.occurrences {
-            let is_question = finding.rule == QUESTION && on.state == state::OPEN;
+            let is_question = finding.rule == QUESTION && on.is(FindingState::Open);
             let state = if is_question { "ask" } else { &on.state };
             let cells = [&*on.device_id, &on.version, &finding.id(), state, &on.why];
             table.row(cells.map(str::to_owned));

@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use collector_api::{CollectorClient, event, v1};
+use collector_api::event::EventKind;
+use collector_api::{CollectorClient, v1};
 use serde::Serialize;
+use strum::IntoEnumIterator;
 
 use crate::arguments::GlobalOptions;
 use crate::duration::span;
@@ -25,7 +27,7 @@ pub(crate) struct EventsArguments {
     gateway: Option<String>,
     /// Only these kinds; may be repeated.
     #[arg(long, value_name = "KIND", value_delimiter = ',',
-          value_parser = PossibleValuesParser::new(event::ALL))]
+          value_parser = PossibleValuesParser::new(EventKind::iter().map(EventKind::as_str)))]
     kind: Vec<String>,
     /// Only those of this last time: 30m, 12h, 7d, 1y.
     #[arg(long, value_name = "DURATION", value_parser = span, conflicts_with_all = ["from", "to"])]

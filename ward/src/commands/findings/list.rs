@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use collector_api::finding::state;
+use collector_api::finding::FindingState;
 use collector_api::v1::{Finding, FindingTotals, ListFindingsRequest};
 use common::text::{counted, grouped};
 use findings::Findings;
 use findings::limits::REMINDER_DAYS;
 use kms_client::Client;
 use serde::Serialize;
+use strum::IntoEnumIterator;
 
 use super::values::{FindingView, day, shortened};
 use crate::commands::devices::known::known;
@@ -51,6 +52,17 @@ enum State {
     Resolved,
 }
 
+impl From<State> for FindingState {
+    fn from(state: State) -> Self {
+        match state {
+            State::Open => Self::Open,
+            State::Accepted => Self::Accepted,
+            State::NotAffected => Self::NotAffected,
+            State::Resolved => Self::Resolved,
+        }
+    }
+}
+
 /// Prints the findings, and returns the collector's warnings.
 pub(super) async fn run(
     client: &Client,
@@ -82,7 +94,7 @@ pub(super) async fn run(
     let list = FindingList {
         findings: answer.findings.into_iter().map(FindingView::from).collect(),
         totals: answer.totals.unwrap_or_default(),
-        is_only_open: states == [state::OPEN],
+        is_only_open: states == [FindingState::Open],
     };
     print(format, &list)?;
     if format == Format::Json {
@@ -92,12 +104,12 @@ pub(super) async fn run(
 }
 
 impl ListArguments {
-    fn states(&self) -> Vec<&'static str> {
+    fn states(&self) -> Vec<FindingState> {
         match (&*self.state, self.ending, self.all) {
-            ([], Some(_), _) => vec![state::ACCEPTED],
-            ([], None, true) => state::ALL.to_vec(),
-            ([], None, false) => vec![state::OPEN],
-            (states, ..) => states.iter().map(|it| state::ALL[*it as usize]).collect(),
+            ([], Some(_), _) => vec![FindingState::Accepted],
+            ([], None, true) => FindingState::iter().collect(),
+            ([], None, false) => vec![FindingState::Open],
+            (states, ..) => states.iter().map(|it| FindingState::from(*it)).collect(),
         }
     }
 }

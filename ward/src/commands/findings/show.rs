@@ -1,6 +1,6 @@
 //! `ward finding show`.
 
-use collector_api::finding::{QUESTION, UNRATED, state};
+use collector_api::finding::{FindingState, QUESTION, UNRATED};
 use collector_api::v1::{FindingAdvisory, Occurrence};
 use findings::Findings;
 use sys::terminal::visible_value;
@@ -76,7 +76,7 @@ impl Output for FindingView {
         let mut text: String = lines.iter().map(line).collect();
         text.extend(finding.advisory.iter().map(vulnerabilities));
         text += &devices(&finding.occurrences);
-        if finding.state == state::OPEN {
+        if finding.state() == Some(FindingState::Open) {
             text += &match &*finding.rule {
                 QUESTION => format!(
                     "To answer: ward finding answer {id} affected|not-affected --reason …\n"

@@ -1,9 +1,11 @@
 //! Every kind of record in each format: with usual texts, with none, and with hostile ones.
 
 use collector::{Format, Record};
-use collector_api::finding::{ADVISORY, QUESTION, change, state};
-use collector_api::{event, v1};
+use collector_api::event::EventKind;
+use collector_api::finding::{ADVISORY, ChangeKind, FindingState, QUESTION};
+use collector_api::v1;
 use serde_json::{Value, json};
+use strum::IntoEnumIterator;
 
 use super::check::{RULES, check};
 
@@ -43,7 +45,7 @@ fn every_sigma_rule_is_valid_and_matches() {
 
 #[test]
 fn every_kind_of_record_is_an_atna_message_whose_texts_stay_texts() {
-    let mut lines = vec![Format::Atna.render(&event(event::FACT_CHANGED, HOSTILE))];
+    let mut lines = vec![Format::Atna.render(&event(EventKind::FactChanged.as_str(), HOSTILE))];
     lines.extend(all_lines(Format::Atna));
     let Some(messages) = check("atna", &lines) else {
         return;
@@ -78,7 +80,7 @@ fn cef_escapes_its_header_and_its_values() {
 
 #[test]
 fn a_finding_has_the_worst_vulnerabilities_of_its_device() {
-    let line = Format::Ocsf.render(&finding(ADVISORY, change::OPENED, "ct-2"));
+    let line = Format::Ocsf.render(&finding(ADVISORY, ChangeKind::Opened, "ct-2"));
     let record: Value = serde_json::from_str(&line).unwrap();
     assert_eq!(record["finding_info"]["uid"], "F-31/ct-2");
     assert_eq!(record["vulnerabilities"][0]["cve"]["uid"], "CVE-2020-1000");
@@ -90,7 +92,7 @@ fn a_finding_has_the_worst_vulnerabilities_of_its_device() {
 
 #[test]
 fn a_finding_has_the_addresses_and_the_location_of_its_device() {
-    let record = finding("clear-password", change::OPENED, "ICU");
+    let record = finding("clear-password", ChangeKind::Opened, "ICU");
     for (format, part) in [
         (Format::Ocsf, r#""ip":"192.0.2.8""#),
         (Format::Ocsf, r#""mac":"02:00:00:00:00:08""#),
@@ -118,7 +120,7 @@ fn atna_has_the_codes_of_dicom() {
             4,
         ),
         (
-            event(event::GATEWAY_STARTED, "a"),
+            event(EventKind::GatewayStarted.as_str(), "a"),
             "110100 gateway_started 110120",
             0,
         ),
@@ -155,18 +157,11 @@ fn all_lines(format: Format) -> Vec<String> {
 
 /// One of each kind, with `text` in all its texts.
 fn records(text: &str) -> Vec<Record> {
-    let kinds = event::ALL.iter().copied().chain(["of_a_later_version"]);
+    let kinds = EventKind::iter()
+        .map(EventKind::as_str)
+        .chain(["of_a_later_version"]);
     let mut records: Vec<_> = kinds.map(|kind| event(kind, text)).collect();
-    for kind in [
-        change::OPENED,
-        change::REOPENED,
-        change::ACCEPTED,
-        change::ENDING,
-        change::EXPIRED,
-        change::NOT_AFFECTED,
-        change::UPDATED,
-        change::RESOLVED,
-    ] {
+    for kind in ChangeKind::iter() {
         records.extend([ADVISORY, QUESTION, "clear-password"].map(|it| finding(it, kind, text)));
     }
     records.push(Record::change(v1::FindingChange::default()));
@@ -205,7 +200,7 @@ fn event(kind: &str, text: &str) -> Record {
         device_id: text.into(),
         gateway: text.into(),
         message: text.into(),
-        refused: (kind == event::REFUSED).then_some(refused),
+        refused: (kind == EventKind::Refused.as_str()).then_some(refused),
         subject: text.into(),
         before: text.into(),
         after: text.into(),
@@ -213,7 +208,7 @@ fn event(kind: &str, text: &str) -> Record {
     })
 }
 
-fn finding(rule: &str, kind: &str, text: &str) -> Record {
+fn finding(rule: &str, kind: ChangeKind, text: &str) -> Record {
     let vulnerability = |number: u32| v1::FindingVulnerability {
         id: format!("{}-2020-{number}", if number == 1001 { "X" } else { "CVE" }),
         title: text.into(),
@@ -238,18 +233,18 @@ fn finding(rule: &str, kind: &str, text: &str) -> Record {
         vendor: text.into(),
         model: text.into(),
         version: text.into(),
-        state: state::ALL
-            .into_iter()
-            .find(|it| *it == kind)
-            .unwrap_or(state::OPEN)
-            .into(),
+        state: kind
+            .as_str()
+            .parse()
+            .unwrap_or(FindingState::Open)
+            .to_string(),
         why: text.into(),
         entry: text.into(),
         vulnerability_ids: vulnerabilities[..39]
             .iter()
             .map(|it| it.id.clone())
             .collect(),
-        decision: (kind == change::ACCEPTED).then_some(decision),
+        decision: (kind == ChangeKind::Accepted).then_some(decision),
         ..Default::default()
     };
     let advisory = v1::FindingAdvisory {
@@ -275,7 +270,7 @@ fn finding(rule: &str, kind: &str, text: &str) -> Record {
     Record::change(v1::FindingChange {
         id: 3,
         time_ms: TIME_MS,
-        kind: kind.into(),
+        kind: kind.to_string(),
         message: text.into(),
         finding: Some(finding),
         occurrence: Some(occurrence),

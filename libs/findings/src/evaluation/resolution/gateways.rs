@@ -1,6 +1,8 @@
 //! What ends the findings that come from the reports of gateways.
 
 use collector_api::fact;
+use collector_api::password::Mechanism;
+use collector_api::tls::{CertificateUsage, TlsVersion};
 use collector_api::v1::Conversation;
 use common::status::Status;
 use common::time::{DAY_MS, date};
@@ -27,8 +29,7 @@ pub(super) fn rejected(case: &Case<'_>, row: &Row) -> Status {
 
 pub(super) fn weak_tls(case: &Case<'_>, row: &Row) -> Status {
     by_conversation(case, row, "used TLS 1.2 or 1.3", |_, latest| {
-        let sides = [&*latest.device_tls, &*latest.server_tls];
-        sides.iter().any(|tls| ["TLS 1.2", "TLS 1.3"].contains(tls))
+        latest.tls_versions().any(|it| it >= TlsVersion::Tls12)
     })
 }
 
@@ -48,7 +49,11 @@ pub(super) fn clear_password(case: &Case<'_>, row: &Row) -> Status {
         "ended three days of traffic without it",
         |peer, latest| {
             // On a route of another protocol, the gateway would not notice it.
-            let protocol = if mechanism == "ftp" { "tcp" } else { mechanism };
+            let protocol = if mechanism == Mechanism::Ftp.as_str() {
+                "tcp"
+            } else {
+                mechanism
+            };
             let watched_ms = peer.last_seen_ms.saturating_sub(peer.first_seen_ms);
             protocol.starts_with(&peer.protocol)
                 && watched_ms >= FACT_IN_USE_MS + PASSWORD_UNUSED_MS
@@ -101,8 +106,8 @@ fn works_without(row: &Row, peer: &Peer) -> Option<String> {
 pub(super) fn certificate(case: &Case<'_>, row: &Row) -> Status {
     let (usage, name) = case.subject.split_once('/').unwrap_or((case.subject, ""));
     let mut current = row.observed.iter().flat_map(|seen| &seen.certificates);
-    let successor =
-        current.find(|new| new.usage == usage && (usage != "server" || new.subject == name));
+    let is_server = usage.parse() == Ok(CertificateUsage::Server);
+    let successor = current.find(|new| new.usage == usage && (!is_server || new.subject == name));
     let renewed = successor.map(|new| {
         format!(
             "The {usage} now uses a certificate that ends on {}.",

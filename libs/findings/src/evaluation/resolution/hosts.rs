@@ -1,7 +1,7 @@
 //! What ends the findings that come from scans, logs and kernel sets: a later scan of the same
 //! thing, or 30 days in which the same tool has seen the host without it.
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 use common::status::Status;
 use common::time::date;
 use inventory::Row;
@@ -86,7 +86,7 @@ pub(super) fn scan_vulnerability(case: &Case<'_>) -> Status {
 }
 
 pub(super) fn clear_text_service(case: &Case<'_>) -> Status {
-    let since_ms = last_alert_ms(case, alert::CLEAR_TEXT);
+    let since_ms = last_alert_ms(case, AlertKind::ClearText);
     let periods = case
         .hosts()
         .into_iter()
@@ -97,7 +97,7 @@ pub(super) fn clear_text_service(case: &Case<'_>) -> Status {
     )
 }
 
-pub(super) fn logged_alert(case: &Case<'_>, kind: &str, source: Source) -> Status {
+pub(super) fn logged_alert(case: &Case<'_>, kind: AlertKind, source: Source) -> Status {
     let periods = case
         .hosts()
         .into_iter()
@@ -270,10 +270,10 @@ fn connection_period(stored: &StoredHost, source: Source) -> Option<(u64, u64)> 
 }
 
 /// The latest time at which the alert may have occurred.
-fn last_alert_ms(case: &Case<'_>, kind: &str) -> u64 {
+fn last_alert_ms(case: &Case<'_>, kind: AlertKind) -> u64 {
     let times = case.hosts().into_iter().map(|stored| {
         let mut alerts = stored.host.alerts.iter();
-        let same = alerts.find(|alert| alert.kind == kind && alert.id == case.subject);
+        let same = alerts.find(|alert| alert.is(kind) && alert.id == case.subject);
         same.map_or(stored.host.displaced_alert_ms, |alert| alert.last_seen_ms)
     });
     times.fold(case.former.since_ms, u64::max)

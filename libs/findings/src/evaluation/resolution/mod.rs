@@ -8,7 +8,7 @@ mod case;
 mod gateways;
 mod hosts;
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 use common::status::Status;
 use inventory::Row;
 
@@ -36,11 +36,11 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::RiskyPort => hosts::risky_port(case),
         Rule::ScanVulnerability => hosts::scan_vulnerability(case),
         Rule::Silent => gateways::silent(case, row),
-        Rule::SuricataAlert => hosts::logged_alert(case, alert::SIGNATURE, Source::Suricata),
+        Rule::SuricataAlert => hosts::logged_alert(case, AlertKind::Signature, Source::Suricata),
         Rule::UnusedPort => hosts::unused_port(case),
         Rule::UnusedRoute => gateways::unused_route(case, row),
         Rule::WeakTls => gateways::weak_tls(case, row),
-        Rule::ZeekNotice => hosts::logged_alert(case, alert::NOTICE, Source::Zeek),
+        Rule::ZeekNotice => hosts::logged_alert(case, AlertKind::Notice, Source::Zeek),
         // The caller resolves these by their advisory, their host or the nodes' answer.
         Rule::Advisory | Rule::Question | Rule::NotEnrolled | Rule::RefusedIdentity => {
             Status::unknown(UNKNOWN_RULE)

@@ -2,6 +2,7 @@
 //! tunnels are renewed by Ward.
 
 use common::time::{DAY_MS, date};
+use collector_api::tls::CertificateUsage;
 use inventory::limits::CERTIFICATE_WARNING_MS;
 
 use super::evidence::{detection, observed};
@@ -27,9 +28,10 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         );
         Some(Detection {
             // Each device has its own; many share that of a listener or a server.
-            subject: match usage.as_str() {
-                "device" => usage.clone(),
-                _ => format!("{usage}/{name}"),
+            subject: if certificate.usage() == Some(CertificateUsage::Device) {
+                usage.clone()
+            } else {
+                format!("{usage}/{name}")
             },
             ..detection(row, severity, (title, REMEDY), why)
         })

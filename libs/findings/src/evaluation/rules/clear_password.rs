@@ -1,6 +1,6 @@
 //! A password that crosses a connection without TLS (ADR 0060).
 
-use collector_api::password;
+use collector_api::tls::TlsVersion;
 
 use super::evidence::{conversations, detection, direction};
 use crate::evaluation::detection::{Detection, Input};
@@ -10,12 +10,12 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut detections = Vec::new();
     for (row, peer, conversation) in conversations(input) {
         // A side that is not reported yet is not taken to be in clear.
-        let sides = [&conversation.device_tls, &conversation.server_tls];
-        if !conversation.plaintext_fallback && sides.iter().all(|tls| *tls != "none") {
+        let mut sides = conversation.tls_versions();
+        if !conversation.plaintext_fallback && sides.all(|it| it != TlsVersion::Plaintext) {
             continue;
         }
         detections.extend(conversation.passwords.iter().filter_map(|used| {
-            let why = format!("{} {}", password::label(&used.mechanism)?, direction(peer));
+            let why = format!("{} {}", used.mechanism()?.label(), direction(peer));
             Some(Detection {
                 subject: format!("{}/{}", peer.name, used.mechanism),
                 since_ms: used.first_seen_ms,
@@ -33,14 +33,15 @@ const REMEDY: &str = "Switch on TLS between the device and its edge gateway, and
 
 #[cfg(test)]
 mod tests {
+    use collector_api::password::Mechanism;
+
     use super::super::testing::*;
-    use super::*;
 
     fn with(device_tls: &str, server_tls: &str, change: fn(&mut v1::Conversation)) -> [Row; 1] {
         [talking(|talk| {
             (talk.device_tls, talk.server_tls) = (device_tls.to_owned(), server_tls.to_owned());
             talk.passwords.push(v1::ObservedPassword {
-                mechanism: password::HTTP_BASIC.to_owned(),
+                mechanism: Mechanism::HttpBasic.to_string(),
                 ..v1::ObservedPassword::default()
             });
             change(talk);

@@ -1,12 +1,12 @@
 //! Zeek has logged a connection of a device without encryption, past Ward.
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 
 use super::evidence::{of_alerts, traffic};
 use crate::evaluation::detection::{Detection, Input};
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
-    of_alerts(input, (alert::CLEAR_TEXT, REMEDY), |alert| {
+    of_alerts(input, (AlertKind::ClearText, REMEDY), |alert| {
         let title = format!("{} without encryption", alert.id.to_uppercase());
         (title, traffic("Zeek", alert))
     })
@@ -22,7 +22,7 @@ mod tests {
 
     #[test]
     fn a_service_is_named_with_its_first_peer() {
-        let ftp = alerted(alert::CLEAR_TEXT, "ftp", |alert| {
+        let ftp = alerted(AlertKind::ClearText, "ftp", |alert| {
             (alert.peer, alert.is_source) = ("10.8.0.1".into(), true);
         });
         let found = "ct-1 ftp high: FTP without encryption: Zeek saw it in traffic to 10.8.0.1";

@@ -1,5 +1,6 @@
 //! What several rules read of a row, and how they word it.
 
+use collector_api::alert::AlertKind;
 use collector_api::v1;
 use inventory::{Peer, Row};
 
@@ -73,20 +74,18 @@ pub(super) fn hosts<'a>(
 /// The alerts of one kind on devices in service, each with its id as the subject.
 pub(super) fn of_alerts<'a>(
     input: &Input<'a>,
-    (kind, remedy): (&str, &str),
+    (kind, remedy): (AlertKind, &str),
     title_and_why: impl Fn(&v1::HostAlert) -> (String, String),
 ) -> Vec<Detection<'a>> {
     let alerts = hosts(input).flat_map(|(row, host)| host.alerts.iter().map(move |it| (row, it)));
-    let detections = alerts
-        .filter(|(_, it)| it.kind == kind)
-        .map(|(row, alert)| {
-            let (title, why) = title_and_why(alert);
-            Detection {
-                subject: alert.id.clone(),
-                since_ms: alert.first_seen_ms,
-                ..detection(row, Severity::named(&alert.severity), (&title, remedy), why)
-            }
-        });
+    let detections = alerts.filter(|(_, it)| it.is(kind)).map(|(row, alert)| {
+        let (title, why) = title_and_why(alert);
+        Detection {
+            subject: alert.id.clone(),
+            since_ms: alert.first_seen_ms,
+            ..detection(row, Severity::named(&alert.severity), (&title, remedy), why)
+        }
+    });
     detections.collect()
 }
 

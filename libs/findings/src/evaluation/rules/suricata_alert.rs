@@ -1,12 +1,12 @@
 //! A signature of Suricata has matched traffic of a device.
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 
 use super::evidence::{of_alerts, traffic};
 use crate::evaluation::detection::{Detection, Input};
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
-    of_alerts(input, (alert::SIGNATURE, REMEDY), |alert| {
+    of_alerts(input, (AlertKind::Signature, REMEDY), |alert| {
         let title = if alert.title.is_empty() {
             format!("signature {}", alert.id)
         } else {
@@ -26,7 +26,7 @@ mod tests {
 
     #[test]
     fn alerts_are_grouped_by_their_signature() {
-        let rdp = alerted(alert::SIGNATURE, "1:7", |alert| {
+        let rdp = alerted(AlertKind::Signature, "1:7", |alert| {
             (alert.title, alert.peer) = ("RDP exploit".into(), "192.0.2.7".into());
             alert.cves.push("CVE-2019-0708".into());
         });
@@ -36,7 +36,7 @@ mod tests {
         ];
         check(
             Rule::SuricataAlert,
-            [rdp, alerted(alert::SIGNATURE, "1:8", |_| {})],
+            [rdp, alerted(AlertKind::Signature, "1:8", |_| {})],
             &expected,
         );
     }

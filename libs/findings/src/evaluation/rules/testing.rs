@@ -1,5 +1,6 @@
 //! Rows for the tests of rules. Times are days since 1970, and today is day 100.
 
+use collector_api::alert::AlertKind;
 pub(super) use collector_api::v1;
 pub(super) use inventory::{Peer, Row, Snapshot, State};
 
@@ -82,9 +83,9 @@ pub(super) fn imported(report: impl FnOnce(&mut v1::Host)) -> Row {
 }
 
 /// The same with one alert of this kind, and one of another.
-pub(super) fn alerted(kind: &str, id: &str, change: impl FnOnce(&mut v1::HostAlert)) -> Row {
+pub(super) fn alerted(kind: AlertKind, id: &str, change: impl FnOnce(&mut v1::HostAlert)) -> Row {
     let mut alert = v1::HostAlert {
-        kind: kind.to_owned(),
+        kind: kind.to_string(),
         id: id.to_owned(),
         severity: "high".to_owned(),
         ..v1::HostAlert::default()

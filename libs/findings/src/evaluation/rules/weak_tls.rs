@@ -1,5 +1,7 @@
 //! A device and its server that agree on TLS before 1.2 (RFC 8996), or on none on a `tls` route.
 
+use collector_api::tls::TlsVersion;
+
 use super::evidence::{conversations, detection, direction};
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
@@ -7,12 +9,11 @@ use crate::severity::Severity;
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let all = conversations(input).into_iter();
     let weak = all.filter_map(|(row, peer, conversation)| {
-        let sides = [&conversation.device_tls, &conversation.server_tls];
-        let (severity, version) = sides.into_iter().find_map(|tls| match tls.as_str() {
-            "none" if peer.protocol == "tls" => Some((Severity::High, "no TLS")),
-            "SSL 3" => Some((Severity::High, "SSL 3")),
-            version @ ("TLS 1.0" | "TLS 1.1") => Some((Severity::Medium, version)),
-            _ => None,
+        let (severity, version) = conversation.tls_versions().find_map(|tls| match tls {
+            TlsVersion::Plaintext => (peer.protocol == "tls").then_some((Severity::High, "no TLS")),
+            TlsVersion::Ssl3 => Some((Severity::High, tls.as_str())),
+            TlsVersion::Tls10 | TlsVersion::Tls11 => Some((Severity::Medium, tls.as_str())),
+            TlsVersion::Tls12 | TlsVersion::Tls13 => None,
         })?;
         let why = format!("{version} {}", direction(peer));
         Some(Detection {

@@ -1,12 +1,12 @@
 //! A notice of Zeek names a device.
 
-use collector_api::alert;
+use collector_api::alert::AlertKind;
 
 use super::evidence::{of_alerts, traffic};
 use crate::evaluation::detection::{Detection, Input};
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
-    of_alerts(input, (alert::NOTICE, REMEDY), |alert| {
+    of_alerts(input, (AlertKind::Notice, REMEDY), |alert| {
         (alert.id.clone(), traffic("Zeek", alert))
     })
 }
@@ -21,7 +21,7 @@ mod tests {
 
     #[test]
     fn a_notice_is_named_by_its_type() {
-        let scan = alerted(alert::NOTICE, "Scan::Port_Scan", |_| {});
+        let scan = alerted(AlertKind::Notice, "Scan::Port_Scan", |_| {});
         check(
             Rule::ZeekNotice,
             [scan],

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use collector_api::finding::state;
+use collector_api::finding::FindingState;
 use collector_api::v1::Finding;
 use common::confirmed_time::TOLERANCE_MS;
 use common::time::DAY_MS;
@@ -65,7 +65,7 @@ impl Acceptance {
         let mut all: Vec<_> = in_force.collect();
         all.sort_by_key(|it| it.until_ms);
         let occurrences = findings.iter().flat_map(|it| &it.occurrences);
-        let accepted = occurrences.filter(|it| it.state == state::ACCEPTED);
+        let accepted = occurrences.filter(|it| it.is(FindingState::Accepted));
         let applied = accepted.filter_map(|it| Some(&*it.decision.as_ref()?.name));
         let applied: BTreeSet<_> = applied.collect();
         for (stored, names) in dated_within(sources, &sources.month.range_ms()) {
@@ -79,7 +79,11 @@ impl Acceptance {
     fn in_force(finding: &Finding, now_ms: u64) -> Vec<Self> {
         let mut groups = BTreeMap::new();
         for on in &finding.occurrences {
-            if let Some(it) = on.decision.as_ref().filter(|_| on.state == state::ACCEPTED) {
+            if let Some(it) = on
+                .decision
+                .as_ref()
+                .filter(|_| on.is(FindingState::Accepted))
+            {
                 let key = (it.until_ms, &it.owner, &it.reason);
                 groups.entry(key).or_insert((it, Vec::new())).1.push(on);
             }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use collector_api::finding::{QUESTION, state};
+use collector_api::finding::{FindingState, QUESTION};
 use collector_api::v1::{Finding, Occurrence};
 use findings::Rating;
 use findings::patch::PatchState;
@@ -53,7 +53,7 @@ impl Weakness {
     pub(super) fn list_open(findings: &[Finding], now_ms: u64) -> Vec<Self> {
         let open = |finding: &Finding| {
             let all = finding.occurrences.iter();
-            let open: Vec<_> = all.filter(|it| it.state == state::OPEN).collect();
+            let open: Vec<_> = all.filter(|it| it.is(FindingState::Open)).collect();
             (finding.rule != QUESTION && !open.is_empty())
                 .then(|| Self::new(finding, &open, now_ms))
         };
