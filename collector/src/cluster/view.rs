@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
 
+use common::ids::GatewayId;
 use common::networks::parse_network;
 use kms_client::model::{ContainLevel, Containment, DeviceState, GatewayRole, RouteList};
 
@@ -47,9 +48,9 @@ pub(crate) type Absences = HashMap<String, Vec<Range<u64>>>;
 
 impl ClusterView {
     /// Whether an edge may serve a device now.
-    pub(crate) fn is_assigned(&self, device_id: &str, edge: &str) -> bool {
+    pub(crate) fn is_assigned(&self, device_id: &str, edge: &GatewayId) -> bool {
         let device = self.devices.get(device_id);
-        device.is_some_and(|device| device.gateway.is_empty() || device.gateway == edge)
+        device.is_some_and(|device| device.gateway.is_empty() || device.gateway == edge.as_str())
     }
 
     /// Whether a device is enrolled and not revoked.
@@ -78,13 +79,13 @@ impl Routes {
 
     /// Whether a core may serve a service. One that the cluster does not have may be in the
     /// settings of any core.
-    pub(crate) fn has_service_at(&self, service: &str, core: &str) -> bool {
+    pub(crate) fn has_service_at(&self, service: &str, core: &GatewayId) -> bool {
         let cores = self.cores.get(service);
-        cores.is_none_or(|cores| cores.is_empty() || cores.iter().any(|it| it == core))
+        cores.is_none_or(|cores| cores.is_empty() || cores.iter().any(|it| it == core.as_str()))
     }
 
     /// Whether a device's flows may reach a core.
-    pub(crate) fn has_device_at(&self, device_id: &str, core: &str) -> bool {
+    pub(crate) fn has_device_at(&self, device_id: &str, core: &GatewayId) -> bool {
         let services = self.services.get(device_id);
         services.is_none_or(|services| services.iter().any(|it| self.has_service_at(it, core)))
     }

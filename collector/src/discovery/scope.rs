@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::net::IpAddr;
 
 use collector_api::fact::normal_mac;
+use common::ids::GatewayId;
 use kms_client::model::{Device, GatewayRole};
 
 use super::matching;
@@ -22,9 +23,9 @@ impl ForeignHosts {
         observations: &Observations,
         view: &ClusterView,
         declared: &[Device],
-        gateway: &str,
+        gateway: &GatewayId,
     ) -> Self {
-        let is_edge = view.routes.roles.get(gateway) == Some(&GatewayRole::Edge);
+        let is_edge = view.routes.roles.get(gateway.as_str()) == Some(&GatewayRole::Edge);
         let is_foreign =
             |id: &str| view.is_in_service(id) && !(is_edge && view.is_assigned(id, gateway));
         let declared = declared.iter().filter(|it| is_foreign(&it.id));

@@ -125,8 +125,9 @@ impl Ingest<'_> {
     ) -> bool {
         device.mark_active(index, time_ms);
         let gateway = self.scope.gateway;
-        let is_current =
-            relation == Relation::Edge || device.gateway.is_empty() || device.gateway == gateway;
+        let is_current = relation == Relation::Edge
+            || device.gateway.is_empty()
+            || device.gateway == gateway.as_str();
         if is_current {
             device.set_edge(index, gateway);
         }
@@ -210,7 +211,7 @@ impl Ingest<'_> {
         seen: &ConversationSeen,
     ) {
         let (device_id, service) = (&id.device_id, &id.service);
-        self.scope.gateway.clone_into(&mut stored.core);
+        self.scope.gateway.as_str().clone_into(&mut stored.core);
         self.set_tls(&mut stored.server_tls, id, &seen.tls, "server");
         let server = validate::text(&seen.address);
         if let Some(before) = replace(&mut stored.server, &server) {

@@ -50,7 +50,7 @@ impl Ingest<'_> {
                 not_after_ms: seen.not_after_ms.min(COUNT_MAX),
                 usage: seen.usage,
             }),
-            source: self.scope.gateway.to_owned(),
+            source: self.scope.gateway.to_string(),
             last_seen_ms: self.time.ms,
         };
         self.with_device((device_id, ""), self.time.ms, |ingest, device, _| {
@@ -85,7 +85,7 @@ impl Ingest<'_> {
         let stated = ObservedFact {
             name: fact.name,
             value: fact.value,
-            source: self.scope.gateway.to_owned(),
+            source: self.scope.gateway.to_string(),
             first_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.first_seen_ms.min(time_ms)),
             last_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.last_seen_ms.max(time_ms)),
         };

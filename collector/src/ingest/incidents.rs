@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use collector_api::event::EventKind;
 use collector_api::refusal::RefusalReason;
 use collector_api::v1::{ArchiveGap, Event, FlowsCut, Refused};
-use common::ids::is_service_name;
+use common::ids::{GatewayId, is_service_name};
 use findings::host::{Host, Sighting, Source, Transport};
 use kms_client::model::GatewayRole;
 
@@ -128,7 +128,7 @@ impl Ingest<'_> {
     }
 }
 
-fn describe(device_id: &str, gateway: &str, refused: &Refused) -> String {
+fn describe(device_id: &str, gateway: &GatewayId, refused: &Refused) -> String {
     let Refused {
         source,
         reason,

@@ -10,6 +10,7 @@ mod duplicates;
 mod facts;
 mod incidents;
 mod numbering;
+use common::ids::GatewayId;
 pub(crate) mod scope;
 #[cfg(test)]
 mod tests;
@@ -35,7 +36,7 @@ use crate::store::Store;
 
 /// A report, and who sent it when.
 pub(crate) struct Report {
-    pub(crate) gateway: String,
+    pub(crate) gateway: GatewayId,
     pub(crate) request: ReportRequest,
     /// By the collector's clock.
     pub(crate) received_ms: u64,
@@ -90,7 +91,7 @@ pub(crate) fn records(
     report: &Report,
     changes: &mut Changes,
 ) -> Result<Tally, Error> {
-    let reporter = observations.reporters.get(&report.gateway);
+    let reporter = observations.reporters.get(report.gateway.as_str());
     let clock = Clock::new(report.request.now_ms, report.received_ms);
     let mut ingest = Ingest {
         observations,
@@ -217,7 +218,7 @@ impl Ingest<'_> {
             time_ms: self.time.ms,
             kind: kind.to_string(),
             device_id: device_id.to_owned(),
-            gateway: self.scope.gateway.to_owned(),
+            gateway: self.scope.gateway.to_string(),
             sequence: self.sequence,
             message,
             ..Event::default()
@@ -242,7 +243,7 @@ impl Ingest<'_> {
         if reporter.last_report_ms != 0 && pause_ms > OUTAGE_MS {
             reporter.resumed_ms = now_ms;
         }
-        reporter.gateway.clone_from(&report.gateway);
+        reporter.gateway = report.gateway.to_string();
         self.scope.role.as_str().clone_into(&mut reporter.role);
         if reporter.first_report_ms == 0 {
             reporter.first_report_ms = now_ms;

@@ -1,5 +1,6 @@
 //! Which devices and services a gateway may report about.
 
+use common::ids::GatewayId;
 use kms_client::model::GatewayRole;
 
 use crate::cluster::view::ClusterView;
@@ -7,7 +8,7 @@ use crate::limits::{CONVERSATIONS_MAX, FORMER_EDGES_MAX, MOVE_COUNTERS_MS, MOVE_
 use crate::model::{Assignment, Changes, FormerEdge, Observations};
 
 pub(super) struct Scope<'a> {
-    pub(super) gateway: &'a str,
+    pub(super) gateway: &'a GatewayId,
     pub(super) role: GatewayRole,
     pub(super) view: &'a ClusterView,
     observations: &'a Observations,
@@ -27,7 +28,7 @@ impl<'a> Scope<'a> {
     pub(super) fn new(
         observations: &'a Observations,
         view: &'a ClusterView,
-        gateway: &'a str,
+        gateway: &'a GatewayId,
         role: GatewayRole,
     ) -> Self {
         Self {
@@ -60,12 +61,12 @@ impl<'a> Scope<'a> {
 
     /// A former edge could date anything back, so this ends once it has sent its whole backlog.
     fn was_assigned(&self, device_id: &str, time_ms: u64) -> bool {
-        let reporter = self.observations.reporters.get(self.gateway);
+        let reporter = self.observations.reporters.get(self.gateway.as_str());
         let caught_up_ms = reporter.map_or(0, |reporter| reporter.caught_up_ms);
         let assignment = self.observations.assignments.get(device_id);
         let mut former = assignment.into_iter().flat_map(|it| &it.former);
         former.any(|edge| {
-            (edge.gateway.is_empty() || edge.gateway == self.gateway)
+            (edge.gateway.is_empty() || edge.gateway == self.gateway.as_str())
                 && time_ms <= edge.moved_ms + MOVE_OVERLAP_MS
                 && caught_up_ms <= edge.moved_ms + MOVE_COUNTERS_MS
         })
@@ -80,7 +81,7 @@ impl<'a> Scope<'a> {
                 // The device may also have a route in the gateways' own settings.
                 "" => {
                     routes.has_device_at(device_id, self.gateway)
-                        || conversations.any(|it| it.core == self.gateway)
+                        || conversations.any(|it| it.core == self.gateway.as_str())
                 }
                 _ => {
                     let known = conversations.clone().find(|it| it.service == service);

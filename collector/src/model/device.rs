@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use collector_api::v1::{Answers, ConversationId, Event, ObservedCertificate, ObservedFact};
 use common::time::{DAY_MS, HOUR_MS, is_future};
+use common::ids::GatewayId;
 
 use super::active_hours::ActiveHours;
 use super::passwords::Passwords;
@@ -129,7 +130,8 @@ impl Device {
     }
 
     /// Records the edge that serves the conversation at `index`.
-    pub(crate) fn set_edge(&mut self, index: usize, gateway: &str) {
+    pub(crate) fn set_edge(&mut self, index: usize, gateway: &GatewayId) {
+        let gateway = gateway.as_str();
         for edge in [&mut self.gateway, &mut self.conversations[index].edge] {
             if edge != gateway {
                 gateway.clone_into(edge);

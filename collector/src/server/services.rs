@@ -7,6 +7,7 @@ use collector_api::v1::query_service_server::QueryService;
 use collector_api::v1::report_service_server::ReportService;
 use collector_api::{to_status, v1};
 use common::error::Error;
+use common::ids::GatewayId;
 use common::reason::Reason;
 use net::identity::Role;
 use tonic::{Request, Response, Status};
@@ -53,7 +54,8 @@ impl Api {
 impl ReportService for Api {
     async fn report(&self, request: Request<v1::ReportRequest>) -> Answer<v1::ReportResponse> {
         let peer = peer(&request)?;
-        let result = self.0.report(peer.id.id(), request.into_inner()).await;
+        let gateway = gateway_id(&peer)?;
+        let result = self.0.report(&gateway, request.into_inner()).await;
         result.map(Response::new).map_err(|error| to_status(&error))
     }
 }
@@ -115,8 +117,8 @@ impl DiscoveryService for Api {
     ) -> Answer<v1::ImportSightingsResponse> {
         let peer = peer(&request)?;
         let request = self.audit(&peer, request.into_inner()).await?;
-        let gateway = (peer.id.role() == Role::Gateway).then(|| peer.id.id().to_owned());
-        let result = Box::pin(self.0.import(gateway, request)).await;
+        let gateway = (peer.id.role() == Role::Gateway).then(|| gateway_id(&peer));
+        let result = Box::pin(self.0.import(gateway.transpose()?, request)).await;
         result.map(Response::new).map_err(|error| to_status(&error))
     }
 
@@ -134,6 +136,12 @@ impl DiscoveryService for Api {
 pub(super) fn peer<T>(request: &Request<T>) -> Result<Arc<Peer>, Status> {
     let peer = request.extensions().get::<Arc<Peer>>().cloned();
     peer.ok_or_else(|| Status::unauthenticated("no certificate"))
+}
+
+/// The id of every SPIFFE id is such a name.
+fn gateway_id(peer: &Peer) -> Result<GatewayId, Status> {
+    let parsed = peer.id.id().parse::<GatewayId>();
+    parsed.map_err(|error| Status::unauthenticated(error.to_string()))
 }
 
 fn summarise<T>(collector: &Collector, work: impl FnOnce(&Summaries<'_>) -> T) -> T {

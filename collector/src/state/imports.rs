@@ -9,6 +9,7 @@ use collector_api::v1::{
     ImportSightingsRequest, ImportSightingsResponse, ImportedFindings, ListFindingsRequest,
 };
 use common::error::Error;
+use common::ids::GatewayId;
 use common::reason::Reason;
 use findings::evaluation::{Rule, retests};
 
@@ -24,7 +25,7 @@ impl Collector {
     /// if that is one.
     pub(crate) async fn import(
         self: &Arc<Self>,
-        gateway: Option<String>,
+        gateway: Option<GatewayId>,
         request: ImportSightingsRequest,
     ) -> Result<ImportSightingsResponse, Error> {
         // They come every two minutes, and each reading of the cluster is audited.
@@ -38,7 +39,7 @@ impl Collector {
         if let Some(gateway) = &gateway {
             self.read_scope(gateway, is_frequent).await?;
         }
-        let stored = self.blocking(move |it| it.store_import(gateway.as_deref(), &request));
+        let stored = self.blocking(move |it| it.store_import(gateway.as_ref(), &request));
         let (mut response, entries, rules) = stored.await?;
         if rules.is_empty() || is_frequent {
             return Ok(response);
@@ -57,9 +58,13 @@ impl Collector {
 
     /// Reads what decides which hosts a gateway may describe. The frequent imports of kernel sets
     /// use what was last read.
-    async fn read_scope(self: &Arc<Self>, gateway: &str, is_frequent: bool) -> Result<(), Error> {
+    async fn read_scope(
+        self: &Arc<Self>,
+        gateway: &GatewayId,
+        is_frequent: bool,
+    ) -> Result<(), Error> {
         let view = self.directory.view();
-        if view.is_none_or(|it| !it.routes.roles.contains_key(gateway)) {
+        if view.is_none_or(|it| !it.routes.roles.contains_key(gateway.as_str())) {
             self.directory.view_since(sys::clock::monotonic()).await?;
         }
         if !is_frequent || self.evaluator.declarations().is_none() {
@@ -71,7 +76,7 @@ impl Collector {
     /// The file is read before reports have to wait. Also returns the rules that read it.
     fn store_import(
         &self,
-        gateway: Option<&str>,
+        gateway: Option<&GatewayId>,
         request: &ImportSightingsRequest,
     ) -> Result<(ImportSightingsResponse, Entries, Vec<Rule>), Error> {
         let now_ms = sys::clock::wall_ms();

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use collector_api::limits::REPORT_BYTES_MAX;
 use collector_api::v1::{ReportRequest, ReportResponse};
 use common::error::Error;
+use common::ids::GatewayId;
 use common::reason::Reason;
 use common::time::DAY_MS;
 use kms_client::model::GatewayRole;
@@ -20,7 +21,7 @@ impl Collector {
     /// cluster: if that cannot be read now, the gateway has to send the report again.
     pub(crate) async fn report(
         self: &Arc<Self>,
-        gateway: &str,
+        gateway: &GatewayId,
         request: ReportRequest,
     ) -> Result<ReportResponse, Error> {
         let (arrived, received_ms) = (sys::clock::monotonic(), sys::clock::wall_ms());
@@ -30,7 +31,7 @@ impl Collector {
             return Err(Error::new(Reason::InvalidArgument, message));
         }
         let report = Arc::new(Report {
-            gateway: gateway.to_owned(),
+            gateway: gateway.clone(),
             request,
             received_ms,
             declarations: self.evaluator.declarations(),
@@ -84,7 +85,7 @@ impl Collector {
     ) -> Result<Option<ReportResponse>, Error> {
         let mut writer = self.writer();
         let view = self.directory.view().unwrap_or_default();
-        let Some(&role) = view.routes.roles.get(&report.gateway) else {
+        let Some(&role) = view.routes.roles.get(report.gateway.as_str()) else {
             return Ok(None);
         };
         self.store_assignments(&mut writer, &view, report.received_ms)?;

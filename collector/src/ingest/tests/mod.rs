@@ -82,7 +82,7 @@ impl Site {
 
     fn report_bytes(&mut self, gateway: &str, sent: Vec<Vec<u8>>) -> Tally {
         let report = Report {
-            gateway: gateway.to_owned(),
+            gateway: gateway.parse().unwrap(),
             request: ReportRequest {
                 now_ms: self.now_ms.saturating_add_signed(self.offset_ms),
                 records: sent,
