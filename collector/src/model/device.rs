@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use collector_api::v1::{Answers, ConversationId, Event, ObservedCertificate, ObservedFact};
-use common::time::{DAY_MS, HOUR_MS, is_future};
 use common::ids::GatewayId;
+use common::time::{DAY_MS, HOUR_MS, is_future};
 
 use super::active_hours::ActiveHours;
 use super::passwords::Passwords;

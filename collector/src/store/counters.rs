@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use collector_api::v1::TrafficPoint;
 use common::error::Error;
 use common::time::{DAY_MS, HOUR_MS};
-use rusqlite::{OptionalExtension, Row, Transaction, named_params};
+use rusqlite::{OptionalExtension, Transaction, named_params};
 
 use super::Reader;
 use super::sql::{int, uint};
@@ -34,13 +34,15 @@ impl Reader {
             let mut select = transaction.prepare_cached(&select)?;
             let mut points = Vec::new();
             for step in period_ms.start() / step_ms..=period_ms.end() / step_ms {
-                let found = select.query_row([int(step), int(conversation)], read_traffic);
-                points.extend(found.optional()?.map(|traffic| TrafficPoint {
-                    start_ms: step * step_ms,
-                    flows: traffic.flows,
-                    bytes_sent: traffic.bytes_sent,
-                    bytes_received: traffic.bytes_received,
-                }));
+                let found = select.query_row([int(step), int(conversation)], |row| {
+                    Ok(TrafficPoint {
+                        start_ms: step * step_ms,
+                        flows: uint(row, "flows")?,
+                        bytes_sent: uint(row, "bytes_sent")?,
+                        bytes_received: uint(row, "bytes_received")?,
+                    })
+                });
+                points.extend(found.optional()?);
             }
             Ok(points)
         })
@@ -72,11 +74,24 @@ pub(super) fn load_recent(
         "SELECT hour, conversation, flows, bytes_sent, bytes_received
          FROM hours WHERE hour BETWEEN ? AND ?",
     )?;
+    // There are 24 rows for each conversation, so the names are looked up once.
+    let column = |name| select.column_index(name);
+    let (hour, number) = (column("hour")?, column("conversation")?);
+    let (flows, sent, received) = (
+        column("flows")?,
+        column("bytes_sent")?,
+        column("bytes_received")?,
+    );
     let hours = [Conversation::first_recent_hour(now_ms), now_ms / HOUR_MS];
     let mut rows = select.query(hours.map(int))?;
     while let Some(row) = rows.next()? {
-        if let Some(conversation) = by_number.get_mut(&uint(row, "conversation")?) {
-            conversation.add_recent(uint(row, "hour")?, read_traffic(row)?, now_ms);
+        if let Some(conversation) = by_number.get_mut(&uint(row, number)?) {
+            let traffic = Traffic {
+                flows: uint(row, flows)?,
+                bytes_sent: uint(row, sent)?,
+                bytes_received: uint(row, received)?,
+            };
+            conversation.add_recent(uint(row, hour)?, traffic, now_ms);
         }
     }
     Ok(())
@@ -109,12 +124,4 @@ fn add_to(
         })?;
     }
     Ok(())
-}
-
-fn read_traffic(row: &Row<'_>) -> rusqlite::Result<Traffic> {
-    Ok(Traffic {
-        flows: uint(row, "flows")?,
-        bytes_sent: uint(row, "bytes_sent")?,
-        bytes_received: uint(row, "bytes_received")?,
-    })
 }

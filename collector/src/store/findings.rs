@@ -6,7 +6,7 @@ use collector_api::v1::{
 };
 use common::error::Error;
 use common::time::DAY_MS;
-use findings::evaluation::{Register, Update, Change};
+use findings::evaluation::{Change, Register, Update};
 use prost::Message;
 use rusqlite::{OptionalExtension, Row, Transaction, named_params, params, params_from_iter};
 

@@ -10,10 +10,15 @@ use common::time::DAY_MS;
 
 use super::*;
 use crate::limits::RETENTION_MS;
-use crate::model::{Traffic, own_event, ActiveHours, Assignment, Conversation, Device, Reporter};
+use crate::model::{ActiveHours, Assignment, Conversation, Device, Reporter, Traffic, own_event};
 
 const NOW_MS: u64 = 20_000 * DAY_MS;
 const MIB: u64 = 1 << 20;
+const TRAFFIC: Traffic = Traffic {
+    flows: 1,
+    bytes_sent: 2,
+    bytes_received: 3,
+};
 
 /// Adds an event of `bytes` for each kind and time.
 fn add(store: &mut Store, events: impl IntoIterator<Item = (EventKind, u64)>, bytes: usize) {
@@ -64,6 +69,7 @@ fn device() -> Device {
         message_kinds: vec!["C-STORE".into()],
         server_facts: [("dicom.ae_title".into(), "PACS".into())].into(),
         answers: Some(v1::Answers::default()),
+        recent: vec![(NOW_MS / HOUR_MS, TRAFFIC)],
         ..Conversation::default()
     };
     conversation.passwords.mark_used(Mechanism::Dicom, 4);
@@ -106,6 +112,7 @@ fn observations_are_loaded_as_they_were_committed() {
     let mut changes = Changes::to(&expected);
     changes.put_device("ct-1".into(), device());
     changes.details.insert("ct-1".into());
+    changes.traffic.push(((NOW_MS / HOUR_MS, 1), TRAFFIC));
     changes.reporters.push(Reporter {
         gateway: "edge-1".into(),
         role: "edge".into(),
@@ -213,11 +220,7 @@ fn hours_expire_before_days_and_the_id_of_an_expired_event_is_not_used_again() {
     let mut store = Store::open(dir.path(), MIB).unwrap();
     add(&mut store, [(EventKind::DeviceNew, NOW_MS)], 0);
     let mut changes = Changes::to(&store.load(NOW_MS).unwrap());
-    let traffic = Traffic {
-        flows: 1,
-        ..Traffic::default()
-    };
-    changes.traffic.push(((NOW_MS / HOUR_MS, 1), traffic));
+    changes.traffic.push(((NOW_MS / HOUR_MS, 1), TRAFFIC));
     store.commit(&changes, NOW_MS).unwrap();
     for (age_ms, hours_days_events) in [
         (HOURS_RETENTION_MS, [1, 1, 1]),

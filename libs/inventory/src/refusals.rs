@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use collector_api::v1;
-use common::time::is_future;
 use collector_api::event::EventKind;
 use collector_api::refusal::RefusalReason;
+use collector_api::v1;
+use common::time::is_future;
 
 use crate::row::Row;
 

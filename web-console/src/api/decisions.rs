@@ -131,7 +131,8 @@ impl Patch {
                 Scope::Devices(ids) => ids.contains(&occurrence.device_id),
                 Scope::Finding | Scope::Class => true,
             };
-            is_in_scope && (occurrence.is(FindingState::Open) || occurrence.is(FindingState::Accepted))
+            is_in_scope
+                && (occurrence.is(FindingState::Open) || occurrence.is(FindingState::Accepted))
         };
         let entry = |occurrence: &Occurrence| PatchEntry {
             advisory: finding.decision_subject().to_owned(),

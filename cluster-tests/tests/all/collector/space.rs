@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use cluster_tests::scenario::hospital::gateway::SimulatedGateway;
-use common::time::HOUR_MS;
 use collector_api::event::EventKind;
+use common::time::HOUR_MS;
 use testkit::skip;
 
 use crate::collector::site::{Site, folder, log_traffic};

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use common::time::HOUR_MS;
 use collector_api::event::EventKind;
+use common::time::HOUR_MS;
 use testkit::skip;
 
 use crate::collector::site::{Site, folder, log_traffic, until};

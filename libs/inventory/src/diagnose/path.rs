@@ -1,8 +1,8 @@
 //! What became known of a conversation's gateways and server after its last answer. A device
 //! between two transmissions has not noticed their failure yet.
 
-use common::time::age;
 use collector_api::refusal::RefusalReason;
+use common::time::age;
 use kms_client::model::GatewayRole;
 use routes::ADDRESS_LOST;
 

@@ -1,8 +1,8 @@
 //! One line why, and one what to do.
 
+use collector_api::refusal::RefusalReason;
 use collector_api::v1;
 use common::time::DAY_MS;
-use collector_api::refusal::RefusalReason;
 use inventory::testing::{NOW_MS, Site, conversation, refusal};
 use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
 use kms_client::model::{ContainLevel, DeviceState};

@@ -1,8 +1,8 @@
 //! The join, searches, attention, and the effect of a containment.
 
 use collector_api::fact;
-use common::time::DAY_MS;
 use collector_api::refusal::RefusalReason;
+use common::time::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal, stored};
 use inventory::{
     AttentionKind, Class, Field, Impact, Observed, Protection, Query, Snapshot, Sort, Source, State,

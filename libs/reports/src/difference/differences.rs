@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use collector_api::event::EventKind;
 use collector_api::v1;
 use common::text::{counted_ungrouped, first_of};
-use collector_api::event::EventKind;
 use inventory::import::{Outcome, Plan, PlannedRow};
 use inventory::phrases;
 use inventory::{Field, Row, Snapshot, State};

@@ -1,8 +1,8 @@
 //! A certificate of a device, of its listener or of its server that ends within 30 days. Those of
 //! tunnels are renewed by Ward.
 
-use common::time::{DAY_MS, date};
 use collector_api::tls::CertificateUsage;
+use common::time::{DAY_MS, date};
 use inventory::limits::CERTIFICATE_WARNING_MS;
 
 use super::evidence::{detection, observed};
