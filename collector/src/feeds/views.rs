@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use advisories::{Advisory, Catalog, Document, Vulnerability};
+use advisories::{Advisory, Catalog, Document};
 use collector_api::v1;
 use common::status::Status;
 use common::text::counted_ungrouped;
 use common::time::date;
+use findings::evaluation::with_scores;
 use metrics::gauge;
 
 use super::address::shown_proxy;
@@ -60,7 +61,7 @@ impl Feeds {
             let detailed = advisory.vulnerabilities.iter().filter(|_| !id.is_empty());
             v1::StoredAdvisory {
                 feeds: sources.map(|it| it.feed.name.clone()).collect(),
-                vulnerabilities: detailed.map(|it| vulnerability(&catalog, it)).collect(),
+                vulnerabilities: detailed.map(|it| with_scores(&catalog, it)).collect(),
                 ..summary(&catalog, advisory)
             }
         });
@@ -172,18 +173,6 @@ fn summary(catalog: &Catalog, advisory: &Advisory) -> v1::StoredAdvisory {
         cvss: all.clone().filter_map(|it| it.cvss).reduce(f64::max),
         known_exploited: all.any(|it| catalog.is_known_exploited(&it.id)),
         ..v1::StoredAdvisory::default()
-    }
-}
-
-fn vulnerability(catalog: &Catalog, it: &Vulnerability) -> v1::FindingVulnerability {
-    v1::FindingVulnerability {
-        id: it.id.clone(),
-        title: it.title.clone(),
-        cwe: it.cwe.clone(),
-        cvss: it.cvss,
-        cvss_vector: it.cvss_vector.clone(),
-        epss: catalog.epss(&it.id),
-        known_exploited: catalog.is_known_exploited(&it.id),
     }
 }
 

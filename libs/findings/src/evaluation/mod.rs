@@ -31,3 +31,4 @@ pub use list::list;
 pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;
 pub use rule::Rule;
+pub use rules::advisory::with_scores;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use advisories::{Assessment, Product, Remedy, Verdict};
+use advisories::{Assessment, Catalog, Product, Remedy, Verdict, Vulnerability};
 use collector_api::finding::QUESTION;
 use collector_api::v1::{FindingAdvisory, FindingVulnerability};
 use inventory::Row;
@@ -85,11 +85,10 @@ fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
     scored.collect()
 }
 
-fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
-    let (catalog, advisory) = (input.catalog, &assessment.advisory);
-    let positions = assessment.vulnerabilities.iter();
-    let vulnerabilities = positions.filter_map(|at| advisory.vulnerabilities.get(*at));
-    let vulnerabilities = vulnerabilities.map(|listed| FindingVulnerability {
+/// A vulnerability of an advisory, with what the other feeds say of it.
+#[must_use]
+pub fn with_scores(catalog: &Catalog, listed: &Vulnerability) -> FindingVulnerability {
+    FindingVulnerability {
         id: listed.id.clone(),
         title: listed.title.clone(),
         cwe: listed.cwe.clone(),
@@ -97,7 +96,14 @@ fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
         cvss_vector: listed.cvss_vector.clone(),
         epss: catalog.epss(&listed.id),
         known_exploited: catalog.is_known_exploited(&listed.id),
-    });
+    }
+}
+
+fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
+    let (catalog, advisory) = (input.catalog, &assessment.advisory);
+    let positions = assessment.vulnerabilities.iter();
+    let vulnerabilities = positions.filter_map(|at| advisory.vulnerabilities.get(*at));
+    let vulnerabilities = vulnerabilities.map(|listed| with_scores(catalog, listed));
     let mut vulnerabilities: Vec<_> = vulnerabilities.collect();
     // An advisory may list one CVE twice; the higher score counts.
     vulnerabilities.sort_by(|one, other| {

@@ -1,7 +1,7 @@
 //! The rules, one in each file; `evidence` has what they share. docs/devices/findings.md describes
 //! them.
 
-mod advisory;
+pub(super) mod advisory;
 mod archive_gap;
 mod certificate;
 mod clear_password;
