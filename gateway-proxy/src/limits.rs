@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use routes::check::REPLAY_KIB_MAX;
+
 /// Largest configuration file that is read.
 pub const CONFIG_BYTES_MAX: u64 = 1 << 20;
 
@@ -79,12 +81,6 @@ pub const PLAIN_BYTES: usize = READ_SIZES[READ_SIZES.len() - 1] + RECEIPT_BYTES;
 
 /// What either side of an `hl7` or `dicom` flow keeps of what it sends, until that is delivered.
 pub const REPLAY_KIB_DEFAULT: u16 = 1024;
-
-/// The least that a flow may keep, if anything: smaller ones would wait for each ACK.
-pub const REPLAY_KIB_MIN: u16 = 64;
-
-/// The most that a flow may keep.
-pub const REPLAY_KIB_MAX: u16 = 16 * 1024;
 
 /// Memory for what waits in all flows and for what they keep, where neither the settings nor the
 /// kernel say how much there is.
@@ -350,11 +346,6 @@ pub const KEEPALIVE_PROBES_MAX: u64 = 120;
 /// back into reach of the radio and continues; one that was switched on again answers the next
 /// probe with a reset.
 pub const LOCAL_USER_TIMEOUT: Duration = Duration::from_secs(7_200);
-
-/// The least that a route may say.
-pub const USER_TIMEOUT_SECONDS_MIN: u64 = 10;
-
-pub const USER_TIMEOUT_SECONDS_MAX: u64 = 7 * 86_400;
 
 /// How long an edge may send nothing before the core takes its tunnel for dead: as long as the
 /// kernel retransmits unacknowledged data. Where an acknowledgement is due, it holds only for flows

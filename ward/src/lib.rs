@@ -4,7 +4,6 @@
 //! `kms_client` to `output`. `stack` runs everything on one machine, `host` makes the files of a
 //! node or gateway on its own host, `demo` shows it all.
 
-mod address;
 mod arguments;
 mod audit_logs;
 mod client;

@@ -1,13 +1,11 @@
 //! Checks what was written of rules for what a device may say.
 
-use std::fmt::Display;
-use std::str::FromStr;
-
 use protocols::protocol::Protocol;
-use protocols::rules::{AllowList, Rules};
+use protocols::rules::Rules;
+use routes::check::{self, RuleError};
 
 use super::file::Allow;
-use super::{ConfigError, meaningless, parse};
+use super::{ConfigError, meaningless};
 
 /// Checks the rules of a route, whose fields are called so.
 ///
@@ -18,75 +16,32 @@ pub fn rules(
     protocol: Protocol,
     field: impl Fn(&str) -> String,
 ) -> Result<Rules, ConfigError> {
-    if let Some(message) = impossible(protocol) {
-        return meaningless(field("allow"), message.to_owned());
-    }
-    if *written == Allow::default() {
-        let message = "it has no rule: write what the device may send, or remove it";
-        return meaningless(field("allow"), message.to_owned());
-    }
-    let listed = |name, of, list| RawList {
-        field: field(&format!("allow.{name}")),
-        is_spoken: of == protocol,
-        list,
-    };
-    let (dicom, mqtt) = (Protocol::Dicom, Protocol::Mqtt);
-    Ok(Rules {
-        hl7: listed("hl7", Protocol::Hl7, &written.hl7).some()?,
-        calling_ae: listed("calling_ae", dicom, &written.calling_ae).some()?,
-        called_ae: listed("called_ae", dicom, &written.called_ae).some()?,
-        sop_classes: listed("sop_classes", dicom, &written.sop_classes).some()?,
-        // A device that only publishes, or only subscribes, is a usual one.
-        mqtt_publish: listed("mqtt_publish", mqtt, &written.mqtt_publish).any()?,
-        mqtt_subscribe: listed("mqtt_subscribe", mqtt, &written.mqtt_subscribe).any()?,
-        http: listed("http", Protocol::Http, &written.http).some()?,
+    let Allow {
+        hl7,
+        calling_ae,
+        called_ae,
+        sop_classes,
+        mqtt_publish,
+        mqtt_subscribe,
+        http,
+    } = written;
+    let lists = [
+        ("hl7", hl7),
+        ("calling_ae", calling_ae),
+        ("called_ae", called_ae),
+        ("sop_classes", sop_classes),
+        ("mqtt_publish", mqtt_publish),
+        ("mqtt_subscribe", mqtt_subscribe),
+        ("http", http),
+    ];
+    let given = lists
+        .into_iter()
+        .filter_map(|(name, list)| Some((name.to_owned(), list.clone()?)));
+    check::rules(&given.collect(), protocol).or_else(|error| match error {
+        RuleError::Rule { name, message } => meaningless(field(&format!("allow.{name}")), message),
+        RuleError::All(message) => meaningless(field("allow"), message.to_owned()),
+        RuleError::Unknown => meaningless(field("allow"), error.to_string()),
     })
-}
-
-/// Why a protocol has no rules.
-fn impossible(protocol: Protocol) -> Option<&'static str> {
-    match protocol {
-        Protocol::Hl7 | Protocol::Dicom | Protocol::Mqtt | Protocol::Http => None,
-        Protocol::Astm => Some(
-            "ASTM has no rules: its frames do not name the kind of their message. Remove it; \
-                `from` and the core's `devices` still limit who may connect where",
-        ),
-        Protocol::Tls => Some("the content of the device's own TLS cannot be checked: remove it"),
-        Protocol::Tcp => Some(
-            "it needs a known protocol: write the `protocol` that the device speaks, or remove it",
-        ),
-    }
-}
-
-/// A list as it was written.
-struct RawList<'a> {
-    field: String,
-    /// The route speaks the protocol that it is for.
-    is_spoken: bool,
-    list: &'a Option<Vec<String>>,
-}
-
-impl RawList<'_> {
-    /// A list that would let nothing pass at all is a mistake.
-    fn some<T: FromStr<Err: Display>>(self) -> Result<AllowList<T>, ConfigError> {
-        if self.list.as_ref().is_some_and(Vec::is_empty) {
-            let message = "nothing could pass: list what may, or remove it to allow everything";
-            return meaningless(self.field, message.to_owned());
-        }
-        self.any()
-    }
-
-    fn any<T: FromStr<Err: Display>>(self) -> Result<AllowList<T>, ConfigError> {
-        let Some(list) = self.list else {
-            return Ok(AllowList(None));
-        };
-        if !self.is_spoken {
-            let message = "it is a rule for another protocol than the route's: remove it";
-            return meaningless(self.field, message.to_owned());
-        }
-        let checked = list.iter().map(|text| parse(&self.field, text));
-        Ok(AllowList(Some(checked.collect::<Result<_, _>>()?)))
-    }
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use common::error::Error;
 use net::address::HostPort;
 use routes::{EntryName, RouteTable};
 use serde::{Deserialize, Serialize};
@@ -142,6 +143,12 @@ impl From<String> for Refusal {
             message,
             is_out_of_bounds: false,
         }
+    }
+}
+
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Self {
+        error.to_string().into()
     }
 }
 

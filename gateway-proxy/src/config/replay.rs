@@ -2,9 +2,10 @@
 //! tunnel is lost.
 
 use protocols::protocol::Protocol;
+use routes::check::{REPLAY_KIB_MAX, REPLAY_KIB_MIN, is_replay_kib};
 
 use super::{ConfigError, meaningless};
-use crate::limits::{REPLAY_KIB_DEFAULT, REPLAY_KIB_MAX, REPLAY_KIB_MIN};
+use crate::limits::REPLAY_KIB_DEFAULT;
 
 /// What is written, or what is right for the protocol. 0 keeps nothing.
 pub(super) fn kib(
@@ -13,8 +14,7 @@ pub(super) fn kib(
     protocol: Protocol,
 ) -> Result<u16, ConfigError> {
     match (written, protocol) {
-        (Some(0), _) => Ok(0),
-        (Some(kib @ REPLAY_KIB_MIN..=REPLAY_KIB_MAX), _) => Ok(kib),
+        (Some(kib), _) if is_replay_kib(kib) => Ok(kib),
         (Some(kib), _) => {
             let message = format!(
                 "{kib} is not a valid size; write 0 to keep nothing, or {REPLAY_KIB_MIN} to \

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use routes::check::{USER_TIMEOUT_SECONDS_MAX, USER_TIMEOUT_SECONDS_MIN, is_user_timeout};
+
 use super::{ConfigError, meaningless};
-use crate::limits::{LOCAL_USER_TIMEOUT, USER_TIMEOUT_SECONDS_MAX, USER_TIMEOUT_SECONDS_MIN};
+use crate::limits::LOCAL_USER_TIMEOUT;
 
 /// What is written, or the usual time.
 pub(super) fn checked(field: String, written: Option<u64>) -> Result<Duration, ConfigError> {
     match written {
         None => Ok(LOCAL_USER_TIMEOUT),
-        Some(seconds @ USER_TIMEOUT_SECONDS_MIN..=USER_TIMEOUT_SECONDS_MAX) => {
-            Ok(Duration::from_secs(seconds))
-        }
+        Some(seconds) if is_user_timeout(seconds) => Ok(Duration::from_secs(seconds)),
         Some(seconds) => {
             let message = format!(
                 "cannot be {seconds}; write {USER_TIMEOUT_SECONDS_MIN} to \

@@ -11,11 +11,10 @@ use std::str::FromStr;
 
 use common::ids::{FlowId, NAME_BYTES_MAX, ServiceName};
 use protocols::protocol::Protocol;
+use routes::check::REPLAY_KIB_MAX;
 use subtle::ConstantTimeEq;
 
-use crate::limits::{
-    CONTROL_BODY_BYTES_MAX, DATA_BYTES_MAX, FRAME_HEADER_BYTES, RECEIPT_BYTES, REPLAY_KIB_MAX,
-};
+use crate::limits::{CONTROL_BODY_BYTES_MAX, DATA_BYTES_MAX, FRAME_HEADER_BYTES, RECEIPT_BYTES};
 
 /// A flow's number on its connection, given by the edge, rising, never used twice. Frames of any
 /// number but the current one are stale and dropped. 0 means the connection itself.

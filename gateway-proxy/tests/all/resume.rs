@@ -7,8 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use gateway_proxy::admission::DeviceTable;
-use gateway_proxy::limits::{MEMORY_DEFAULT_BYTES, REPLAY_KIB_MAX};
+use gateway_proxy::limits::MEMORY_DEFAULT_BYTES;
 use kms_client::model::ContainLevel;
+use routes::check::REPLAY_KIB_MAX;
 
 use crate::authority::Authority;
 use crate::bytes::both_directions;

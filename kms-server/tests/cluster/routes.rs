@@ -18,30 +18,19 @@ use crate::recovery::{NewHost, file_secret, reason, save};
 use crate::roles::person;
 
 pub(crate) fn service(name: &str) -> Service {
-    Service {
-        name: name.into(),
-        protocol: "hl7".into(),
-        upstream: "192.0.2.5:2575".into(),
-        cores: Vec::new(),
-        profile: None,
-        tcp_user_timeout_seconds: None,
-    }
+    Service::new(name, "hl7", "192.0.2.5:2575")
 }
 
 /// A route to `lab` at `edge-1`.
 pub(crate) fn route(device: &str, port: u16) -> Route {
-    Route {
-        device: device.into(),
-        service: "lab".into(),
-        protocol: "hl7".into(),
-        edge: "edge-1".into(),
-        listen: ([192, 0, 2, 4], port).into(),
-        from: vec!["192.0.2.64".into()],
-        profile: None,
-        allow: Default::default(),
-        replay_kib: None,
-        tcp_user_timeout_seconds: None,
-    }
+    let listen = ([192, 0, 2, 4], port).into();
+    Route::new(
+        device,
+        &service("lab"),
+        "edge-1",
+        listen,
+        vec!["192.0.2.64".into()],
+    )
 }
 
 pub(crate) fn put(routes: impl IntoIterator<Item = Route>) -> RouteChanges {
@@ -423,7 +412,9 @@ async fn a_list_of_several_pages_has_each_route_once() {
     for first in [0, 250, 500] {
         let large = (first..first + 250).map(|number| {
             let mut route = route(&format!("pump-{number}"), 10_000 + number);
-            route.allow.insert("hl7".into(), vec!["x".repeat(3_500)]);
+            route
+                .allow
+                .insert("hl7".into(), vec!["ORU^R01".into(); 390]);
             route
         });
         site.admin.change_routes(&put(large)).await.unwrap();

@@ -4,41 +4,41 @@
 use std::collections::HashMap;
 
 use archive::reader::{Archive, ObjectInfo};
+use common::error::Error;
 use envelope::id::FlowId;
 use protocols::dicom::association::Association;
 
-use super::reading::Decryptor;
-use super::selection::{handshakes, label};
-use crate::error::Failure;
+use crate::reading::Decryptor;
+use crate::selection::{handshakes, label};
 
 /// The A-ASSOCIATE-RQ and -AC of flows.
-pub(super) struct Associations {
+pub(crate) struct Associations {
     requests: HashMap<FlowId, ObjectInfo>,
     answers: HashMap<FlowId, ObjectInfo>,
 }
 
 impl Associations {
     /// Finds those of the images among `objects`, which are of `device` where it is named.
-    pub(super) fn find(
+    pub(crate) fn find(
         archive: &Archive,
         device: Option<&str>,
         objects: &[ObjectInfo],
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let images = objects.iter().filter(|object| is_image(object));
         let [requests, answers] = handshakes::find(archive, device, images, [REQUEST, ANSWER])?;
         Ok(Self { requests, answers })
     }
 
-    pub(super) fn has(&self, flow: FlowId) -> bool {
+    pub(crate) fn has(&self, flow: FlowId) -> bool {
         self.requests.contains_key(&flow) && self.answers.contains_key(&flow)
     }
 
     /// What was agreed in the flow of `image`, with the image's sender as the calling application.
-    pub(super) async fn agreed(
+    pub(crate) async fn agreed(
         &self,
         image: &ObjectInfo,
         decryptor: &mut Decryptor<'_>,
-    ) -> Result<Option<Association>, Failure> {
+    ) -> Result<Option<Association>, Error> {
         let flow = &image.flow;
         let Some((request, answer)) = self.requests.get(flow).zip(self.answers.get(flow)) else {
             return Ok(None);
@@ -62,7 +62,7 @@ impl Associations {
 }
 
 /// Whether an object is a C-STORE-RQ: an image, or another instance such as a report.
-pub(super) fn is_image(object: &ObjectInfo) -> bool {
+pub(crate) fn is_image(object: &ObjectInfo) -> bool {
     object.protocol == "dicom" && label(object, "message") == "C-STORE-RQ"
 }
 

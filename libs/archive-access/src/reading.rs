@@ -1,12 +1,12 @@
-//! What a command declares to the KMS with each data key that it opens: purpose, reason, and count
+//! What a reader declares to the KMS with each data key that it opens: purpose, reason, and count
 //! and period of that device's objects. Policies decide by it, and the audit log records it.
 
 use std::borrow::Borrow;
 use std::collections::HashMap;
 
 use archive::reader::{Archive, DataKeySource, ObjectInfo, ObjectOpener};
-use clap::Args;
-use common::archive_read::{ArchiveRead, Purpose, REASON_BYTES_MAX};
+use common::archive_read::{ArchiveRead, Purpose};
+use common::error::Error;
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::ObjectId;
 use envelope::secret::SecretKey;
@@ -14,30 +14,22 @@ use kms_client::Client;
 use kms_client::archive::ArchiveReader;
 use zeroize::Zeroizing;
 
-use super::selection::time_ms;
-use crate::error::Failure;
-
-/// Why objects are read.
-#[derive(Args, Debug)]
-pub(super) struct ReasonArgument {
-    /// Why you read it, for the audit log; a policy may demand it. Name no patient.
-    #[arg(long, value_name = "TEXT", value_parser = parse_reason)]
-    reason: Option<String>,
-}
+use crate::selection::time_ms;
 
 /// The source of data keys of one command.
-pub(super) struct Reading<'a> {
+pub struct Reading<'a> {
     client: &'a Client,
     common: ArchiveRead,
     by_device: HashMap<String, ArchiveRead>,
 }
 
 impl<'a> Reading<'a> {
-    pub(super) fn new(client: &'a Client, purpose: Purpose, reason: &ReasonArgument) -> Self {
+    /// `reason` is empty where none was given.
+    pub fn new(client: &'a Client, purpose: Purpose, reason: &str) -> Self {
         let common = ArchiveRead {
             id: ObjectId::random().to_string(),
             purpose,
-            reason: reason.reason.clone().unwrap_or_default(),
+            reason: reason.to_owned(),
             objects: 0,
             from_ms: 0,
             to_ms: 0,
@@ -52,13 +44,13 @@ impl<'a> Reading<'a> {
     }
 
     /// Declares where a replay goes.
-    pub(super) fn sent_to(mut self, destination: String, plaintext: bool) -> Self {
+    pub fn sent_to(mut self, destination: String, plaintext: bool) -> Self {
         (self.common.destination, self.common.plaintext) = (destination, plaintext);
         self
     }
 
     /// Declares the objects that are opened.
-    pub(super) fn of(mut self, objects: impl IntoIterator<Item: Borrow<ObjectInfo>>) -> Self {
+    pub fn of(mut self, objects: impl IntoIterator<Item: Borrow<ObjectInfo>>) -> Self {
         for object in objects {
             let (device, ms) = (&object.borrow().device, time_ms(object.borrow()));
             let read = self
@@ -98,30 +90,20 @@ impl DataKeySource for Reading<'_> {
 }
 
 /// Decrypts objects into memory.
-pub(super) struct Decryptor<'a>(ObjectOpener<'a, Reading<'a>>);
+pub struct Decryptor<'a>(ObjectOpener<'a, Reading<'a>>);
 
 impl<'a> Decryptor<'a> {
-    pub(super) fn new(archive: &'a Archive, reading: &'a Reading<'a>) -> Self {
+    pub fn new(archive: &'a Archive, reading: &'a Reading<'a>) -> Self {
         Self(archive.opener(reading))
     }
 
     /// The authentic bytes of an object; after a failure they are only its beginning.
-    pub(super) async fn decrypt(
+    pub async fn decrypt(
         &mut self,
         object: &ObjectInfo,
-    ) -> (Zeroizing<Vec<u8>>, Result<ObjectInfo, Failure>) {
+    ) -> (Zeroizing<Vec<u8>>, Result<ObjectInfo, Error>) {
         let mut bytes = Zeroizing::new(Vec::new());
         let opened = self.0.open(object, &mut *bytes).await;
-        (bytes, opened.map_err(Failure::from))
+        (bytes, opened)
     }
-}
-
-fn parse_reason(text: &str) -> Result<String, String> {
-    let reason = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    if reason.len() > REASON_BYTES_MAX || reason.contains(sys::terminal::is_obeyed) {
-        return Err(format!(
-            "write at most {REASON_BYTES_MAX} bytes, without control characters"
-        ));
-    }
-    Ok(reason)
 }

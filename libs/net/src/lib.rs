@@ -18,3 +18,4 @@ pub mod page_server;
 pub mod testing;
 #[warn(missing_docs)]
 pub mod tls;
+pub mod typed_address;

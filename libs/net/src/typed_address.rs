@@ -1,13 +1,18 @@
-//! Addresses on the command line: of routes, and of the endpoint that `ward enroll` connects to.
+//! Addresses that people type on a command line or into a table.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use net::address::{AddressError, HostPort};
+use common::error::Error;
+
+use crate::address::{AddressError, HostPort};
 
 /// Parses `host:port`, and refuses typing errors that would otherwise show only when the address is
 /// used. Settings files accept whatever the resolver may know.
-pub(crate) fn parse(text: &str) -> Result<HostPort, String> {
-    let read = |text: &str| text.parse().map_err(|it: AddressError| it.to_string());
+pub fn parse(text: &str) -> Result<HostPort, Error> {
+    let read = |text: &str| {
+        text.parse()
+            .map_err(|error: AddressError| Error::invalid(error.to_string()))
+    };
     let address: HostPort = read(text)?;
     let host = address.host();
     if let Ok(ip) = host.parse::<Ipv6Addr>() {
@@ -17,7 +22,9 @@ pub(crate) fn parse(text: &str) -> Result<HostPort, String> {
     if host.parse::<Ipv4Addr>().is_ok() || is_host_name(host) {
         Ok(address)
     } else {
-        Err(format!("`{host}` is neither an IP address nor a host name"))
+        Err(Error::invalid(format!(
+            "`{host}` is neither an IP address nor a host name"
+        )))
     }
 }
 
@@ -51,7 +58,7 @@ mod tests {
     #[test]
     fn mistyped_hosts_are_refused() {
         for host in ["10.0.0.256", "10.0.1", "a..b", "a,b", "a=b", "*", "é"] {
-            let refused = parse(&format!("{host}:80")).unwrap_err();
+            let refused = parse(&format!("{host}:80")).unwrap_err().to_string();
             assert!(refused.contains("neither an IP address"), "{refused}");
         }
     }

@@ -4,33 +4,29 @@ use kms_client::model::{ContainLevel, RouteChanges};
 use kms_client::{Client, Error};
 use routes::EntryName;
 
-use crate::output::print_note;
-
 /// Whether the change has been made.
 #[derive(Clone, Copy)]
-pub(super) enum Stage {
+pub enum Stage {
     Planned,
     Stored,
 }
 
-/// Warns of each contained device whose address a route now covers, or whose route is removed.
-pub(super) async fn warn(client: &Client, changes: &RouteChanges, stage: Stage) {
+/// A warning for each contained device whose address a route now covers, or whose route is removed;
+/// or a line that says why this is not known.
+pub async fn warnings(client: &Client, changes: &RouteChanges, stage: Stage) -> Vec<String> {
     if changes.routes.is_empty() && changes.remove.is_empty() {
-        return;
+        return Vec::new();
     }
-    match warnings(client, changes, stage).await {
-        Ok(warnings) => warnings.into_iter().for_each(print_note),
-        Err(error) => print_note(format_args!(
-            "whether this concerns a contained device could not be read: {error}"
-        )),
-    }
+    Box::pin(read(client, changes, stage))
+        .await
+        .unwrap_or_else(|error| {
+            vec![format!(
+                "whether this concerns a contained device could not be read: {error}"
+            )]
+        })
 }
 
-async fn warnings(
-    client: &Client,
-    changes: &RouteChanges,
-    stage: Stage,
-) -> Result<Vec<String>, Error> {
+async fn read(client: &Client, changes: &RouteChanges, stage: Stage) -> Result<Vec<String>, Error> {
     let mut contained = client.list_devices().await?;
     contained.retain(|device| device.containment.level >= ContainLevel::Restrict);
     if contained.is_empty() {

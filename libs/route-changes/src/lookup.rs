@@ -1,17 +1,16 @@
-//! Finds the route, service or edge that a command means, or says which ones there are.
+//! Finds the route, service or edge that is meant, or says which ones there are.
 
+use common::error::Error;
 use common::text::nearest;
 use kms_client::model::{EntryStatus, GatewayRole, RouteList};
 use routes::{Route, Service};
 
-use crate::error::{Failure, Reason};
-
 /// The route of a device; `service` is needed only where it has several.
-pub(super) fn route<'a>(
+pub fn route<'a>(
     list: &'a RouteList,
     device: &str,
     service: Option<&str>,
-) -> Result<&'a (Route, EntryStatus), Failure> {
+) -> Result<&'a (Route, EntryStatus), Error> {
     let of_device = || list.routes.iter().filter(|it| it.0.device == device);
     let mut found = of_device().filter(|it| service.is_none_or(|name| it.0.service == name));
     let services: Vec<_> = of_device().map(|it| &*it.0.service).collect();
@@ -30,40 +29,42 @@ pub(super) fn route<'a>(
              routes in a gateway.toml are changed there"
         ),
     };
-    Err(invalid(sentence))
+    Err(Error::invalid(sentence))
 }
 
 /// The service of this name.
-pub(super) fn service<'a>(
-    list: &'a RouteList,
-    name: &str,
-) -> Result<&'a (Service, EntryStatus), String> {
+pub fn service<'a>(list: &'a RouteList, name: &str) -> Result<&'a (Service, EntryStatus), Error> {
     let found = list.services.iter().find(|it| it.0.name == name);
     found.ok_or_else(|| {
         let meant = nearest(name, list.services.iter().map(|it| &*it.0.name));
         let meant = meant.map_or(String::new(), |meant| format!(" (did you mean {meant}?)"));
-        format!(
+        Error::invalid(format!(
             "there is no service {name}{meant}: `ward service list` shows the services, `ward \
              service add {name} --protocol PROTOCOL --upstream HOST:PORT` adds it"
-        )
+        ))
     })
 }
 
 /// The edge of a route that names none: that of the device's other routes, or the only one.
-pub(super) fn default_edge(list: &RouteList, device: &str) -> Result<String, String> {
+pub fn default_edge(list: &RouteList, device: &str) -> Result<String, Error> {
     if let Some((route, _)) = list.routes.iter().find(|it| it.0.device == device) {
         return Ok(route.edge.clone());
     }
     let edges: Vec<_> = gateways(list, GatewayRole::Edge).collect();
     match *edges {
         [edge] => Ok(edge.to_owned()),
-        [] => Err("name the edge gateway; none has started yet".to_owned()),
-        _ => Err(format!("name the edge gateway: {}", edges.join(", "))),
+        [] => Err(Error::invalid(
+            "name the edge gateway; none has started yet",
+        )),
+        _ => Err(Error::invalid(format!(
+            "name the edge gateway: {}",
+            edges.join(", ")
+        ))),
     }
 }
 
 /// The cores that serve a service.
-pub(super) fn cores(list: &RouteList, service: &Service) -> Vec<String> {
+pub fn cores(list: &RouteList, service: &Service) -> Vec<String> {
     if service.cores.is_empty() {
         gateways(list, GatewayRole::Core).map(Into::into).collect()
     } else {
@@ -74,9 +75,4 @@ pub(super) fn cores(list: &RouteList, service: &Service) -> Vec<String> {
 fn gateways(list: &RouteList, role: GatewayRole) -> impl Iterator<Item = &str> {
     let of_role = list.gateways.iter().filter(move |it| it.role == role);
     of_role.map(|gateway| &*gateway.gateway_id)
-}
-
-/// The failure for an argument that cannot be used.
-pub(crate) fn invalid(sentence: impl Into<String>) -> Failure {
-    Failure::new(Reason::INVALID_ARGUMENT, sentence)
 }

@@ -8,28 +8,28 @@ use routes::{EntryName, RouteProgress};
 use serde::Serialize;
 
 /// What gateways have reported, by their ids.
-pub(super) type Progress = BTreeMap<String, RouteProgress>;
+pub type Progress = BTreeMap<String, RouteProgress>;
 
 /// By the latest reports of the gateways.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct OutdatedConnections {
-    pub(super) open: u64,
+pub struct OutdatedConnections {
+    pub open: u64,
     /// How many this command has ended.
-    pub(super) ended: u64,
+    pub ended: u64,
     /// The gateways that do not report them.
-    pub(super) unknown_at: Vec<String>,
+    pub unknown_at: Vec<String>,
     /// The entries that they are of.
     #[serde(skip)]
-    pub(super) entries: BTreeSet<EntryName>,
+    pub(crate) entries: BTreeSet<EntryName>,
     /// The gateways that have them.
     #[serde(skip)]
-    pub(super) gateways: BTreeSet<String>,
+    pub(crate) gateways: BTreeSet<String>,
 }
 
 impl OutdatedConnections {
     /// Those of the entries with these `names`, and of the routes that their devices and services
     /// no longer have. The gateways in `expected` should have reported.
-    pub(super) fn of(
+    pub(crate) fn of(
         list: &RouteList,
         progress: &Progress,
         names: &BTreeSet<EntryName>,
@@ -73,7 +73,7 @@ impl OutdatedConnections {
     }
 
     /// A line for each of ended, open and unknown ones.
-    pub(super) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let mut text = String::new();
         if self.ended > 0 {
             text += &format!("{} ended\n", counted(self.ended, "open connection"));
@@ -97,7 +97,7 @@ impl OutdatedConnections {
 }
 
 /// Whether a gateway reports outdated connections to this service.
-pub(super) fn has_connections_to(progress: &Progress, service: &str) -> bool {
+pub fn has_connections_to(progress: &Progress, service: &str) -> bool {
     let mut flows = progress.values().flat_map(|it| &it.outdated_flows);
     flows.any(|(name, _)| service_of(name) == service)
 }

@@ -1,46 +1,30 @@
-//! Finds what an edge gateway is certain to refuse in a route, before the route is stored: a dry
-//! run then shows it, and a device is not moved to where it cannot connect. The gateway still
-//! decides, also on what only it knows: ports, profiles, files.
+//! Finds what the cluster or an edge gateway is certain to refuse, before it is stored: a dry run
+//! then shows it, and a device is not moved to where it cannot connect. The gateway still decides,
+//! also on what only it knows: ports, profiles, files.
 
+use common::error::Error;
 use common::networks::parse_network;
-use gateway_proxy::config::file::Allow;
-use gateway_proxy::config::rules;
-use gateway_proxy::limits::{
-    REPLAY_KIB_MAX, REPLAY_KIB_MIN, USER_TIMEOUT_SECONDS_MAX, USER_TIMEOUT_SECONDS_MIN,
-};
 use kms_client::model::{GatewayRole, RouteList};
-use routes::Route;
+use routes::{EntryName, Route, Service, check};
 
 /// Checks a route that is about to be stored.
-pub(crate) fn route(list: &RouteList, route: &Route) -> Result<(), String> {
-    options(route)?;
+pub fn route(list: &RouteList, route: &Route) -> Result<(), Error> {
+    check::route(route).map_err(|error| in_entry(&route.name(), &error))?;
     bounds(list, route)
 }
 
-fn options(route: &Route) -> Result<(), String> {
-    if !matches!(
-        route.replay_kib,
-        None | Some(0 | REPLAY_KIB_MIN..=REPLAY_KIB_MAX)
-    ) {
-        return Err(format!(
-            "replay_kib is 0, or {REPLAY_KIB_MIN} to {REPLAY_KIB_MAX}"
-        ));
-    }
-    let (min, max) = (USER_TIMEOUT_SECONDS_MIN, USER_TIMEOUT_SECONDS_MAX);
-    if (route.tcp_user_timeout_seconds).is_some_and(|it| !(min..=max).contains(&it)) {
-        return Err(format!("tcp_user_timeout_seconds is {min} to {max}"));
-    }
-    let (Ok(protocol), false) = (route.protocol.parse(), route.allow.is_empty()) else {
-        return Ok(());
-    };
-    let allow = serde_json::to_value(&route.allow).and_then(serde_json::from_value::<Allow>);
-    let allow = allow.map_err(|error| format!("allow: {error}"))?;
-    let checked = rules(&allow, protocol, |setting| setting.replace('.', "_"));
-    checked.map(drop).map_err(|error| error.to_string())
+/// Checks a service that is about to be stored.
+pub fn service(service: &Service) -> Result<(), Error> {
+    let name = EntryName::Service(service.name.clone());
+    check::service(service).map_err(|error| in_entry(&name, &error))
+}
+
+fn in_entry(name: &EntryName, error: &Error) -> Error {
+    Error::invalid(format!("{name}: {error}"))
 }
 
 /// By the edge's latest report; an edge that has never reported may take any address.
-fn bounds(list: &RouteList, route: &Route) -> Result<(), String> {
+pub(crate) fn bounds(list: &RouteList, route: &Route) -> Result<(), Error> {
     let (edge, ip) = (&route.edge, route.listen.ip().to_canonical());
     let edges = list
         .gateways
@@ -52,18 +36,18 @@ fn bounds(list: &RouteList, route: &Route) -> Result<(), String> {
     };
     let may_contain = |bound: &String| parse_network(bound).map_or(true, |it| it.contains(&ip));
     match &*gateway.bounds {
-        [] => Err(without_bounds(edge)),
+        [] => Err(Error::invalid(without_bounds(edge))),
         bounds if bounds.iter().any(may_contain) => Ok(()),
-        bounds => Err(format!(
+        bounds => Err(Error::invalid(format!(
             "{ip} is outside the bounds of {edge} ({}): choose another address, or add it to \
              `bounds.listen` in its gateway.toml and reload it",
             bounds.join(", ")
-        )),
+        ))),
     }
 }
 
 /// What to do about an edge without bounds.
-pub(crate) fn without_bounds(edge: &str) -> String {
+pub fn without_bounds(edge: &str) -> String {
     format!(
         "{edge} takes no routes from the cluster: add `[bounds]` to its gateway.toml, and reload it"
     )

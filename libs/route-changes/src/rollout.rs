@@ -3,67 +3,53 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use clap::Args;
-use common::reason::Reason as KmsReason;
+use common::error::Error;
+use common::reason::Reason;
 use common::text::counted;
 use kms_client::Client;
 use kms_client::model::{EntryStatus, RouteChanges, RouteList, RoutesChanged};
 use routes::{CHANGE_ENTRIES_MAX, EntryName, Route};
 use serde::Serialize;
-use sys::terminal::visible_value;
 
-use super::outdated::{OutdatedConnections, Progress};
-use super::{contained, lookup};
-use crate::commands::backup_wait;
-use crate::commands::gateways::health::firewall_warnings;
-use crate::error::{Failure, Reason};
-use crate::output::{Output, print_note};
+use crate::lookup;
+use crate::outdated::{OutdatedConnections, Progress};
 
 /// How long to wait for the gateways, and what they do with open connections.
-#[derive(Args, Clone, Copy, Debug)]
-pub(crate) struct WaitArgument {
-    /// Wait at most this many seconds for the gateways [default without a value: 10], and exit with
-    /// 1 if one has not applied the change by then. Without it, the command waits a few seconds and
-    /// reports such a gateway as pending.
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        num_args = 0..=1,
-        require_equals = true,
-        default_missing_value = "10",
-        value_parser = clap::value_parser!(u32).range(1..=100_000)
-    )]
-    wait: Option<u32>,
-    /// Reset the open connections that still use a former version of the route or service, so that
-    /// their devices connect again. A message that is under way gets no answer. A change within a
-    /// profile of gateway.toml makes no new version.
-    #[arg(long)]
-    pub(super) end_connections: bool,
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Wait {
+    /// With it, a gateway that is still pending then is a failure. Without it, the wait ends when
+    /// no gateway has answered for a few seconds.
+    pub timeout: Option<Duration>,
+    /// Reset the connections that still use a former version of an entry.
+    pub end_connections: bool,
 }
 
 /// A change, and the list that it is based on.
-pub(crate) struct Change<'a> {
-    pub(crate) before: &'a RouteList,
+pub struct Change<'a> {
+    pub before: &'a RouteList,
     /// The device that `before` was listed for; `None` for all.
-    pub(crate) device: Option<&'a str>,
-    pub(crate) changes: RouteChanges,
+    pub device: Option<&'a str>,
+    pub changes: RouteChanges,
     /// Entries that are already as requested; only their state is reported.
-    pub(crate) unchanged: Vec<EntryName>,
+    pub unchanged: Vec<EntryName>,
 }
 
 /// What the gateways have made of a change.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Rollout {
+pub struct Rollout {
     /// The revision that has the change; null if nothing had to be stored.
     revision: Option<u64>,
     /// How many devices were enrolled.
-    pub(super) enrolled: u32,
+    pub enrolled: u32,
     /// The gateways that have applied all of it.
-    applied: BTreeSet<String>,
+    pub applied: BTreeSet<String>,
     /// Those that have not reported it yet.
-    pending: BTreeSet<String>,
-    errors: Vec<GatewayError>,
-    outdated_connections: OutdatedConnections,
+    pub pending: BTreeSet<String>,
+    pub errors: Vec<GatewayError>,
+    pub outdated_connections: OutdatedConnections,
+    /// See [`has_profiles`].
+    #[serde(skip)]
+    pub has_profiles: bool,
     /// Whether such a connection is a failure.
     #[serde(skip)]
     ends_connections: bool,
@@ -73,44 +59,66 @@ pub(crate) struct Rollout {
 }
 
 /// Why a gateway cannot apply an entry.
-#[derive(Debug, Serialize)]
-struct GatewayError {
-    gateway: String,
-    entry: EntryName,
-    message: String,
+#[derive(Clone, Debug, Serialize)]
+pub struct GatewayError {
+    pub gateway: String,
+    pub entry: EntryName,
+    pub message: String,
+}
+
+/// Why a change that is stored is not complete.
+#[derive(Debug, thiserror::Error)]
+pub enum RolloutError {
+    #[error(
+        "{}{} is stored, but {}; correct the gateway, or edit or remove the entry",
+        first_of(*.count),
+        .first.entry,
+        problem(&.first.gateway, &.first.message)
+    )]
+    NotApplied { first: GatewayError, count: usize },
+    #[error("the change is stored, and still pending at {}; check with `ward route list`", listed(.0))]
+    Pending(BTreeSet<String>),
+    #[error(
+        "the change is stored, and not all its connections are known to have ended; see `ward \
+         gateway flows` on the gateways' hosts"
+    )]
+    ConnectionsLeft,
 }
 
 impl Change<'_> {
-    /// Stores it if every entry is still as in `before`, and follows it.
-    pub(crate) async fn roll_out(
-        mut self,
-        client: &Client,
-        WaitArgument {
-            wait,
-            end_connections,
-        }: WaitArgument,
-    ) -> Result<Rollout, Failure> {
+    /// Stores it if every entry is still as in `before`; `None` if there is nothing to store.
+    pub async fn store(&mut self, client: &Client) -> Result<Option<RoutesChanged>, Error> {
         self.expect_revisions();
-        let stored = if self.changes.expected.is_empty() {
-            None
-        } else {
-            Some(client.change_routes(&self.changes).await.map_err(refusal)?)
-        };
-        if stored.is_some_and(|it| it.enrolled > 0) {
-            backup_wait::warn_if_failing(client).await;
+        if self.changes.expected.is_empty() {
+            return Ok(None);
         }
-        Box::pin(contained::warn(
-            client,
-            &self.changes,
-            contained::Stage::Stored,
-        ))
-        .await;
-        let mut rollout = self.follow(client, stored, wait, &BTreeSet::new()).await?;
+        match client.change_routes(&self.changes).await {
+            Err(error) if error.reason() == Reason::Conflict => {
+                Err(during("nothing was stored", &error))
+            }
+            stored => stored.map(Some),
+        }
+    }
+
+    /// Waits until the gateways have applied what [`store`](Self::store) has returned.
+    pub async fn roll_out(
+        &self,
+        client: &Client,
+        stored: Option<RoutesChanged>,
+        wait: Wait,
+    ) -> Result<Rollout, Error> {
+        let Wait {
+            timeout,
+            end_connections,
+        } = wait;
+        let mut rollout = self
+            .follow(client, stored, timeout, &BTreeSet::new())
+            .await?;
         // A connection that works is not ended for a change that does not.
         if end_connections && rollout.errors.is_empty() {
-            rollout = self.end_connections(client, rollout, wait).await?;
+            rollout = self.end_connections(client, rollout, timeout).await?;
         }
-        rollout.is_required = wait.is_some() || end_connections;
+        rollout.is_required = timeout.is_some() || end_connections;
         Ok(rollout)
     }
 
@@ -119,14 +127,17 @@ impl Change<'_> {
         &self,
         client: &Client,
         applied: Rollout,
-        wait: Option<u32>,
-    ) -> Result<Rollout, Failure> {
+        wait: Option<Duration>,
+    ) -> Result<Rollout, Error> {
         let before = applied.outdated_connections;
         let entries = Vec::from_iter(&self.names() | &before.entries);
         let mut ordered = None;
         for entries in entries.chunks(CHANGE_ENTRIES_MAX) {
             let revision = client.end_outdated_flows(entries).await.map_err(|error| {
-                Failure::from(error).of("the change is stored, and its connections are not ended")
+                during(
+                    "the change is stored, and its connections are not ended",
+                    &error,
+                )
             })?;
             ordered = Some(RoutesChanged {
                 revision,
@@ -146,7 +157,7 @@ impl Change<'_> {
     }
 
     /// Makes the change depend on the revisions that were read, so that it overwrites no other.
-    pub(super) fn expect_revisions(&mut self) {
+    pub fn expect_revisions(&mut self) {
         let statuses = statuses(self.before);
         let revision = |name: &EntryName| statuses.get(name).map_or(0, |it| it.revision);
         let names = self.stored().chain(self.changes.remove.iter().cloned());
@@ -166,18 +177,21 @@ impl Change<'_> {
         &self,
         client: &Client,
         stored: Option<RoutesChanged>,
-        wait: Option<u32>,
+        wait: Option<Duration>,
         others: &BTreeSet<String>,
-    ) -> Result<Rollout, Failure> {
+    ) -> Result<Rollout, Error> {
         let entries = u32::try_from(self.changes.expected.len()).unwrap_or(u32::MAX);
         let idle = (IDLE_TIMEOUT + IDLE_TIMEOUT_PER_ENTRY * entries).min(IDLE_TIMEOUT_MAX);
-        let timeout = wait.map_or(idle, |seconds| Duration::from_secs(seconds.into()));
+        let timeout = wait.unwrap_or(idle);
         let mut end = sys::clock::monotonic() + timeout;
         let (mut interval, mut pending) = (POLL_INTERVAL_MIN, usize::MAX);
         loop {
             let listed = client.list_routes_with_progress(self.device).await;
             let (list, progress) = listed.map_err(|error| {
-                Failure::from(error).of("the change is stored, and its progress cannot be read")
+                during(
+                    "the change is stored, and its progress cannot be read",
+                    &error,
+                )
             })?;
             let (rollout, now) = (
                 self.state(&list, &progress, stored, others),
@@ -187,7 +201,6 @@ impl Change<'_> {
                 (pending, end) = (rollout.pending.len(), now + idle);
             }
             if rollout.pending.is_empty() || now >= end {
-                warn_of_unconfirmed_rules(client, &list).await;
                 return Ok(rollout);
             }
             tokio::time::sleep(interval).await;
@@ -205,6 +218,7 @@ impl Change<'_> {
         let mut rollout = Rollout {
             revision: stored.map(|it| it.revision),
             enrolled: stored.map_or(0, |it| it.enrolled),
+            has_profiles: has_profiles(list),
             ..Rollout::default()
         };
         let names: BTreeSet<_> = self.stored().chain(self.unchanged.clone()).collect();
@@ -238,74 +252,33 @@ impl Change<'_> {
     }
 }
 
-impl Output for Rollout {
-    /// A line for the gateways that have applied it, one for those that are pending, and one for
-    /// each error.
-    fn text(&self) -> String {
-        let mut text = String::new();
-        if !self.applied.is_empty() {
-            text += &format!("in force at {}\n", listed(&self.applied));
-        }
-        if !self.pending.is_empty() {
-            text += &format!(
-                "pending at {}: no answer yet; a gateway that is offline applies the change when \
-                 it is back\n",
-                listed(&self.pending)
-            );
-        }
-        for error in &self.errors {
-            let problem = problem(&error.gateway, &error.message);
-            text += &format!("{}: {}\n", error.entry, visible_value(&problem));
-        }
-        text + &self.outdated_connections.text()
-    }
-}
-
 impl Rollout {
     /// Fails if a gateway cannot apply the change, or has not within the time that was given.
-    pub(crate) fn into_result(self) -> Result<(), Failure> {
+    pub fn check(&self) -> Result<(), RolloutError> {
         if let Some(first) = self.errors.first() {
-            let which = match self.errors.len() {
-                1 => String::new(),
-                count => format!("{}, the first: ", counted(count as u64, "error")),
-            };
-            let sentence = format!(
-                "{which}{} is stored, but {}; correct the gateway, or edit or remove the entry",
-                first.entry,
-                problem(&first.gateway, &first.message)
-            );
-            return Err(Failure::new(Reason::NOT_APPLIED, sentence));
+            let (first, count) = (first.clone(), self.errors.len());
+            return Err(RolloutError::NotApplied { first, count });
         }
         if self.is_required && !self.pending.is_empty() {
-            let sentence = format!(
-                "the change is stored, and still pending at {}; check with `ward route list`",
-                listed(&self.pending)
-            );
-            return Err(Failure::new(Reason::DEADLINE, sentence));
+            return Err(RolloutError::Pending(self.pending.clone()));
         }
         let left = &self.outdated_connections;
         if self.ends_connections && (left.open > 0 || !left.unknown_at.is_empty()) {
-            let sentence = "the change is stored, and not all its connections are known to have \
-                ended; see `ward gateway flows` on the gateways' hosts";
-            return Err(Failure::new(Reason::NOT_APPLIED, sentence));
+            return Err(RolloutError::ConnectionsLeft);
         }
         Ok(())
     }
 }
 
-/// Qualifies `in force`. Only an entry with a profile can need firewall rules.
-pub(super) async fn warn_of_unconfirmed_rules(client: &Client, list: &RouteList) {
+/// Whether the list has an entry that can need firewall rules: only one with a profile can.
+pub fn has_profiles(list: &RouteList) -> bool {
     let of_routes = list.routes.iter().map(|(route, _)| &route.profile);
     let of_services = list.services.iter().map(|(service, _)| &service.profile);
-    if of_routes.chain(of_services).any(Option::is_some) {
-        for warning in firewall_warnings(client).await {
-            print_note(format_args!("warning: {warning}"));
-        }
-    }
+    of_routes.chain(of_services).any(Option::is_some)
 }
 
 /// What a gateway has reported; the id is empty where the cluster misses a gateway.
-pub(super) fn problem(gateway: &str, message: &str) -> String {
+pub fn problem(gateway: &str, message: &str) -> String {
     if gateway.is_empty() {
         message.to_owned()
     } else {
@@ -313,13 +286,12 @@ pub(super) fn problem(gateway: &str, message: &str) -> String {
     }
 }
 
-fn refusal(error: common::error::Error) -> Failure {
-    let failure = Failure::from(error);
-    if failure.reason().is(KmsReason::Conflict) {
-        failure.of("nothing was stored")
-    } else {
-        failure
-    }
+/// Says what became of the change, before the cause.
+fn during(outcome: &str, error: &Error) -> Error {
+    Error::new(
+        error.reason(),
+        format!("{outcome}: {}", sys::talk::chain(error)),
+    )
 }
 
 /// The status of every entry.
@@ -344,7 +316,15 @@ fn gateways_of(list: &RouteList, names: &BTreeSet<EntryName>) -> BTreeSet<String
         .collect()
 }
 
-fn listed(gateways: &BTreeSet<String>) -> String {
+fn first_of(errors: usize) -> String {
+    match errors {
+        1 => String::new(),
+        count => format!("{}, the first: ", counted(count as u64, "error")),
+    }
+}
+
+/// Gateways in a sentence.
+pub fn listed(gateways: &BTreeSet<String>) -> String {
     Vec::from_iter(gateways.iter().map(String::as_str)).join(", ")
 }
 

@@ -3,14 +3,14 @@
 
 use std::fmt;
 
-use routes::{ALLOW_RULES, Route, Service};
+use common::error::Error;
 use serde::Serialize;
 
-use super::values;
+use crate::{ALLOW_RULES, Route, Service, values};
 
 /// A field of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Field {
+pub enum Field {
     Device,
     Protocol,
     Edge,
@@ -26,7 +26,7 @@ pub(crate) enum Field {
 
 impl Field {
     /// Those that every route has.
-    pub(super) const MAIN: [Self; 6] = [
+    pub const MAIN: [Self; 6] = [
         Self::Device,
         Self::Protocol,
         Self::Edge,
@@ -36,18 +36,18 @@ impl Field {
     ];
 
     /// Those that a route may have.
-    pub(super) fn options() -> impl Iterator<Item = Self> {
+    pub fn options() -> impl Iterator<Item = Self> {
         let numbers = [Self::ReplayKib, Self::TcpUserTimeoutSeconds];
         let rules = ALLOW_RULES.map(Self::Allow);
         [Self::Profile].into_iter().chain(rules).chain(numbers)
     }
 
-    pub(super) fn all() -> impl Iterator<Item = Self> {
+    pub fn all() -> impl Iterator<Item = Self> {
         Self::MAIN.into_iter().chain(Self::options())
     }
 
     /// Its value as [`set`](Self::set) reads it; empty for an option that is not set.
-    pub(super) fn text(self, route: &Route) -> String {
+    pub fn text(self, route: &Route) -> String {
         match self {
             Self::Device => route.device.clone(),
             Self::Protocol => route.protocol.clone(),
@@ -67,7 +67,7 @@ impl Field {
     }
 
     /// Sets it from what was typed; the empty text removes an option.
-    pub(super) fn set(self, route: &mut Route, text: &str) -> Result<(), String> {
+    pub fn set(self, route: &mut Route, text: &str) -> Result<(), Error> {
         let option = Some(text).filter(|text| !text.is_empty());
         match self {
             Self::Device => route.device = values::device(text)?,
@@ -108,7 +108,7 @@ impl fmt::Display for Field {
 }
 
 /// A route or a service.
-pub(super) trait Fields {
+pub trait Fields {
     /// Name and value of each field, always in the same order.
     fn fields(&self) -> Vec<(String, String)>;
 
@@ -147,7 +147,7 @@ impl Fields for Service {
 }
 
 /// The cores of a service, for people.
-pub(super) fn cores(service: &Service) -> String {
+pub fn cores(service: &Service) -> String {
     if service.cores.is_empty() {
         "all".to_owned()
     } else {
@@ -157,27 +157,26 @@ pub(super) fn cores(service: &Service) -> String {
 
 /// A field that differs; a value is empty where an option is not set.
 #[derive(Debug, Serialize)]
-pub(super) struct Difference {
-    pub(super) field: String,
-    pub(super) before: String,
-    pub(super) after: String,
+pub struct Difference {
+    pub field: String,
+    pub before: String,
+    pub after: String,
 }
 
 impl fmt::Display for Difference {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [before, after] = [&self.before, &self.after]
-            .map(|value| if value.is_empty() { "(not set)" } else { value });
+        let (before, after) = (shown(&self.before), shown(&self.after));
         write!(out, "{} {before} → {after}", self.field)
     }
 }
 
-pub(super) fn joined(differences: &[Difference]) -> String {
+pub fn joined(differences: &[Difference]) -> String {
     let texts: Vec<_> = differences.iter().map(ToString::to_string).collect();
     texts.join("; ")
 }
 
 /// Where a route listens and for whom, in one line.
-pub(super) fn summary(route: &Route) -> String {
+pub fn summary(route: &Route) -> String {
     let (protocol, edge, listen) = (&route.protocol, &route.edge, route.listen);
     let mut text = format!(
         "{protocol} at {edge} {listen} from {}",
@@ -190,6 +189,10 @@ pub(super) fn summary(route: &Route) -> String {
         }
     }
     text
+}
+
+fn shown(value: &str) -> &str {
+    if value.is_empty() { "(not set)" } else { value }
 }
 
 fn optional(value: Option<impl ToString>) -> String {

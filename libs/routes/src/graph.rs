@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
+use common::error::Error;
+
 use crate::route::{FROM_ANY, Route};
 
 /// Listeners lead to services, and services to the addresses of their servers.
@@ -34,7 +36,7 @@ impl RouteGraph {
     ///
     /// # Errors
     /// Its service leads back to its listener.
-    pub fn check_route(&self, route: &Route) -> Result<(), String> {
+    pub fn check_route(&self, route: &Route) -> Result<(), Error> {
         let server = self
             .servers
             .get(&route.service)
@@ -49,26 +51,26 @@ impl RouteGraph {
             Some(_) => ", or for a transparent route give the device's address as `from`",
             None => "",
         };
-        Err(format!(
+        Err(Error::invalid(format!(
             "service {} leads back to the listener {}, so flows would loop; choose another \
              port{alternative}",
             route.service, route.listen
-        ))
+        )))
     }
 
     /// Checks a service with this server against what was added.
     ///
     /// # Errors
     /// It leads to the listener of one of its own routes.
-    pub fn check_service(&self, name: &str, server: &[SocketAddr]) -> Result<(), String> {
+    pub fn check_service(&self, name: &str, server: &[SocketAddr]) -> Result<(), Error> {
         let is_own = |at: &Address| self.listeners.get(at).is_some_and(|it| it.contains(name));
         match self.reached_from(server.to_vec()).into_iter().find(is_own) {
             None => Ok(()),
-            Some(listener) => Err(format!(
+            Some(listener) => Err(Error::invalid(format!(
                 "its `upstream` leads to {}, the listener of one of its routes, so flows would \
                  loop; give the address of the server itself",
                 SocketAddr::from(listener)
-            )),
+            ))),
         }
     }
 
@@ -96,26 +98,20 @@ fn canonical(address: SocketAddr) -> Address {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Service;
 
     #[test]
     fn only_a_route_that_may_be_transparent_may_listen_at_its_server() {
         let listen: SocketAddr = "10.20.0.4:2587".parse().unwrap();
+        let lab = Service::new("lab", "hl7", "10.20.0.4:2587");
         for (profile, from, is_allowed) in [
             (None, "10.20.0.64", false),
             (Some("tls"), FROM_ANY, false),
             (Some("inline"), "10.20.0.64", true),
         ] {
             let route = Route {
-                device: "mon-1".into(),
-                service: "lab".into(),
-                protocol: "hl7".into(),
-                edge: "edge-1".into(),
-                listen,
-                from: vec![from.into()],
                 profile: profile.map(str::to_owned),
-                allow: BTreeMap::new(),
-                replay_kib: None,
-                tcp_user_timeout_seconds: None,
+                ..Route::new("mon-1", &lab, "edge-1", listen, vec![from.into()])
             };
             let mut graph = RouteGraph::default();
             graph.add_route(&route);

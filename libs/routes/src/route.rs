@@ -144,6 +144,29 @@ pub struct RouteProgress {
 }
 
 impl Route {
+    /// Makes a route without options.
+    #[must_use]
+    pub fn new(
+        device: &str,
+        service: &Service,
+        edge: &str,
+        listen: SocketAddr,
+        from: Vec<String>,
+    ) -> Self {
+        Self {
+            device: device.to_owned(),
+            service: service.name.clone(),
+            protocol: service.protocol.clone(),
+            edge: edge.to_owned(),
+            listen,
+            from,
+            profile: None,
+            allow: BTreeMap::new(),
+            replay_kib: None,
+            tcp_user_timeout_seconds: None,
+        }
+    }
+
     /// Returns the route's name, made of its device and its service.
     #[must_use]
     pub fn name(&self) -> EntryName {
@@ -176,6 +199,21 @@ impl Route {
             .iter()
             .filter(|it| it.prefix_len() == it.max_prefix_len());
         single.map(|it| it.addr().to_canonical()).collect()
+    }
+}
+
+impl Service {
+    /// Makes a service of all core gateways, without options.
+    #[must_use]
+    pub fn new(name: &str, protocol: &str, upstream: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            protocol: protocol.to_owned(),
+            upstream: upstream.to_owned(),
+            cores: Vec::new(),
+            profile: None,
+            tcp_user_timeout_seconds: None,
+        }
     }
 }
 

@@ -3,88 +3,111 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use common::error::Error;
+use common::ids::is_id;
 use common::networks::parse_network;
 use protocols::protocol::Protocol;
-use routes::{ALLOW_RULES, FROM_ANY};
 
-use crate::route::DeviceName;
+use crate::check::ID_BYTES_MAX;
+use crate::{ALLOW_RULES, FROM_ANY};
 
 /// The id of a device, which may be new: another case is refused rather than changed.
-pub(crate) fn device(text: &str) -> Result<String, String> {
+pub fn device(text: &str) -> Result<String, Error> {
     let text = text.trim();
-    let problem = match text.parse::<DeviceName>() {
-        Ok(_) => return Ok(text.to_owned()),
-        Err(problem) => problem,
+    let Err(error) = check_device_id(text) else {
+        return Ok(text.to_owned());
     };
     let lower = text.to_lowercase();
     let meant = lower.split_whitespace().collect::<Vec<_>>().join("-");
-    Err(match meant.parse::<DeviceName>() {
-        Ok(meant) => format!("{problem}; write {meant}"),
-        Err(_) => problem,
-    })
+    match check_device_id(&meant) {
+        Ok(()) => Err(Error::invalid(format!("{error}; write {meant}"))),
+        Err(_) => Err(error),
+    }
+}
+
+/// A typed id names a key, a SPIFFE identity and a directory, and must mean nothing else in any of
+/// them.
+pub fn check_device_id(text: &str) -> Result<(), Error> {
+    if !is_id(text, ID_BYTES_MAX) {
+        return Err(Error::invalid(format!(
+            "a device id has 1 to {ID_BYTES_MAX} of the characters a-z 0-9 - . _"
+        )));
+    }
+    if text.starts_with(['-', '.', '_']) {
+        return Err(Error::invalid(
+            "a device id must begin with a letter or a digit",
+        ));
+    }
+    Ok(())
 }
 
 /// The name of a service or gateway. The cluster checks its characters.
-pub(crate) fn name(text: &str) -> Result<String, String> {
+pub fn name(text: &str) -> Result<String, Error> {
     match text.trim() {
-        "" => Err("it is empty".to_owned()),
+        "" => Err(Error::invalid("it is empty")),
         name => Ok(name.to_lowercase()),
     }
 }
 
 /// The name of a profile, as a `gateway.toml` has it.
-pub(crate) fn profile(text: &str) -> Result<String, String> {
+pub fn profile(text: &str) -> Result<String, Error> {
     match text.trim() {
-        "" => Err("it is empty; `edit --unset profile` removes a profile".to_owned()),
+        "" => Err(Error::invalid(
+            "it is empty; `edit --unset profile` removes a profile",
+        )),
         name => Ok(name.to_owned()),
     }
 }
 
 /// The name of a protocol, in any case.
-pub(crate) fn protocol(text: &str) -> Result<String, String> {
+pub fn protocol(text: &str) -> Result<String, Error> {
     match text.trim().to_lowercase().parse::<Protocol>() {
         Ok(protocol) => Ok(protocol.as_str().to_owned()),
-        Err(unknown) => Err(unknown.to_string()),
+        Err(unknown) => Err(Error::invalid(unknown.to_string())),
     }
 }
 
 /// `IP:PORT` of an edge gateway.
-pub(crate) fn listen(text: &str) -> Result<SocketAddr, String> {
+pub fn listen(text: &str) -> Result<SocketAddr, Error> {
     const EXAMPLE: &str = "the edge's IP address and a port, such as 10.20.0.4:2587";
     let text = without_blanks_around(text, &['.', ':', '[', ']']);
     match text.parse::<SocketAddr>() {
         Ok(address) if address.port() > 0 => return Ok(address),
         Err(_) if text.parse::<IpAddr>().is_ok() => {
-            return Err(format!("it has no port: write {EXAMPLE}"));
+            return Err(Error::invalid(format!("it has no port: write {EXAMPLE}")));
         }
         Ok(_) | Err(_) => {}
     }
     let (host, port) = text.rsplit_once(':').unwrap_or((&text, ""));
     if host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
-        return Err("write a port from 1 to 65535, and an IPv6 address in brackets".to_owned());
+        return Err(Error::invalid(
+            "write a port from 1 to 65535, and an IPv6 address in brackets",
+        ));
     }
-    Err(match without_leading_zeros(host) {
+    Err(Error::invalid(match without_leading_zeros(host) {
         Some(ip) => format!("leading zeros are ambiguous: write {ip}:{port}"),
         None if is_host_name(host) => format!("host names are not looked up: write {EXAMPLE}"),
         None => format!("write {EXAMPLE}"),
-    })
+    }))
 }
 
 /// `HOST:PORT` of a server.
-pub(crate) fn upstream(text: &str) -> Result<String, String> {
+pub fn upstream(text: &str) -> Result<String, Error> {
     let text = without_blanks_around(text, &['.', ':', '[', ']']);
     if text.contains("://") {
-        return Err("write HOST:PORT, without a scheme such as http://".to_owned());
+        return Err(Error::invalid(
+            "write HOST:PORT, without a scheme such as http://",
+        ));
     }
-    let address = crate::address::parse(&text)?;
+    let address = net::typed_address::parse(&text)?;
     match address.port() {
-        0 => Err("write a port from 1 to 65535".to_owned()),
+        0 => Err(Error::invalid("write a port from 1 to 65535")),
         _ => Ok(address.to_string()),
     }
 }
 
 /// The addresses and networks that a device may have, or `any`.
-pub(crate) fn from(text: &str) -> Result<Vec<String>, String> {
+pub fn from(text: &str) -> Result<Vec<String>, Error> {
     let text = without_blanks_around(text, &['.', '/']);
     let items = text.split(|c: char| c.is_whitespace() || matches!(c, ',' | ';' | '|'));
     let items = items.filter(|item| !item.is_empty()).map(source);
@@ -92,20 +115,20 @@ pub(crate) fn from(text: &str) -> Result<Vec<String>, String> {
     sources.sort();
     sources.dedup();
     match sources.len() {
-        0 => Err(FROM_REQUIRED.to_owned()),
-        2.. if sources.iter().any(|it| it == FROM_ANY) => {
-            Err("`any` includes every address: write either it or addresses".to_owned())
-        }
+        0 => Err(Error::invalid(FROM_REQUIRED)),
+        2.. if sources.iter().any(|it| it == FROM_ANY) => Err(Error::invalid(
+            "`any` includes every address: write either it or addresses",
+        )),
         _ => Ok(sources),
     }
 }
 
 /// What to do about a route without `from`.
-pub(crate) const FROM_REQUIRED: &str = "write the device's own IP address, which says whose \
+pub const FROM_REQUIRED: &str = "write the device's own IP address, which says whose \
     connection it is; or `any`, if the device is alone on its listener and everybody who reaches \
     that may pass for it";
 
-fn source(text: &str) -> Result<String, String> {
+fn source(text: &str) -> Result<String, Error> {
     if text.eq_ignore_ascii_case(FROM_ANY) {
         return Ok(FROM_ANY.to_owned());
     }
@@ -114,7 +137,7 @@ fn source(text: &str) -> Result<String, String> {
         Ok(network) => return Ok(network.to_string()),
         Err(problem) => problem,
     };
-    Err(
+    Err(Error::invalid(
         match (text.parse::<SocketAddr>(), without_leading_zeros(text)) {
             (Ok(address), _) => format!("write it without a port: {}", address.ip()),
             (_, Some(ip)) => format!("leading zeros are ambiguous: write {ip}"),
@@ -124,25 +147,25 @@ fn source(text: &str) -> Result<String, String> {
             }
             _ => problem.to_string(),
         },
-    )
+    ))
 }
 
 /// `RULE=VALUE,VALUE`: one setting of `[route.allow]`.
-pub(crate) fn allow(text: &str) -> Result<(String, Vec<String>), String> {
+pub fn allow(text: &str) -> Result<(String, Vec<String>), Error> {
     let (rule, values) = text.split_once('=').unwrap_or((text, ""));
     let rule = rule.trim().replace('-', "_");
     if !text.contains('=') || !ALLOW_RULES.contains(&&*rule) {
         let rules = ALLOW_RULES.join(", ");
-        return Err(format!(
+        return Err(Error::invalid(format!(
             "write RULE=VALUES, such as hl7=ORU^R01; the rules are {rules}"
-        ));
+        )));
     }
     Ok((rule, allowed(values)?))
 }
 
 /// The values of a rule, separated by commas or lines; `none` is the rule that allows nothing. A
 /// comma within a value is `\,`.
-pub(crate) fn allowed(text: &str) -> Result<Vec<String>, String> {
+pub fn allowed(text: &str) -> Result<Vec<String>, Error> {
     if text.trim() == NONE {
         return Ok(Vec::new());
     }
@@ -151,14 +174,16 @@ pub(crate) fn allowed(text: &str) -> Result<Vec<String>, String> {
     let values = values.filter(|value| !value.is_empty());
     let values: Vec<_> = values.map(|value| value.replace('\0', ",")).collect();
     if values.is_empty() {
-        Err("write what is allowed, separated by commas, or `none`".to_owned())
+        Err(Error::invalid(
+            "write what is allowed, separated by commas, or `none`",
+        ))
     } else {
         Ok(values)
     }
 }
 
 /// The values of a rule as [`allowed`] reads them.
-pub(crate) fn allowed_text(values: &[String]) -> String {
+pub fn allowed_text(values: &[String]) -> String {
     let escaped: Vec<_> = values.iter().map(|it| it.replace(',', "\\,")).collect();
     if values.is_empty() {
         NONE.to_owned()
@@ -170,11 +195,13 @@ pub(crate) fn allowed_text(values: &[String]) -> String {
 const NONE: &str = "none";
 
 /// A whole number; spreadsheets may write it with decimals that are zero.
-pub(crate) fn number<T: std::str::FromStr>(text: &str) -> Result<T, String> {
+pub fn number<T: std::str::FromStr>(text: &str) -> Result<T, Error> {
     let suffixes = [".0", ".00", ",0", ",00"].into_iter();
     let mut whole = suffixes.filter_map(|zeros| text.strip_suffix(zeros));
     let number = whole.next().unwrap_or(text).parse();
-    number.map_err(|_| "write a whole number in its range, without separators or a unit".to_owned())
+    number.map_err(|_| {
+        Error::invalid("write a whole number in its range, without separators or a unit")
+    })
 }
 
 /// Blanks between digits stay: `10.20.0.4 2587` is not 10.20.0.42587.
@@ -243,7 +270,7 @@ mod tests {
             (allow("hl7=").err(), "`none`"),
             (number::<u16>("1.000").err(), "whole number"),
         ] {
-            let problem = problem.unwrap_or_default();
+            let problem = problem.unwrap().to_string();
             assert!(problem.contains(expected), "{expected}: {problem}");
         }
     }

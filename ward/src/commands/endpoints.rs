@@ -55,7 +55,7 @@ impl FromStr for NodeAddress {
             }
             None => (None, text),
         };
-        let address = crate::address::parse(address)?;
+        let address = net::typed_address::parse(address).map_err(|error| error.to_string())?;
         match address.port() {
             0 => Err("the port cannot be 0".to_owned()),
             _ => Ok(Self {

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use common::error::Error;
+
 /// 1 to 64 of `a-z 0-9 - . _`, beginning with a letter or a digit: it names a key, a SPIFFE
 /// identity and a directory, and must mean nothing else in any of them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -15,17 +17,10 @@ impl DeviceName {
 }
 
 impl FromStr for DeviceName {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        if !common::ids::is_id(text, DEVICE_BYTES_MAX) {
-            return Err(format!(
-                "a device id has 1 to {DEVICE_BYTES_MAX} of the characters a-z 0-9 - . _"
-            ));
-        }
-        if text.starts_with(['-', '.', '_']) {
-            return Err("a device id must begin with a letter or a digit".to_owned());
-        }
+    fn from_str(text: &str) -> Result<Self, Error> {
+        routes::values::check_device_id(text)?;
         Ok(Self(text.to_owned()))
     }
 }
@@ -35,5 +30,3 @@ impl fmt::Display for DeviceName {
         out.write_str(&self.0)
     }
 }
-
-const DEVICE_BYTES_MAX: usize = 64;

@@ -95,7 +95,7 @@ fn protocol(text: &str) -> Result<Protocol, String> {
 }
 
 fn named(part: &str, text: &str) -> Result<HostPort, String> {
-    crate::address::parse(text).map_err(|error| format!("{part}: {error}"))
+    net::typed_address::parse(text).map_err(|error| format!("{part}: {error}"))
 }
 
 #[cfg(test)]

@@ -52,10 +52,7 @@ impl<'a> EdgeMerge<'a> {
     pub(super) fn add(&mut self, entry: &RouteEntry) -> Result<(), Refusal> {
         let listen = entry.route.listen;
         self.bounds.permit(listen).map_err(Refusal::out_of_bounds)?;
-        if listen.ip() != listen.ip().to_canonical() {
-            let ip = listen.ip().to_canonical();
-            return Err(format!("{listen} is an address of IPv4; write it as {ip}").into());
-        }
+        routes::check::canonical_listen(listen)?;
         let route = Route {
             version: Some(route_version(&entry.route)),
             ..self.settings.route(&entry.route, &entry.cores)?

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 
+use common::error::Error;
 use prost::Message;
 use routes::{CHANGE_ENTRIES_MAX, EntryError, EntryName, ROUTES_MAX, Route, RouteGraph, Service};
 use ward_proto::admin::v1::RouteChanges;
@@ -105,7 +106,8 @@ impl Checker<'_> {
         let mut changed = Vec::new();
         for service in services.iter().cloned().map(Service::from) {
             let name = EntryName::Service(service.name.clone());
-            if !self.is_acceptable(&name, fields::service(&service)) {
+            let checked = fields::service(&service, self.next.services.get(&service.name));
+            if !self.is_acceptable(&name, checked) {
                 continue;
             }
             let former = self
@@ -133,11 +135,17 @@ impl Checker<'_> {
                 device: message.device_id.clone(),
                 service: message.service.clone(),
             };
-            let route = Route::try_from(message.clone()).map_err(str::to_owned);
-            let checked = route.as_ref().map_err(Clone::clone).and_then(fields::route);
-            let (true, Ok(route)) = (self.is_acceptable(&name, checked), route) else {
-                continue;
+            let route = match Route::try_from(message.clone()) {
+                Ok(route) => route,
+                Err(problem) => {
+                    self.is_acceptable(&name, Err(Error::invalid(problem)));
+                    continue;
+                }
             };
+            let checked = fields::route(&route, self.next.routes.get(&key_of(&name)));
+            if !self.is_acceptable(&name, checked) {
+                continue;
+            }
             let former = self.next.routes.insert(key_of(&name), route.clone());
             if former.as_ref() != Some(&route) {
                 self.change(&name, &route.edge, v1::Route::from(&route).encode_to_vec());
@@ -153,7 +161,7 @@ impl Checker<'_> {
         for name in names.iter().cloned().map(EntryName::from) {
             let key = key_of(&name);
             let stored = self.index.route_entry(&key).map(drop);
-            let stored = stored.ok_or_else(|| "the cluster has none of this name".to_owned());
+            let stored = stored.ok_or_else(|| Error::invalid("the cluster has none of this name"));
             if !self.is_acceptable(&name, stored) {
                 continue;
             }
@@ -189,7 +197,11 @@ impl Checker<'_> {
             let other = routes
                 .find(|it| it.protocol != service.protocol && !self.named.contains(&it.name()));
             let protocols = other.map_or(Ok(()), |route| {
-                Err(format!("its {} speaks {}", route.name(), route.protocol))
+                Err(Error::invalid(format!(
+                    "its {} speaks {}",
+                    route.name(),
+                    route.protocol
+                )))
             });
             drop(routes);
             self.note(
@@ -200,7 +212,9 @@ impl Checker<'_> {
         for name in removed {
             let unused = match self.routes_to(name).count() {
                 0 => Ok(()),
-                count => Err(format!("{count} route(s) lead to it; remove them first")),
+                count => Err(Error::invalid(format!(
+                    "{count} route(s) lead to it; remove them first"
+                ))),
             };
             self.note(&EntryName::Service(name.clone()), unused);
         }
@@ -242,31 +256,33 @@ impl Checker<'_> {
         }
     }
 
-    fn check_service_of(&self, route: &Route) -> Result<(), String> {
+    fn check_service_of(&self, route: &Route) -> Result<(), Error> {
         let name = &route.service;
         match self.next.services.get(name) {
-            None => Err(format!(
+            None => Err(Error::invalid(format!(
                 "there is no service {name}; add it with `ward service add`"
-            )),
-            Some(service) if service.protocol != route.protocol => {
-                Err(format!("the service {name} speaks {}", service.protocol))
-            }
+            ))),
+            Some(service) if service.protocol != route.protocol => Err(Error::invalid(format!(
+                "the service {name} speaks {}",
+                service.protocol
+            ))),
             Some(_) => Ok(()),
         }
     }
 
     /// A gateway that has joined and never run may become either.
-    fn check_gateway(&self, id: &str, role: GatewayRole) -> Result<(), String> {
+    fn check_gateway(&self, id: &str, role: GatewayRole) -> Result<(), Error> {
         let identity = self.index.identity(Role::Gateway, id);
         if identity.is_none_or(|it| it.state != IdentityState::Active) {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "there is no gateway {id}; `ward cluster status` lists them"
-            ));
+            )));
         }
         match self.index.gateway(id) {
-            Some(gateway) if gateway.role != role => {
-                Err(format!("{id} is no {} gateway", role.as_str()))
-            }
+            Some(gateway) if gateway.role != role => Err(Error::invalid(format!(
+                "{id} is no {} gateway",
+                role.as_str()
+            ))),
             Some(_) | None => Ok(()),
         }
     }
@@ -277,21 +293,21 @@ impl Checker<'_> {
         route: &Route,
         all: &BTreeMap<RouteKey, Route>,
         move_devices: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), Error> {
         let (id, edge) = (&route.device, &route.edge);
         let planned = match self.index.device(id) {
             Some(device) if device.state == DeviceState::Revoked => {
-                return Err(format!(
+                return Err(Error::invalid(format!(
                     "{id} is retired or revoked; to use its id again: `ward device enroll {id} --anew`"
-                ));
+                )));
             }
             Some(device) if device.gateway == *edge => return Ok(()),
             Some(device) if device.gateway.is_empty() && !move_devices => return Ok(()),
             Some(device) if !move_devices => {
-                return Err(format!(
+                return Err(Error::invalid(format!(
                     "{id} is at {}; to change that: `ward device move {id} --gateway {edge}`",
                     device.gateway
-                ));
+                )));
             }
             Some(_) => &mut self.plan.moves,
             None => &mut self.plan.enroll,
@@ -305,11 +321,11 @@ impl Checker<'_> {
             .map(|(_, it)| it)
             .take_while(|it| it.device == *id);
         if let Some(other) = own.find(|other| other.edge != *edge) {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "a device is at one edge, and its {} is at {}",
                 other.name(),
                 other.edge
-            ));
+            )));
         }
         planned.insert(id.clone(), edge.clone());
         Ok(())
@@ -323,11 +339,11 @@ impl Checker<'_> {
     }
 
     /// Whether an entry is named for the first time and is right by itself.
-    fn is_acceptable(&mut self, name: &EntryName, checked: Result<(), String>) -> bool {
+    fn is_acceptable(&mut self, name: &EntryName, checked: Result<(), Error>) -> bool {
         let once = if self.named.insert(name.clone()) {
             Ok(())
         } else {
-            Err("it is named twice; leave one out".to_owned())
+            Err(Error::invalid("it is named twice; leave one out"))
         };
         let checked = once.and(checked);
         let is_acceptable = checked.is_ok();
@@ -335,9 +351,9 @@ impl Checker<'_> {
         is_acceptable
     }
 
-    fn note(&mut self, entry: &EntryName, checked: Result<(), String>) {
-        if let Err(message) = checked {
-            let entry = entry.clone();
+    fn note(&mut self, entry: &EntryName, checked: Result<(), Error>) {
+        if let Err(error) = checked {
+            let (entry, message) = (entry.clone(), error.to_string());
             self.plan.errors.push(EntryError { entry, message });
         }
     }

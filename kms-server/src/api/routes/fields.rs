@@ -1,106 +1,63 @@
-//! Checks the fields of one route or service, without the others. What depends on a gateway's
-//! settings is checked by that gateway.
+//! Checks one route or service that is to be stored, without the others.
+//!
+//! An entry that equals the stored one passes: an earlier version may have stored what is refused
+//! today, and a program that sends all its entries must still be able to change the others.
 
-use common::networks::{in_common, parse_network};
-use net::address::HostPort;
+use common::error::Error;
 use prost::Message;
-use protocols::protocol::Protocol;
-use routes::{ALLOW_RULES, FROM_ANY, Route, Service};
+use routes::{Route, Service, check};
 use ward_proto::v1;
 
 use crate::limits::ROUTE_ENTRY_BYTES_MAX;
-use crate::state::is_id;
 
-/// Checks a route.
-///
-/// # Errors
-/// What to write instead.
-pub(super) fn route(route: &Route) -> Result<(), String> {
-    size(&v1::Route::from(route))?;
-    id("device", &route.device)?;
-    id("service", &route.service)?;
-    id("edge", &route.edge)?;
-    route.profile.iter().try_for_each(|it| id("profile", it))?;
-    protocol(&route.protocol)?;
-    if route.listen.port() == 0 || route.listen.ip().is_unspecified() {
-        return Err(
-            "`listen` is one address of the edge and a port, such as 10.20.0.4:2575".into(),
-        );
-    }
-    if !route.allow.keys().all(|it| ALLOW_RULES.contains(&&**it)) {
-        return Err(format!("`allow` has the rules {}", ALLOW_RULES.join(", ")));
-    }
-    sources(route)
-}
-
-/// Checks a service.
-///
-/// # Errors
-/// What to write instead.
-pub(super) fn service(service: &Service) -> Result<(), String> {
-    size(&v1::Service::from(service))?;
-    id("name", &service.name)?;
-    service.cores.iter().try_for_each(|it| id("core", it))?;
-    service
-        .profile
-        .iter()
-        .try_for_each(|it| id("profile", it))?;
-    protocol(&service.protocol)?;
-    match service.upstream.parse::<HostPort>() {
-        Ok(upstream) if upstream.port() != 0 => Ok(()),
-        Ok(_) | Err(_) => {
-            Err("`upstream` is the server and its port, such as 10.8.0.5:2575".into())
-        }
-    }
-}
-
-fn sources(route: &Route) -> Result<(), String> {
-    if route.is_from_any() {
+pub(super) fn route(route: &Route, stored: Option<&Route>) -> Result<(), Error> {
+    if stored == Some(route) {
         return Ok(());
     }
-    if route.from.is_empty() || route.from.iter().any(|it| it == FROM_ANY) {
-        return Err(
-            "`from` says whose connection it is: give the device's addresses, or only `any`".into(),
-        );
-    }
-    let networks = route.from.iter().map(|it| Ok((parse_network(it)?, ())));
-    let networks = networks.collect::<common::error::Result<_>>();
-    match in_common(networks.map_err(|why| format!("`from`: {why}"))?) {
-        Some([(whole, ()), (part, ())]) => {
-            Err(format!("`from`: {part} is a part of {whole}; remove it"))
-        }
-        None => matchable(route),
-    }
+    size(&v1::Route::from(route))?;
+    check::route(route)
 }
 
-fn matchable(route: &Route) -> Result<(), String> {
-    let sources = route.sources();
-    // Behind a profile's load balancer the family may differ; and a device may have both.
-    let listen = route.profile.is_none().then_some(route.listen.ip());
-    let listen = listen.filter(|_| sources.unmatchable(listen).len() == route.from.len());
-    match sources.unmatchable(listen).first() {
-        Some(problem) => Err(format!("`from`: {problem}")),
-        None => Ok(()),
+pub(super) fn service(service: &Service, stored: Option<&Service>) -> Result<(), Error> {
+    if stored == Some(service) {
+        return Ok(());
     }
+    size(&v1::Service::from(service))?;
+    check::service(service)
 }
 
-fn id(field: &str, text: &str) -> Result<(), String> {
-    if is_id(text) {
-        Ok(())
-    } else {
-        Err(format!("`{field}` has 1 to 64 of a-z 0-9 - . _"))
+fn size(message: &impl Message) -> Result<(), Error> {
+    if message.encoded_len() > ROUTE_ENTRY_BYTES_MAX {
+        return Err(Error::invalid("it has more than 4 KiB; shorten its lists"));
     }
+    Ok(())
 }
 
-fn protocol(text: &str) -> Result<(), String> {
-    let parsed = text.parse::<Protocol>().map(drop);
-    parsed.map_err(|_| format!("`protocol` is one of {}", Protocol::names()))
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-fn size(message: &impl Message) -> Result<(), String> {
-    if message.encoded_len() <= ROUTE_ENTRY_BYTES_MAX {
-        Ok(())
-    } else {
-        Err("it has more than 4 KiB; shorten its lists".into())
+    #[test]
+    fn a_stored_entry_that_is_invalid_can_be_sent_again_or_corrected() {
+        let lab = Service::new("lab", "hl7", "192.0.2.5:2575");
+        let listen = ([192, 0, 2, 4], 2575).into();
+        let valid = Route::new("mon-1", &lab, "edge-1", listen, vec!["any".into()]);
+        let with_replay = |kib| Route {
+            replay_kib: Some(kib),
+            ..valid.clone()
+        };
+        let stored = with_replay(1);
+        route(&stored, None).unwrap_err();
+        route(&with_replay(2), Some(&stored)).unwrap_err();
+        route(&stored, Some(&stored)).unwrap();
+        route(&valid, Some(&stored)).unwrap();
+
+        let stored = Service {
+            tcp_user_timeout_seconds: Some(1),
+            ..lab.clone()
+        };
+        service(&stored, Some(&lab)).unwrap_err();
+        service(&stored, Some(&stored)).unwrap();
+        service(&lab, Some(&stored)).unwrap();
     }
 }

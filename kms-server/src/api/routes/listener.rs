@@ -1,5 +1,6 @@
 //! Checks that routes which share a listener can be distinguished by their sources.
 
+use common::error::Error;
 use common::networks::parse_network;
 use ipnet::IpNet;
 use routes::Route;
@@ -22,7 +23,7 @@ impl<'a> Listening<'a> {
     }
 
     /// Routes may share a listener when each connection can only be that of one.
-    pub(super) fn check_among(&self, all: &[Self]) -> Result<(), String> {
+    pub(super) fn check_among(&self, all: &[Self]) -> Result<(), Error> {
         let listen = self.route.listen;
         let is_other = |other: &&Self| other.route != self.route;
         for other in all.iter().filter(is_other) {
@@ -38,10 +39,10 @@ impl<'a> Listening<'a> {
             } else {
                 continue;
             };
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "{listen} is the listener of {} too: {remedy}",
                 other.route.name()
-            ));
+            )));
         }
         Ok(())
     }

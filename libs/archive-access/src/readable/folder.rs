@@ -5,10 +5,13 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use crate::error::{Failure, Reason};
+use common::error::Error;
+use common::reason::Reason;
+
+use super::ExportError;
 
 /// `DIR.partial`, which is removed when this is dropped unfinished.
-pub(super) struct NewFolder {
+pub struct NewFolder {
     path: PathBuf,
     partial: PathBuf,
     files: u64,
@@ -16,10 +19,11 @@ pub(super) struct NewFolder {
 }
 
 impl NewFolder {
-    pub(super) fn create(path: &Path) -> Result<Self, Failure> {
+    /// Fails if `path` exists.
+    pub fn create(path: &Path) -> Result<Self, ExportError> {
         let exists = |path: &Path, remedy| {
             let sentence = format!("{} is there already: {remedy}", path.display());
-            Failure::new(Reason::ALREADY_INITIALISED, sentence)
+            Error::new(Reason::AlreadyInitialised, sentence).into()
         };
         if path.symlink_metadata().is_ok() {
             return Err(exists(path, "name a new folder"));
@@ -39,21 +43,21 @@ impl NewFolder {
                 let remedy = "another export is running, or was killed; remove it then";
                 Err(exists(&partial, remedy))
             }
-            Err(error) => Err(unwritable(path, &error)),
+            Err(error) => Err(unwritable(path, error)),
         }
     }
 
-    pub(super) fn create_dir(&self, name: &str) -> Result<(), Failure> {
+    pub(super) fn create_dir(&self, name: &str) -> Result<(), ExportError> {
         let path = self.partial.join(name);
         let created = DirBuilder::new().mode(0o700).create(&path);
-        created.map_err(|error| unwritable(&path, &error))
+        created.map_err(|error| unwritable(&path, error))
     }
 
     pub(super) fn write(
         &mut self,
         name: &str,
         content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ExportError> {
         let path = self.partial.join(name);
         self.files += 1;
         let write = || {
@@ -63,17 +67,17 @@ impl NewFolder {
             content(&mut out)?;
             out.flush()
         };
-        write().map_err(|error| unwritable(&path, &error))
+        write().map_err(|error| unwritable(&path, error))
     }
 
     /// Makes everything durable, then names the folder.
-    pub(super) fn finish(&mut self) -> Result<(), Failure> {
+    pub(super) fn finish(&mut self) -> Result<(), ExportError> {
         let synced = match self.files {
             ..=SINGLE_SYNCS_MAX => sync_tree(&self.partial),
             _ => File::open(&self.partial).and_then(|dir| Ok(rustix::fs::syncfs(dir)?)),
         };
         let renamed = synced.and_then(|()| sys::file::rename(&self.partial, &self.path));
-        renamed.map_err(|error| unwritable(&self.path, &error))?;
+        renamed.map_err(|error| unwritable(&self.path, error))?;
         self.is_finished = true;
         Ok(())
     }
@@ -95,8 +99,9 @@ fn sync_tree(path: &Path) -> io::Result<()> {
     sys::durable::sync(&File::open(path)?)
 }
 
-fn unwritable(path: &Path, error: &io::Error) -> Failure {
-    Failure::io(format!("cannot write {}", path.display()), error)
+fn unwritable(path: &Path, error: io::Error) -> ExportError {
+    let path = path.to_owned();
+    ExportError::Unwritable { path, error }
 }
 
 /// For more files, one sync of the whole file system is faster.

@@ -1,4 +1,4 @@
-//! `ward archive export --readable`: decrypted files named by time, and their index.
+//! A readable export: decrypted files named by time, and their index.
 //!
 //! ```text
 //! DIR/index.csv      a row for each object
@@ -10,139 +10,141 @@
 mod folder;
 
 use std::collections::HashMap;
-use std::io::Write;
-use std::path::Path;
+use std::io::{self, Write};
+use std::path::PathBuf;
 
-use archive::reader::ObjectInfo;
-use common::archive_read::Purpose;
-use common::text::counted;
+use archive::reader::{Archive, ObjectInfo};
+use common::error::Error;
+use common::time::formatted;
 use envelope::id::FlowId;
 use protocols::dicom::dimse::DimseMessage;
 use protocols::mqtt::packet::Version;
-use serde::Serialize;
+use spreadsheet::write::{BYTE_ORDER_MARK, table};
+use sys::talk::{chain, visible_value};
 
-use self::folder::NewFolder;
-use super::associations::{Associations, is_image};
-use super::gaps::cause_name;
-use super::open::archive;
-use super::reading::{Decryptor, Reading};
-use super::selection::{Selection, handshakes, is_damage, label, time_ms};
-use super::{ExportArchiveArguments, known_devices, render};
-use crate::arguments::GlobalOptions;
-use crate::client::client;
-use crate::error::{Failure, Reason};
-use crate::output::{Output, print, print_note};
-use crate::time::formatted;
+pub use self::folder::NewFolder;
+use crate::associations::{Associations, is_image};
+use crate::reading::{Decryptor, Reading};
+use crate::render;
+use crate::selection::{Selection, cause_name, handshakes, is_damage, label, time_ms};
 
-/// Writes the folder; exit code 0 means that it has all that the archive has of the selection.
-pub(super) async fn run(
-    global: &GlobalOptions,
-    arguments: &ExportArchiveArguments,
-    dir: &Path,
-) -> Result<(), Failure> {
-    let (query, period) = arguments.selection.query()?;
-    let (archive, client) = (archive(global)?, client(global)?);
-    let selection = Selection::read(&archive, &query)?;
-    selection.kinds.require_match()?;
-    let reading = Reading::new(&client, Purpose::Export, &arguments.reason).of(&selection.objects);
-    let associations = Associations::find(&archive, query.device.as_deref(), &selection.objects)?;
-    let versions =
-        handshakes::mqtt_versions(&archive, query.device.as_deref(), &selection.objects)?;
-    // From here on a signal leaves no decrypted file behind.
-    let interrupted = sys::shutdown::requested(false);
-    let mut export = Export {
-        folder: NewFolder::create(dir)?,
-        decryptor: Decryptor::new(&archive, &reading),
-        associations,
-        versions,
-        damage: selection.damage.clone(),
-        view: ReadableView {
-            folder: dir.display().to_string(),
-            period: period.suffix(),
-            gaps: selection.gaps.len() as u64,
-            ..ReadableView::default()
-        },
-    };
-    let written = tokio::select! {
-        written = export.write_all(&selection) => written,
-        _ = interrupted => Err(Failure::new(Reason::INTERRUPTED, "stopped by a signal")),
-    };
-    let finished = written.and_then(|()| export.folder.finish());
-    finished.map_err(|failure| failure.of("nothing was exported"))?;
-    print(global.format(), &export.view)?;
-    if export.view.gaps > 0 {
-        let gaps = counted(export.view.gaps, "gap");
-        print_note(format_args!(
-            "warning: the archive has {gaps} in this period; see {MISSING}"
-        ));
-    }
-    if let Some(device) = query.device.filter(|_| selection.objects.is_empty()) {
-        known_devices::check(&archive, &device);
-    }
-    export.damage.into_iter().next().map_or(Ok(()), |first| {
-        Err(first.of(format!(
-            "the export omits the damaged parts that {MISSING} lists"
-        )))
-    })
-}
-
-struct Export<'a> {
-    folder: NewFolder,
+/// The export of one selection.
+pub struct Export<'a> {
+    selection: Selection,
     decryptor: Decryptor<'a>,
     associations: Associations,
     /// Of the flows of MQTT.
     versions: HashMap<FlowId, Version>,
-    damage: Vec<Failure>,
-    view: ReadableView,
+    summary: Summary,
 }
 
-impl Export<'_> {
-    async fn write_all(&mut self, selection: &Selection) -> Result<(), Failure> {
-        self.folder.create_dir(DATA)?;
-        let mut index = Csv::new(&INDEX_COLUMNS);
-        for object in &selection.objects {
-            // Lets a signal be seen.
+/// What was exported, and what is missing.
+#[derive(Debug, Default)]
+pub struct Summary {
+    pub objects: u64,
+    /// Decrypted.
+    pub bytes: u64,
+    pub gaps: u64,
+    /// The parts of the archive that could not be read.
+    pub damage: Vec<Error>,
+}
+
+/// Why nothing was exported.
+#[derive(Debug, thiserror::Error)]
+pub enum ExportError {
+    /// The archive, the KMS or the name of the folder is at fault.
+    #[error(transparent)]
+    Failed(#[from] Error),
+    #[error("cannot write {}: {error}", path.display())]
+    Unwritable { path: PathBuf, error: io::Error },
+}
+
+impl<'a> Export<'a> {
+    /// Finds the handshakes of the selected flows; decrypts and writes nothing.
+    pub fn new(
+        archive: &'a Archive,
+        reading: &'a Reading<'a>,
+        mut selection: Selection,
+    ) -> Result<Self, Error> {
+        let (device, objects) = (selection.device.as_deref(), &selection.objects);
+        Ok(Self {
+            decryptor: Decryptor::new(archive, reading),
+            associations: Associations::find(archive, device, objects)?,
+            versions: handshakes::mqtt_versions(archive, device, objects)?,
+            summary: Summary {
+                gaps: selection.gaps.len() as u64,
+                damage: std::mem::take(&mut selection.damage),
+                ..Summary::default()
+            },
+            selection,
+        })
+    }
+
+    /// Writes the folder. After an error, or if the future is dropped, no decrypted file is left.
+    pub async fn write(mut self, mut folder: NewFolder) -> Result<Summary, ExportError> {
+        folder.create_dir(DATA)?;
+        let mut index = vec![cells(&INDEX_COLUMNS)];
+        for object in std::mem::take(&mut self.selection.objects) {
+            // Lets the caller see a signal.
             tokio::task::yield_now().await;
-            let (bytes, opened) = self.decryptor.decrypt(object).await;
+            let (bytes, opened) = self.decryptor.decrypt(&object).await;
             // What an unclean stop has cut ends as it is listed.
             let is_as_listed = object.truncated && bytes.len() as u64 == object.bytes;
             match opened {
-                Err(failure) if !is_damage(&failure) => return Err(failure),
-                Err(failure) if !is_as_listed => self.damage.push(failure),
-                Ok(_) | Err(_) => index.row(&self.write_object(object, &bytes).await?),
+                Err(error) if !is_damage(&error) => return Err(error.into()),
+                Err(error) if !is_as_listed => self.summary.damage.push(error),
+                Ok(_) | Err(_) => {
+                    let row = self.write_object(&mut folder, &object, &bytes).await?;
+                    index.push(cells(&row));
+                }
             }
         }
-        self.view.damaged = self.damage.len() as u64;
-        let mut missing = Csv::new(&["what", "device", "from", "to", "cause"]);
-        for gap in selection.gaps.iter().map(|it| &it.gap) {
-            let [from, to] = [gap.from_ms, gap.to_ms].map(|ms| formatted(ms, TIME_IN_INDEX));
-            missing.row(&["gap", &gap.device, &from, &to, cause_name(gap.cause)]);
+        let mut missing = self.missing();
+        if !missing.is_empty() {
+            missing.insert(0, cells(&["what", "device", "from", "to", "cause"]));
+            folder.write(MISSING, |out| write_csv(missing, out))?;
         }
-        for damage in &self.damage {
-            missing.row(&["damage", "", "", "", damage.sentence()]);
+        folder.write("index.csv", |out| write_csv(index, out))?;
+        folder.finish()?;
+        Ok(self.summary)
+    }
+
+    /// The rows of [`MISSING`].
+    fn missing(&self) -> Vec<Vec<String>> {
+        let mut rows = Vec::new();
+        for gap in self.selection.gaps.iter().map(|it| &it.gap) {
+            let from = formatted(gap.from_ms, TIME_IN_INDEX);
+            let to = formatted(gap.to_ms, TIME_IN_INDEX);
+            rows.push(cells(&[
+                "gap",
+                &gap.device,
+                &from,
+                &to,
+                cause_name(gap.cause),
+            ]));
         }
-        let omission = selection.kinds.omission();
-        if let Some(omission) = &omission {
-            missing.row(&["unknown kind", "", "", "", omission]);
+        for damage in &self.summary.damage {
+            rows.push(cells(&["damage", "", "", "", &chain(damage)]));
         }
-        if self.view.gaps + self.view.damaged > 0 || omission.is_some() {
-            self.folder.write(MISSING, |out| missing.write(out))?;
+        if let Some(omission) = self.selection.kinds.omission() {
+            rows.push(cells(&["unknown kind", "", "", "", &omission]));
         }
-        self.folder.write("index.csv", |out| index.write(out))
+        rows
     }
 
     /// Writes the two files of an object, and answers its row of the index.
     async fn write_object(
         &mut self,
+        folder: &mut NewFolder,
         object: &ObjectInfo,
         bytes: &[u8],
-    ) -> Result<[String; INDEX_COLUMNS.len()], Failure> {
-        self.view.objects += 1;
-        self.view.bytes += bytes.len() as u64;
-        let stem = file_stem(object, self.view.objects);
+    ) -> Result<[String; INDEX_COLUMNS.len()], ExportError> {
+        self.summary.objects += 1;
+        self.summary.bytes += bytes.len() as u64;
+        let stem = file_stem(object, self.summary.objects);
         let text_file = format!("{stem}.txt");
         let version = self.versions.get(&object.flow).copied();
-        self.folder.write(&text_file, |out| {
+        folder.write(&text_file, |out| {
             writeln!(out, "{}", render::heading(object, bytes.len()))?;
             render::lines(&object.protocol, bytes, version)
                 .try_for_each(|line| writeln!(out, "{line}"))
@@ -154,7 +156,7 @@ impl Export<'_> {
             (None, _) => (bytes, "bin"),
         };
         let data_file = format!("{DATA}/{stem}.{extension}");
-        self.folder.write(&data_file, |out| out.write_all(data))?;
+        folder.write(&data_file, |out| out.write_all(data))?;
         Ok([
             formatted(time_ms(object), TIME_IN_INDEX),
             object.device.clone(),
@@ -182,13 +184,13 @@ impl Export<'_> {
         &mut self,
         object: &ObjectInfo,
         bytes: &[u8],
-    ) -> Result<Option<Vec<u8>>, Failure> {
+    ) -> Result<Option<Vec<u8>>, Error> {
         let messages = is_image(object).then(|| DimseMessage::parse_all(bytes));
         let Some(Some([message])) = messages.as_ref().map(Option::as_deref) else {
             return Ok(None);
         };
         let agreed = match self.associations.agreed(object, &mut self.decryptor).await {
-            Err(failure) if is_damage(&failure) => None,
+            Err(error) if is_damage(&error) => None,
             agreed => agreed?,
         };
         let syntax = agreed.as_ref().and_then(|it| it.accepted(message.context));
@@ -210,59 +212,25 @@ fn file_stem(object: &ObjectInfo, number: u64) -> String {
     format!("{time}_{number:06}_{names}")
 }
 
-/// A table in which no cell is a formula for a spreadsheet.
-struct Csv(csv::Writer<Vec<u8>>);
-
-impl Csv {
-    fn new(columns: &[&str]) -> Self {
-        let mut table = Self(csv::Writer::from_writer(Vec::new()));
-        table.row(columns);
-        table
-    }
-
-    fn row(&mut self, cells: &[impl AsRef<str>]) {
-        let cells = cells.iter().map(|cell| as_text(cell.as_ref()));
-        let written = self.0.write_record(cells);
-        written.expect("rows of one length are written to memory");
-    }
-
-    fn write(&mut self, out: &mut impl Write) -> std::io::Result<()> {
-        self.0.flush()?;
-        if !self.0.get_ref().is_ascii() {
-            out.write_all(spreadsheet::write::BYTE_ORDER_MARK.as_bytes())?;
-        }
-        out.write_all(self.0.get_ref())
-    }
+/// A row without characters that a terminal would obey.
+fn cells(row: &[impl AsRef<str>]) -> Vec<String> {
+    let visible = row.iter().map(|cell| visible_value(cell.as_ref()));
+    visible.map(String::from).collect()
 }
 
-fn as_text(cell: &str) -> String {
-    inventory::export::mark_as_text(&sys::terminal::visible_value(cell))
-}
-
-/// What was exported, as shown.
-#[derive(Default, Serialize)]
-struct ReadableView {
-    folder: String,
-    #[serde(skip)]
-    period: String,
-    objects: u64,
-    /// Decrypted.
-    bytes: u64,
-    gaps: u64,
-    /// Parts of the archive that could not be read.
-    damaged: u64,
-}
-
-impl Output for ReadableView {
-    fn text(&self) -> String {
-        let (objects, period, folder) =
-            (counted(self.objects, "object"), &self.period, &self.folder);
-        format!("{objects}{period} exported to {folder}, NOT encrypted; index.csv lists them\n")
+fn write_csv(rows: Vec<Vec<String>>, out: &mut impl Write) -> io::Result<()> {
+    let text = table(rows.into_iter());
+    if !text.is_ascii() {
+        out.write_all(BYTE_ORDER_MARK.as_bytes())?;
     }
+    out.write_all(text.as_bytes())
 }
 
 const DATA: &str = "data";
-const MISSING: &str = "missing.csv";
+
+/// The file that lists gaps and damage.
+pub const MISSING: &str = "missing.csv";
+
 const TIME_IN_INDEX: &str = "%Y-%m-%d %H:%M:%S%.3f %:z";
 
 /// File systems take 255 bytes of a name.
@@ -283,3 +251,21 @@ const INDEX_COLUMNS: [&str; 13] = [
     "data_sha256",
     "object_id",
 ];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_cell_is_a_formula_or_controls_a_terminal() {
+        for (cell, expected) in [
+            ("ORU^R01", "ORU^R01\n"),
+            ("=1;+2", "\"'=1;'+2\"\n"),
+            ("Süd\x1b", "\u{feff}Süd\\u{1b}\n"),
+        ] {
+            let mut written = Vec::new();
+            write_csv(vec![cells(&[cell])], &mut written).unwrap();
+            assert_eq!(String::from_utf8(written).unwrap(), expected);
+        }
+    }
+}

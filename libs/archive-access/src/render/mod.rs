@@ -9,18 +9,18 @@ use std::iter::once;
 
 use archive::reader::ObjectInfo;
 use common::text::counted;
+use common::time::local;
 use protocols::hl7::message::decoded_segments;
 use protocols::mqtt::packet::{Packet, Version};
 use protocols::protocol::Protocol;
 use sys::terminal::visible_value;
 
-use super::selection::{label, time_ms};
-use crate::time::local;
+use crate::selection::{label, time_ms};
 
-type Lines<'a> = Box<dyn Iterator<Item = String> + 'a>;
+pub type Lines<'a> = Box<dyn Iterator<Item = String> + 'a>;
 
 /// One line about an object of which `bytes` were decrypted.
-pub(super) fn heading(object: &ObjectInfo, bytes: usize) -> String {
+pub fn heading(object: &ObjectInfo, bytes: usize) -> String {
     let kind = format!("{} {}", object.protocol, label(object, "message"));
     let heading = format!(
         "# {}, {} {}, {}, {}{}",
@@ -35,7 +35,7 @@ pub(super) fn heading(object: &ObjectInfo, bytes: usize) -> String {
 }
 
 /// The lines of an object's bytes; `version` is that of its flow, if that is of MQTT and known.
-pub(super) fn lines<'a>(protocol: &str, bytes: &'a [u8], version: Option<Version>) -> Lines<'a> {
+pub fn lines<'a>(protocol: &str, bytes: &'a [u8], version: Option<Version>) -> Lines<'a> {
     let lines = match protocol.parse() {
         Ok(Protocol::Hl7) => Some(hl7(bytes)),
         Ok(Protocol::Dicom) => dicom::lines(bytes).map(|it| Box::new(it.into_iter()) as Lines<'_>),

@@ -4,18 +4,29 @@ use std::io;
 use std::time::Duration;
 
 use net::address::HostPort;
+use rustls_pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 
-use super::ReplayArguments;
-use super::tls::TlsClient;
-use crate::error::{Failure, Reason};
+use super::error::ReplayError;
 
-pub(super) struct Receiver {
-    address: HostPort,
-    tls: Option<TlsClient>,
-    pub(super) timeout: Duration,
+/// Where a replay goes.
+pub struct Receiver {
+    pub address: HostPort,
+    /// `None` for plain text.
+    pub tls: Option<TlsClient>,
+    /// How long to wait for the connection and for each answer.
+    pub timeout: Duration,
+}
+
+/// Whom to trust, and as whom to connect.
+pub struct TlsClient {
+    pub connector: TlsConnector,
+    /// The name in the receiver's certificate.
+    pub name: ServerName<'static>,
 }
 
 pub(super) struct Connection {
@@ -34,21 +45,11 @@ trait Stream: AsyncRead + AsyncWrite + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Unpin> Stream for T {}
 
 impl Receiver {
-    /// Reads the files of TLS; connects to nothing.
-    pub(super) fn new(arguments: &ReplayArguments) -> Result<Self, Failure> {
-        let tls = (!arguments.plaintext).then(|| TlsClient::new(arguments));
-        Ok(Self {
-            address: arguments.to.clone(),
-            tls: tls.transpose()?,
-            timeout: Duration::from_secs(arguments.timeout),
-        })
-    }
-
-    pub(super) async fn connect(&self) -> Result<Connection, Failure> {
+    pub(super) async fn connect(&self) -> Result<Connection, ReplayError> {
         let address = &self.address;
-        let failed = |error: io::Error| {
-            let sentence = format!("cannot connect to {address}: {error}; check --to");
-            Failure::new(Reason::UNAVAILABLE, sentence)
+        let failed = |error| ReplayError::Connect {
+            address: address.clone(),
+            error,
         };
         let tcp = timeout(self.timeout, TcpStream::connect(address.to_string())).await;
         let tcp = tcp.map_err(io::Error::from).flatten().map_err(failed)?;
@@ -67,8 +68,27 @@ impl Receiver {
     }
 }
 
+impl TlsClient {
+    async fn handshake(
+        &self,
+        tcp: TcpStream,
+        wait: Duration,
+    ) -> Result<TlsStream<TcpStream>, ReplayError> {
+        let stream = timeout(wait, self.connector.connect(self.name.clone(), tcp)).await;
+        stream.map_err(io::Error::from).flatten().map_err(|error| {
+            match error.get_ref().and_then(|it| it.downcast_ref()) {
+                Some(rustls::Error::InvalidCertificate(_)) => {
+                    ReplayError::ForeignCertificate(error)
+                }
+                Some(rustls::Error::AlertReceived(_)) => ReplayError::TlsAlert(error),
+                Some(_) | None => ReplayError::NoTls(error),
+            }
+        })
+    }
+}
+
 impl Connection {
-    pub(super) async fn send(&mut self, bytes: &[u8]) -> Result<(), Failure> {
+    pub(super) async fn send(&mut self, bytes: &[u8]) -> Result<(), ReplayError> {
         for chunk in bytes.chunks(CHUNK_BYTES) {
             let write = async {
                 self.stream.write_all(chunk).await?;
@@ -76,8 +96,8 @@ impl Connection {
             };
             let written = timeout(self.timeout, write).await;
             written
-                .map_err(|_| timed_out(self.timeout))?
-                .map_err(lost)?;
+                .map_err(|_| ReplayError::TimedOut(self.timeout))?
+                .map_err(ReplayError::Lost)?;
         }
         Ok(())
     }
@@ -87,14 +107,14 @@ impl Connection {
     pub(super) async fn receive(
         &mut self,
         length: impl Fn(&[u8]) -> Option<usize>,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ReplayError> {
         loop {
             match length(&self.received) {
                 Some(length) if length <= self.received.len() => {
                     return Ok(self.received.drain(..length).collect());
                 }
                 length if length.unwrap_or(self.received.len()) > ANSWER_BYTES_MAX => {
-                    return Err(unexpected("more than an answer"));
+                    return Err(ReplayError::Unexpected("more than an answer"));
                 }
                 Some(_) | None => {}
             }
@@ -106,11 +126,10 @@ impl Connection {
             self.is_closed = match read {
                 // Many servers end TLS without their last alert.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => true,
-                read => read.map_err(lost)? == 0,
+                read => read.map_err(ReplayError::Lost)? == 0,
             };
             if self.is_closed {
-                let sentence = "the receiver closed the connection without an answer";
-                return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+                return Err(ReplayError::Closed);
             }
         }
     }
@@ -127,24 +146,6 @@ impl Connection {
             Ok(Ok(()))
         )
     }
-}
-
-/// The receiver took too long.
-pub(super) fn timed_out(after: Duration) -> Failure {
-    let seconds = after.as_secs();
-    let sentence = format!("the receiver did not answer within {seconds} s (--timeout)");
-    Failure::new(Reason::DEADLINE, sentence)
-}
-
-/// The receiver does not follow the protocol.
-pub(super) fn unexpected(what: &str) -> Failure {
-    let sentence = format!("the receiver sent {what}: check its port, and whether it expects TLS");
-    Failure::new(Reason::CHECK_FAILED, sentence)
-}
-
-fn lost(error: io::Error) -> Failure {
-    let sentence = format!("the connection to the receiver was lost: {error}");
-    Failure::new(Reason::UNAVAILABLE, sentence)
 }
 
 /// So many bytes are written within one timeout, or read at once.

@@ -5,15 +5,15 @@ use protocols::dicom::association::{ABORT, Association, RELEASE_REQUEST};
 use protocols::dicom::dimse::{DimseMessage, is_warning};
 use tokio::time::timeout;
 
-use super::ReplayArguments;
-use super::connection::{Connection, Receiver, timed_out, unexpected};
-use super::outcome::{Omission, Outcome, SendError};
-use crate::error::{Failure, Reason};
+use super::connection::{Connection, Receiver};
+use super::error::{ReplayError, SendError};
+use super::options::Options;
+use super::outcome::{Omission, Outcome};
 
 /// The sender of one replay.
 pub(super) struct DicomSender<'a> {
     receiver: &'a Receiver,
-    arguments: &'a ReplayArguments,
+    options: &'a Options,
     open: Option<OpenAssociation>,
 }
 
@@ -26,10 +26,10 @@ struct OpenAssociation {
 }
 
 impl<'a> DicomSender<'a> {
-    pub(super) fn new(receiver: &'a Receiver, arguments: &'a ReplayArguments) -> Self {
+    pub(super) fn new(receiver: &'a Receiver, options: &'a Options) -> Self {
         Self {
             receiver,
-            arguments,
+            options,
             open: None,
         }
     }
@@ -54,7 +54,7 @@ impl<'a> DicomSender<'a> {
             open.check_accepted(message).map_err(SendError::NotSent)?;
         }
         let is_reused = open.answered.is_some();
-        let unconfirmed = |failure| SendError::Unconfirmed(with_advice(failure, is_reused));
+        let unconfirmed = |error| unconfirmed(error, is_reused);
         let mut outcome = Outcome::LeftOut(Omission::NoImage);
         for message in &messages {
             for pdu in message.pdus(open.answer.pdu_bytes_max) {
@@ -62,7 +62,7 @@ impl<'a> DicomSender<'a> {
                 sent.map_err(unconfirmed)?;
             }
             let status = timeout(wait, open.status(message)).await;
-            let status = status.map_err(|_| timed_out(wait)).flatten();
+            let status = status.map_err(|_| ReplayError::TimedOut(wait)).flatten();
             // PS3.7, annex C.
             outcome = match status.map_err(unconfirmed)? {
                 0 => Outcome::Accepted("status 0000".to_owned()),
@@ -95,17 +95,17 @@ impl<'a> DicomSender<'a> {
     async fn associate(
         &mut self,
         mut request: Association,
-    ) -> Result<&mut OpenAssociation, Failure> {
+    ) -> Result<&mut OpenAssociation, ReplayError> {
         for (title, typed) in [
-            (&mut request.called, &self.arguments.called_ae),
-            (&mut request.calling, &self.arguments.calling_ae),
+            (&mut request.called, &self.options.called_ae),
+            (&mut request.calling, &self.options.calling_ae),
         ] {
             if let Some(typed) = typed {
                 typed.as_bytes().clone_into(title);
             }
         }
         request.pdu_bytes_max = PDU_BYTES_MAX;
-        let may_reuse = !self.arguments.connection_per_message;
+        let may_reuse = !self.options.connection_per_message;
         if let Some(open) = self
             .open
             .take_if(|open| may_reuse && open.request == request)
@@ -117,7 +117,7 @@ impl<'a> DicomSender<'a> {
         connection.send(&request.request()).await?;
         let wait = self.receiver.timeout;
         let pdu = timeout(wait, connection.receive(pdu_length)).await;
-        let pdu = pdu.map_err(|_| timed_out(wait))??;
+        let pdu = pdu.map_err(|_| ReplayError::TimedOut(wait))??;
         let answer = Association::parse(&pdu).ok_or_else(|| refusal(&pdu))?;
         Ok(self.open.insert(OpenAssociation {
             connection,
@@ -129,45 +129,43 @@ impl<'a> DicomSender<'a> {
 }
 
 impl OpenAssociation {
-    fn check_accepted(&self, message: &DimseMessage) -> Result<(), Failure> {
+    fn check_accepted(&self, message: &DimseMessage) -> Result<(), ReplayError> {
         let (id, contexts) = (message.context, &self.request.contexts);
         let proposed = self.request.accepted(id);
         if proposed.is_some() && proposed == self.answer.accepted(id) {
             return Ok(());
         }
         let class = contexts.iter().find(|context| context.id == id);
-        let sentence = format!(
-            "the receiver does not accept SOP class {} in transfer syntax {}: enable it there, \
-             since Ward converts no image",
-            class.map_or("unknown", |context| &context.abstract_syntax),
-            proposed.unwrap_or("unknown"),
-        );
-        Err(Failure::new(Reason::CHECK_FAILED, sentence))
+        Err(ReplayError::NotAccepted {
+            class: class
+                .map_or("unknown", |context| &context.abstract_syntax)
+                .to_owned(),
+            syntax: proposed.unwrap_or("unknown").to_owned(),
+        })
     }
 
     /// Waits for the status of `request`, and skips what repeats the answer to the one before.
-    async fn status(&mut self, request: &DimseMessage) -> Result<u16, Failure> {
+    async fn status(&mut self, request: &DimseMessage) -> Result<u16, ReplayError> {
         let earlier = self.answered.replace(DimseMessage {
             command: request.command.clone(),
             ..DimseMessage::default()
         });
         loop {
             let response = self.response().await?;
-            let status = response.status().ok_or_else(|| unexpected("no status"))?;
+            let status = response
+                .status()
+                .ok_or(ReplayError::Unexpected("no status"))?;
             let fits_earlier = earlier.as_ref().is_some_and(|it| response.may_answer(it));
             if response.may_answer(request) || !fits_earlier {
                 return Ok(status);
             }
             if status != 0 {
-                let sentence = format!(
-                    "the receiver answered the image before again, with status {status:04X}"
-                );
-                return Err(Failure::new(Reason::CHECK_FAILED, sentence));
+                return Err(ReplayError::AnsweredAgain(status));
             }
         }
     }
 
-    async fn response(&mut self) -> Result<DimseMessage, Failure> {
+    async fn response(&mut self) -> Result<DimseMessage, ReplayError> {
         let mut pdus = Vec::new();
         while pdus.len() <= RESPONSE_BYTES_MAX {
             let pdu = self.connection.receive(pdu_length).await?;
@@ -179,20 +177,18 @@ impl OpenAssociation {
                 let response = messages
                     .into_iter()
                     .find(|it| it.name() == Some("C-STORE-RSP"));
-                return response.ok_or_else(|| unexpected("no C-STORE-RSP"));
+                return response.ok_or(ReplayError::Unexpected("no C-STORE-RSP"));
             }
         }
-        Err(unexpected("more than a C-STORE-RSP"))
+        Err(ReplayError::Unexpected("more than a C-STORE-RSP"))
     }
 }
 
 /// Names the option that helps where an association has failed after its first image.
-fn with_advice(failure: Failure, is_reused: bool) -> Failure {
-    if is_reused {
-        failure.and("a receiver that closes after each image needs --connection-per-message")
-    } else {
-        failure
-    }
+fn unconfirmed(error: ReplayError, is_reused: bool) -> SendError {
+    let advice = "a receiver that closes after each image needs --connection-per-message";
+    let advice = is_reused.then_some(advice);
+    SendError::Unconfirmed { error, advice }
 }
 
 fn pdu_length(bytes: &[u8]) -> Option<usize> {
@@ -201,19 +197,14 @@ fn pdu_length(bytes: &[u8]) -> Option<usize> {
 }
 
 /// The failure of a PDU that is not the awaited one (PS3.8, 9.3.4 and 9.3.8).
-fn refusal(pdu: &[u8]) -> Failure {
-    let sentence = match pdu {
-        [3, .., 1, 3] => {
-            "the receiver does not know the calling title: set --calling-ae".to_owned()
-        }
-        [3, .., 1, 7] => "the receiver has another title: set --called-ae".to_owned(),
-        [3, .., source, reason] => {
-            format!("the receiver rejected the association, source {source}, reason {reason}")
-        }
-        [7, ..] => "the receiver aborted the association".to_owned(),
-        _ => return unexpected("no DICOM answer"),
-    };
-    Failure::new(Reason::CHECK_FAILED, sentence)
+fn refusal(pdu: &[u8]) -> ReplayError {
+    match *pdu {
+        [3, .., 1, 3] => ReplayError::CallingTitle,
+        [3, .., 1, 7] => ReplayError::CalledTitle,
+        [3, .., by, reason] => ReplayError::Rejected { by, reason },
+        [7, ..] => ReplayError::Aborted,
+        _ => ReplayError::Unexpected("no DICOM answer"),
+    }
 }
 
 const P_DATA: u8 = 4;
@@ -234,8 +225,11 @@ mod tests {
     #[test]
     fn a_failure_after_the_first_image_names_the_option_that_helps() {
         for is_reused in [false, true] {
-            let failure = with_advice(refusal(&ABORT), is_reused);
-            let is_named = failure.sentence().contains("--connection-per-message");
+            let SendError::Unconfirmed { advice, .. } = unconfirmed(refusal(&ABORT), is_reused)
+            else {
+                panic!("the receiver may have the image");
+            };
+            let is_named = advice.is_some_and(|it| it.contains("--connection-per-message"));
             assert_eq!(is_named, is_reused);
         }
     }

@@ -7,16 +7,16 @@ use common::text::counted;
 use protocols::hl7::message::{Message, frame_length};
 use tokio::time::timeout;
 
-use super::ReplayArguments;
 use super::answers::{Answers, Ending, Outstanding};
-use super::connection::{Connection, Receiver, timed_out, unexpected};
-use super::outcome::{Omission, Outcome, SendError};
-use crate::error::Failure;
+use super::connection::{Connection, Receiver};
+use super::error::{ReplayError, SendError};
+use super::options::Options;
+use super::outcome::{Omission, Outcome};
 
 /// The sender of one replay.
 pub(super) struct Hl7Sender<'a> {
     receiver: &'a Receiver,
-    arguments: &'a ReplayArguments,
+    options: &'a Options,
     connection: Option<Connection>,
     /// Whether the receiver has left it open after an answer.
     is_persistent: bool,
@@ -37,10 +37,10 @@ pub(super) struct Hl7Sender<'a> {
 }
 
 impl<'a> Hl7Sender<'a> {
-    pub(super) fn new(receiver: &'a Receiver, arguments: &'a ReplayArguments) -> Self {
+    pub(super) fn new(receiver: &'a Receiver, options: &'a Options) -> Self {
         Self {
             receiver,
-            arguments,
+            options,
             connection: None,
             is_persistent: false,
             is_shut_down: false,
@@ -75,7 +75,7 @@ impl<'a> Hl7Sender<'a> {
             return Ok(Outcome::LeftOut(Omission::Incomplete));
         };
         // The label names only the first MSH.
-        if message.may_be_order() && !self.arguments.include_orders {
+        if message.may_be_order() && !self.options.include_orders {
             return Ok(Outcome::LeftOut(Omission::Order));
         }
         let is_reused = self.connection.is_some();
@@ -83,7 +83,7 @@ impl<'a> Hl7Sender<'a> {
             Some(connection) => connection,
             None => self.connect().await.map_err(SendError::NotSent)?,
         };
-        let unconfirmed = |failure: Failure| {
+        let unconfirmed = |error| {
             let advice = if message.is_batch() {
                 BATCH_ADVICE
             } else if is_reused {
@@ -91,9 +91,12 @@ impl<'a> Hl7Sender<'a> {
             } else {
                 NO_ANSWERS_ADVICE
             };
-            SendError::Unconfirmed(failure.and(advice))
+            SendError::Unconfirmed {
+                error,
+                advice: Some(advice),
+            }
         };
-        self.answers.begin(at, &message, !self.arguments.no_answers);
+        self.answers.begin(at, &message, !self.options.no_answers);
         connection
             .send(&message.framed())
             .await
@@ -107,7 +110,7 @@ impl<'a> Hl7Sender<'a> {
         }
         // Where no answer is due, only the receiver's close shows that it has read the message.
         let is_silent = self.answers.unanswered() == Some(Outstanding::Nothing);
-        if is_silent || self.answers.has_unnamed || self.arguments.connection_per_message {
+        if is_silent || self.answers.has_unnamed || self.options.connection_per_message {
             self.finish().await;
         }
         let outcome = self.answers.take_outcome();
@@ -184,14 +187,14 @@ impl<'a> Hl7Sender<'a> {
         warnings
     }
 
-    async fn connect(&mut self) -> Result<Connection, Failure> {
+    async fn connect(&mut self) -> Result<Connection, ReplayError> {
         (self.is_persistent, self.is_shut_down, self.is_reset) = (false, false, false);
         self.answers.begin_connection();
         self.receiver.connect().await
     }
 
     /// Waits until each message of the object that was just sent has an answer.
-    async fn receive_first_answers(&mut self) -> Result<(), Failure> {
+    async fn receive_first_answers(&mut self) -> Result<(), ReplayError> {
         let is_due = |answers: &Answers| answers.unanswered() == Some(Outstanding::Required);
         self.receive_while(self.receiver.timeout, is_due).await?;
         let is_unanswered = |answers: &Answers| answers.unanswered().is_some();
@@ -208,35 +211,38 @@ impl<'a> Hl7Sender<'a> {
         &mut self,
         wait: Duration,
         is_waiting: impl Fn(&Answers) -> bool,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ReplayError> {
         let wait = wait.min(self.receiver.timeout);
         while self.connection.is_some() && is_waiting(&self.answers) {
             timeout(wait, self.receive_new())
                 .await
-                .map_err(|_| timed_out(wait))??;
+                .map_err(|_| ReplayError::TimedOut(wait))??;
         }
         Ok(())
     }
 
-    async fn receive_new(&mut self) -> Result<(), Failure> {
+    async fn receive_new(&mut self) -> Result<(), ReplayError> {
         while let Some(connection) = &mut self.connection {
             let received = connection.receive(frame_length).await;
-            let (ending, failure) = match received.map(|frame| self.answers.record(&frame)) {
+            let (ending, error) = match received.map(|frame| self.answers.record(&frame)) {
                 Ok(Some(true)) => break,
                 Ok(Some(false)) => continue,
-                Ok(None) => (Ending::Unreadable, unexpected("no HL7 acknowledgement")),
-                Err(failure) if connection.has_unread_text() => (Ending::Unreadable, failure),
+                Ok(None) => (
+                    Ending::Unreadable,
+                    ReplayError::Unexpected("no HL7 acknowledgement"),
+                ),
+                Err(error) if connection.has_unread_text() => (Ending::Unreadable, error),
                 // Some receivers end each connection so, after they have read the message.
-                Err(failure) if connection.is_reset && self.arguments.no_answers => {
+                Err(error) if connection.is_reset && self.options.no_answers => {
                     self.is_reset = true;
-                    (Ending::ClosedByReceiver, failure)
+                    (Ending::ClosedByReceiver, error)
                 }
-                Err(failure) if !connection.is_closed => (Ending::Lost, failure),
-                Err(failure) if self.is_shut_down => (Ending::Finished, failure),
-                Err(failure) => (Ending::ClosedByReceiver, failure),
+                Err(error) if !connection.is_closed => (Ending::Lost, error),
+                Err(error) if self.is_shut_down => (Ending::Finished, error),
+                Err(error) => (Ending::ClosedByReceiver, error),
             };
             self.end(ending);
-            return Err(failure);
+            return Err(error);
         }
         Ok(())
     }

@@ -2,11 +2,9 @@
 
 use serde::Serialize;
 
-use crate::error::Failure;
-
 /// How the exchange of a message ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub enum Outcome {
     /// With this answer, which has nothing of the message's content.
     Accepted(String),
     /// With this error answer.
@@ -20,18 +18,10 @@ pub(super) enum Outcome {
     LeftOut(Omission),
 }
 
-/// Why the exchange of a message failed.
-pub(super) enum SendError {
-    /// None of its bytes has left.
-    NotSent(Failure),
-    /// The receiver may have it.
-    Unconfirmed(Failure),
-}
-
 /// Why an object is not sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Omission {
+pub enum Omission {
     Order,
     Incomplete,
     NoAssociation,
@@ -42,13 +32,13 @@ pub(super) enum Omission {
 
 impl Outcome {
     /// Whether it stops the replay.
-    pub(super) fn is_failure(&self) -> bool {
+    pub fn is_failure(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::Unconfirmed(_))
     }
 }
 
 impl Omission {
-    pub(super) fn why(self) -> &'static str {
+    pub fn why(self) -> &'static str {
         match self {
             Self::Order => "what may be an order is sent only with --include-orders",
             Self::Incomplete => "incomplete in the archive",

@@ -1,58 +1,55 @@
 //! Which objects a replay sends and which it leaves out, by their labels.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use archive::reader::{Archive, Direction, ObjectInfo, Query};
-use common::text::{counted, grouped};
-use common::time::parse_rfc3339;
+use common::error::Error;
 use protocols::hl7::message::may_be_order;
 use serde::Serialize;
-use sys::terminal::visible_value;
 
-use super::ReplayArguments;
+use super::options::{Options, Part};
 use super::outcome::Omission;
-use crate::commands::archives::associations::{Associations, is_image};
-use crate::commands::archives::known_devices;
-use crate::commands::archives::selection::{Selection, label, period, time_ms};
-use crate::error::{Failure, Reason};
-use crate::output::Output;
-use crate::time::local;
+use crate::associations::{Associations, is_image};
+use crate::selection::{Selection, label, time_ms};
 
 /// What is to be sent, in the order of the archive; all of one protocol.
-pub(super) struct Plan {
-    pub(super) objects: Vec<ObjectInfo>,
+pub struct Plan {
+    pub objects: Vec<ObjectInfo>,
+    pub summary: Summary,
     pub(super) associations: Associations,
-    pub(super) view: PlanView,
+    pub(super) options: Options,
 }
 
 impl Plan {
-    pub(super) fn new(archive: &Archive, arguments: &ReplayArguments) -> Result<Self, Failure> {
-        let device = arguments.device.as_str();
+    /// Selects what a device has sent in a period. Protocol and kinds may be added.
+    pub fn query(device: &str, period_ms: Range<u64>) -> Query {
         let mut query = Query::default();
         query.device = Some(device.to_owned());
-        query.period = Some(period(Some(&arguments.from), arguments.until.as_ref())?.range());
+        query.period = Some(period_ms);
         query.direction = Some(Direction::ToService);
-        query.protocol = arguments.protocol.map(|it| it.as_str().to_owned());
-        query.messages.clone_from(&arguments.message);
-        let selection = Selection::read(archive, &query)?;
-        if let Some(damage) = selection.damage.into_iter().next() {
-            return Err(damage.of("nothing was sent, since messages may be missing"));
+        query
+    }
+
+    /// Plans the replay of what a [`query`](Self::query) has selected.
+    pub fn new(archive: &Archive, selection: Selection, options: Options) -> Result<Self, Error> {
+        if let Some(damage) = selection.damage.first() {
+            let cause = sys::talk::chain(damage);
+            let sentence = format!("nothing was sent, since messages may be missing: {cause}");
+            return Err(Error::new(damage.reason(), sentence));
         }
-        if selection.objects.is_empty() {
-            known_devices::check(archive, device);
-        }
-        let mut objects = remaining(selection.objects, arguments)?;
-        let associations = Associations::find(archive, Some(device), &objects)?;
-        let mut view = PlanView {
-            device: device.to_owned(),
-            destination: arguments.to.to_string(),
-            plaintext: arguments.plaintext,
+        let Some(device) = selection.device else {
+            return Err(Error::invalid("a replay needs a device"));
+        };
+        let mut objects = remaining(selection.objects, options.part)?;
+        let associations = Associations::find(archive, Some(&device), &objects)?;
+        let mut summary = Summary {
             gaps: selection.gaps.len() as u64,
-            ..PlanView::default()
+            ..Summary::default()
         };
         objects.retain(|object| {
-            let omission = omission(object, &associations, arguments.include_orders);
-            view.count(object, omission);
+            let omission = omission(object, &associations, options.include_orders);
+            summary.count(object, omission);
             omission.is_none()
         });
         if objects
@@ -63,25 +60,23 @@ impl Plan {
                 "{device} has sent HL7 and DICOM, and a receiver takes one: add --protocol hl7 or \
                  --protocol dicom"
             );
-            return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+            return Err(Error::invalid(sentence));
         }
         let time = |object: Option<&ObjectInfo>| object.map(|it| it.time.clone());
-        view.first = time(objects.iter().min_by_key(|it| time_ms(it)));
-        view.last = time(objects.iter().max_by_key(|it| time_ms(it)));
+        summary.first = time(objects.iter().min_by_key(|it| time_ms(it)));
+        summary.last = time(objects.iter().max_by_key(|it| time_ms(it)));
         Ok(Self {
             objects,
+            summary,
             associations,
-            view,
+            options,
         })
     }
 }
 
 /// What follows the object at which an earlier replay has stopped.
-fn remaining(
-    mut objects: Vec<ObjectInfo>,
-    arguments: &ReplayArguments,
-) -> Result<Vec<ObjectInfo>, Failure> {
-    let Some(id) = arguments.after.or(arguments.start_at).or(arguments.only) else {
+fn remaining(mut objects: Vec<ObjectInfo>, part: Part) -> Result<Vec<ObjectInfo>, Error> {
+    let (Part::After(id) | Part::StartAt(id) | Part::Only(id)) = part else {
         return Ok(objects);
     };
     let Some(at) = objects.iter().position(|object| object.object_id == id) else {
@@ -89,12 +84,12 @@ fn remaining(
             "nothing was sent, since object {id} is not among the selected ones: name the device, \
              the period with its date, and the kinds of the replay that has stopped"
         );
-        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+        return Err(Error::invalid(sentence));
     };
-    if arguments.only.is_some() {
+    if matches!(part, Part::Only(_)) {
         objects.truncate(at + 1);
     }
-    Ok(objects.split_off(at + usize::from(arguments.after.is_some())))
+    Ok(objects.split_off(at + usize::from(matches!(part, Part::After(_)))))
 }
 
 fn omission(
@@ -114,27 +109,25 @@ fn omission(
     }
 }
 
-#[derive(Default, Serialize)]
-pub(super) struct PlanView {
-    device: String,
-    destination: String,
-    plaintext: bool,
-    messages: u64,
+/// What a plan sends and leaves out, in numbers.
+#[derive(Debug, Default, Serialize)]
+pub struct Summary {
+    pub messages: u64,
     /// How many of them may be orders.
-    orders: u64,
+    pub orders: u64,
     /// The times of the first and the last; null without messages.
-    first: Option<String>,
-    last: Option<String>,
-    kinds: Counts,
-    left_out: BTreeMap<Omission, Counts>,
+    pub first: Option<String>,
+    pub last: Option<String>,
+    pub kinds: Counts,
+    pub left_out: BTreeMap<Omission, Counts>,
     /// Gaps of the archive in the period.
-    gaps: u64,
+    pub gaps: u64,
 }
 
 /// Messages by kind.
-type Counts = BTreeMap<String, u64>;
+pub type Counts = BTreeMap<String, u64>;
 
-impl PlanView {
+impl Summary {
     fn count(&mut self, object: &ObjectInfo, omission: Option<Omission>) {
         let kind = object
             .label
@@ -149,51 +142,5 @@ impl PlanView {
             }
         };
         *counts.entry(kind.to_owned()).or_default() += 1;
-    }
-}
-
-impl Output for PlanView {
-    fn text(&self) -> String {
-        let kinds = |counts: &Counts| {
-            let kind = |(kind, count): (&String, &u64)| format!("{} {kind}", grouped(*count));
-            visible_value(&counts.iter().map(kind).collect::<Vec<_>>().join(", ")).into_owned()
-        };
-        let time = |time: &Option<String>| time.as_deref().and_then(parse_rfc3339).map(local);
-        let mut text = format!(
-            "{} of {} to {}, {}\n",
-            counted(self.messages, "message"),
-            self.device,
-            self.destination,
-            if self.plaintext {
-                "in PLAINTEXT"
-            } else {
-                "over TLS"
-            },
-        );
-        if let Some((first, last)) = time(&self.first).zip(time(&self.last)) {
-            text += &format!(
-                "  period    {first} to {last}\n  kinds     {}\n",
-                kinds(&self.kinds)
-            );
-        }
-        if self.orders > 0 {
-            let orders = grouped(self.orders);
-            text += &format!("  ORDERS    {orders} may order something a second time\n");
-        }
-        for (omission, counts) in &self.left_out {
-            text += &format!("  left out  {}: {}\n", kinds(counts), omission.why());
-        }
-        if self
-            .left_out
-            .get(&Omission::Order)
-            .is_some_and(|it| it.contains_key("unknown"))
-        {
-            text += "            the kind of a batch is unknown, so it counts as an order\n";
-        }
-        if self.gaps > 0 {
-            let gaps = counted(self.gaps, "gap");
-            text += &format!("  missing   what is in {gaps}: see `ward archive gaps`\n");
-        }
-        text
     }
 }

@@ -4,11 +4,11 @@
 use std::collections::{HashMap, HashSet};
 
 use archive::reader::{Archive, ObjectInfo, Query};
+use common::error::Error;
 use envelope::id::FlowId;
 use protocols::mqtt::packet::Version;
 
 use super::{label, time_ms};
-use crate::error::Failure;
 
 /// For each of `kinds`, the object of that kind in each flow of `objects`, which are of `device`
 /// where it is named.
@@ -17,7 +17,7 @@ pub(crate) fn find<'a, const N: usize>(
     device: Option<&str>,
     objects: impl Iterator<Item = &'a ObjectInfo> + Clone,
     kinds: [&str; N],
-) -> Result<[HashMap<FlowId, ObjectInfo>; N], Failure> {
+) -> Result<[HashMap<FlowId, ObjectInfo>; N], Error> {
     let mut found = kinds.map(|_| HashMap::new());
     let flows: HashSet<_> = objects.clone().map(|object| object.flow).collect();
     let times = objects.map(time_ms);
@@ -48,11 +48,11 @@ pub(crate) fn find<'a, const N: usize>(
 }
 
 /// The version of MQTT in the flows of `objects`. CONNECT, which has a password, is not decrypted.
-pub(crate) fn mqtt_versions(
+pub fn mqtt_versions(
     archive: &Archive,
     device: Option<&str>,
     objects: &[ObjectInfo],
-) -> Result<HashMap<FlowId, Version>, Failure> {
+) -> Result<HashMap<FlowId, Version>, Error> {
     let published = objects
         .iter()
         .filter(|it| label(it, "message") == "PUBLISH");

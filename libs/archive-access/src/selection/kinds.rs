@@ -4,14 +4,12 @@
 use std::collections::BTreeSet;
 
 use archive::reader::{ObjectInfo, Query};
+use common::error::Error;
 use common::text::counted;
-use sys::terminal::visible_value;
-
-use crate::error::{Failure, Reason};
-use crate::output::print_note;
+use sys::talk::visible_value;
 
 /// Selects objects by their kind, and counts the others.
-pub(crate) struct KindFilter {
+pub struct KindFilter {
     query: Query,
     has_selected: bool,
     /// HL7 objects without a kind.
@@ -21,7 +19,7 @@ pub(crate) struct KindFilter {
 
 impl KindFilter {
     /// The filter, and the query whose objects it is to be shown.
-    pub(crate) fn split(query: &Query) -> (Self, Query) {
+    pub fn split(query: &Query) -> (Self, Query) {
         let mut of_any_kind = query.clone();
         of_any_kind.messages.clear();
         let filter = Self {
@@ -33,7 +31,7 @@ impl KindFilter {
         (filter, of_any_kind)
     }
 
-    pub(crate) fn selects(&mut self, object: &ObjectInfo) -> bool {
+    pub fn selects(&mut self, object: &ObjectInfo) -> bool {
         let kind = object.label.get("message").map_or("", String::as_str);
         if self.query.selects_kind(kind) {
             self.has_selected = true;
@@ -48,7 +46,7 @@ impl KindFilter {
     }
 
     /// A sentence about the objects without a kind, if there were any.
-    pub(crate) fn omission(&self) -> Option<String> {
+    pub fn omission(&self) -> Option<String> {
         (self.unknown > 0).then(|| {
             format!(
                 "--message leaves out {} whose kind is not in the label, such as a batch: select \
@@ -58,14 +56,8 @@ impl KindFilter {
         })
     }
 
-    pub(crate) fn warn(&self) {
-        if let Some(omission) = self.omission() {
-            print_note(format_args!("warning: {omission}"));
-        }
-    }
-
     /// Fails if there were objects, and `--message` has selected none of them.
-    pub(crate) fn require_match(&self) -> Result<(), Failure> {
+    pub fn require_match(&self) -> Result<(), Error> {
         if self.has_selected || self.others.is_empty() && self.unknown == 0 {
             return Ok(());
         }
@@ -74,7 +66,7 @@ impl KindFilter {
         if !others.is_empty() {
             sentence += &format!(", or name one such as {}", visible_value(&others));
         }
-        Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+        Err(Error::invalid(sentence))
     }
 }
 

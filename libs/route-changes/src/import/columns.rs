@@ -2,20 +2,19 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use common::error::Error;
 use common::text::nearest;
 use inventory::import::is_status_column;
-use routes::Route;
+use routes::fields::Field;
+use routes::{Route, Service, values};
 use spreadsheet::{Row, cell, conversions};
 
-use crate::commands::routes::fields::Field;
-use crate::commands::routes::values;
-
 /// Where each field is in a row.
-pub(super) struct Columns {
+pub struct Columns {
     fields: Vec<(Field, usize)>,
     upstream: Option<usize>,
     /// The names of the columns that are not read.
-    pub(super) ignored: Vec<String>,
+    pub ignored: Vec<String>,
 }
 
 pub(super) struct ParsedRow {
@@ -32,16 +31,16 @@ impl Columns {
         name == UPSTREAM || Field::all().any(|field| field.to_string() == name)
     }
 
-    pub(super) fn of(header: &Row) -> Result<Self, String> {
+    pub(super) fn of(header: &Row) -> Result<Self, Error> {
         let names: Vec<_> = header.cells.iter().map(|it| column_name(it)).collect();
         let line = header.line;
         let position = |name: &str| {
             let mut found = (0..names.len()).filter(|index| names[*index] == name);
             match (found.next(), found.next()) {
                 (first, None) => Ok(first),
-                (_, Some(_)) => Err(format!(
+                (_, Some(_)) => Err(Error::invalid(format!(
                     "line {line} has two columns for {name}: remove one"
-                )),
+                ))),
             }
         };
         let (mut fields, mut missing) = (Vec::new(), Vec::new());
@@ -54,7 +53,9 @@ impl Columns {
         }
         if !missing.is_empty() {
             let missing = missing.join(", ");
-            return Err(format!("line {line} has no column {missing}: {HEADER}"));
+            return Err(Error::invalid(format!(
+                "line {line} has no column {missing}: {HEADER}"
+            )));
         }
         let named = header.cells.iter().filter(|cell| !cell.is_empty());
         let unknown = named.filter(|cell| Self::field(cell).is_none());
@@ -83,7 +84,11 @@ impl Columns {
         let cell = |index: usize| row.cell(index);
         let (mut route, mut errors) = (empty_route(), Vec::from_iter(row.problem.clone()));
         for (field, index) in &self.fields {
-            errors.extend(set(*field, &mut route, cell(*index)).err());
+            errors.extend(
+                set(*field, &mut route, cell(*index))
+                    .err()
+                    .map(|error| error.to_string()),
+            );
         }
         let upstream = self.upstream.map(cell).filter(|text| !text.is_empty());
         let upstream = upstream.and_then(|text| {
@@ -98,7 +103,7 @@ impl Columns {
     }
 }
 
-fn set(field: Field, route: &mut Route, text: &str) -> Result<(), String> {
+fn set(field: Field, route: &mut Route, text: &str) -> Result<(), Error> {
     let is_id = [Field::Device, Field::Edge, Field::Service].contains(&field);
     let is_address = [Field::Listen, Field::From].contains(&field);
     let text = if is_id {
@@ -108,33 +113,30 @@ fn set(field: Field, route: &mut Route, text: &str) -> Result<(), String> {
     };
     let problem = match text {
         "" if field == Field::From => {
-            return Err(format!("from is empty: {}", values::FROM_REQUIRED));
+            return Err(Error::invalid(format!(
+                "from is empty: {}",
+                values::FROM_REQUIRED
+            )));
         }
-        "" if REQUIRED.contains(&field) => return Err(format!("{field} is empty")),
+        "" if REQUIRED.contains(&field) => return Err(Error::invalid(format!("{field} is empty"))),
         "" => None,
         // A date such as 2026-03-01 would be a valid id.
-        _ if is_id => conversions::of_id(text).or_else(|| field.set(route, text).err()),
+        _ if is_id => {
+            conversions::of_id(text).or_else(|| Some(field.set(route, text).err()?.to_string()))
+        }
         _ => field.set(route, text).err().map(|problem| {
             let converted = conversions::of_address(text).filter(|_| is_address);
-            converted.unwrap_or(problem)
+            converted.unwrap_or_else(|| problem.to_string())
         }),
     };
-    problem.map_or(Ok(()), |it| Err(format!("{field} `{text}`: {it}")))
+    problem.map_or(Ok(()), |it| {
+        Err(Error::invalid(format!("{field} `{text}`: {it}")))
+    })
 }
 
 fn empty_route() -> Route {
-    Route {
-        device: String::new(),
-        service: String::new(),
-        protocol: String::new(),
-        edge: String::new(),
-        listen: SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)),
-        from: Vec::new(),
-        profile: None,
-        allow: [].into(),
-        replay_kib: None,
-        tcp_user_timeout_seconds: None,
-    }
+    let listen = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+    Route::new("", &Service::new("", "", ""), "", listen, Vec::new())
 }
 
 /// `Device ID` is `device`, `Allow HL7` is `allow_hl7`.

@@ -2,35 +2,36 @@
 
 use std::collections::BTreeMap;
 
+use common::error::Error;
 use kms_client::model::{Device, RouteChanges, RouteList};
-use routes::{EntryError, EntryName, Route, Service};
+use routes::fields::{self, Difference, Field, Fields};
+use routes::{EntryError, EntryName, Route, Service, check};
 use spreadsheet::{Account, Outcome, Row, Sheet};
 
 use super::columns::{Columns, ParsedRow};
-use crate::commands::routes::fields::{self, Difference, Field, Fields};
-use crate::commands::routes::{lookup, precheck};
+use crate::{lookup, precheck};
 
 /// What an import would do.
 #[derive(Default)]
-pub(super) struct Plan {
+pub struct Plan {
     /// In the order of the file.
-    pub(super) rows: Vec<PlannedRow>,
+    pub rows: Vec<PlannedRow>,
     /// The services to add, each with the line that has its upstream first.
-    pub(super) services: BTreeMap<String, (usize, Service)>,
+    pub services: BTreeMap<String, (usize, Service)>,
     /// What the cluster refuses in entries that no row has.
-    pub(super) other_errors: Vec<String>,
+    pub other_errors: Vec<String>,
 }
 
 /// What it would do with one row.
-pub(super) struct PlannedRow {
-    pub(super) line: usize,
-    pub(super) route: Route,
-    pub(super) comparison: Comparison,
-    pub(super) errors: Vec<String>,
+pub struct PlannedRow {
+    pub line: usize,
+    pub route: Route,
+    pub comparison: Comparison,
+    pub errors: Vec<String>,
 }
 
 /// How a row compares with the cluster and with the rows above it.
-pub(super) enum Comparison {
+pub enum Comparison {
     New,
     Differs(Vec<Difference>),
     Unchanged,
@@ -39,12 +40,13 @@ pub(super) enum Comparison {
 }
 
 impl Plan {
-    pub(super) fn new(list: &RouteList, columns: &Columns, rows: &[Row]) -> Self {
+    pub fn new(list: &RouteList, columns: &Columns, rows: &[Row]) -> Self {
         let mut plan = Self::default();
         let mut parsed: Vec<_> = rows.iter().map(|it| (it.line, columns.parse(it))).collect();
         // A service's upstream may be in any one of its rows.
         for (line, row) in &mut parsed {
-            row.errors.extend(plan.add_service(list, *line, row).err());
+            let added = plan.add_service(list, *line, row);
+            row.errors.extend(message(added));
         }
         let stored = list.routes.iter().map(|(route, _)| (route.name(), route));
         let stored: BTreeMap<_, _> = stored.collect();
@@ -60,9 +62,9 @@ impl Plan {
                 }
             }
             if planned.is_change() {
-                planned
-                    .errors
-                    .extend(precheck::route(list, &planned.route).err());
+                let route = &planned.route;
+                let checked = check::route(route).and_then(|()| precheck::bounds(list, route));
+                planned.errors.extend(message(checked));
             }
             plan.rows.push(planned);
         }
@@ -70,12 +72,7 @@ impl Plan {
     }
 
     /// Plans the service of a row that has an upstream. An existing service is never changed.
-    fn add_service(
-        &mut self,
-        list: &RouteList,
-        line: usize,
-        row: &ParsedRow,
-    ) -> Result<(), String> {
+    fn add_service(&mut self, list: &RouteList, line: usize, row: &ParsedRow) -> Result<(), Error> {
         let (name, protocol) = (&row.route.service, &row.route.protocol);
         let Some(upstream) = row.upstream.as_ref().filter(|_| !name.is_empty()) else {
             return Ok(());
@@ -83,27 +80,20 @@ impl Plan {
         let stored = list.services.iter().find(|it| it.0.name == *name);
         match (stored, self.services.get(name)) {
             (Some((known, _)), _) | (_, Some((_, known))) if known.upstream == *upstream => Ok(()),
-            (Some((known, _)), _) => Err(format!(
+            (Some((known, _)), _) => Err(Error::invalid(format!(
                 "service {name} has the upstream {}, not {upstream}: an import changes no service; \
                  use `ward service edit {name}`",
                 known.upstream
-            )),
-            (None, Some((first, known))) => Err(format!(
+            ))),
+            (None, Some((first, known))) => Err(Error::invalid(format!(
                 "line {first} has the upstream {} for service {name}, not {upstream}",
                 known.upstream
-            )),
-            (None, None) if protocol.is_empty() => {
-                Err(format!("the new service {name} needs a protocol"))
-            }
+            ))),
+            (None, None) if protocol.is_empty() => Err(Error::invalid(format!(
+                "the new service {name} needs a protocol"
+            ))),
             (None, None) => {
-                let service = Service {
-                    name: name.clone(),
-                    protocol: protocol.clone(),
-                    upstream: upstream.clone(),
-                    cores: Vec::new(),
-                    profile: None,
-                    tcp_user_timeout_seconds: None,
-                };
+                let service = Service::new(name, protocol, upstream);
                 self.services.insert(name.clone(), (line, service));
                 Ok(())
             }
@@ -123,19 +113,19 @@ impl Plan {
         match service {
             Ok(service) if route.protocol.is_empty() => route.protocol = service.protocol.clone(),
             Ok(_) => {}
-            Err(problem) => errors.push(problem),
+            Err(problem) => errors.push(problem.to_string()),
         }
         if route.edge.is_empty() {
             match lookup::default_edge(list, &route.device) {
                 Ok(edge) => route.edge = edge,
-                Err(problem) => errors.push(problem),
+                Err(problem) => errors.push(problem.to_string()),
             }
         }
         errors
     }
 
     /// The changes of the rows that have no error.
-    pub(super) fn changes(&self) -> RouteChanges {
+    pub fn changes(&self) -> RouteChanges {
         let rows = self.rows.iter().filter(|row| row.is_change());
         RouteChanges {
             routes: rows.map(|row| row.route.clone()).collect(),
@@ -184,7 +174,7 @@ impl Plan {
     }
 
     /// What became of each row. One error leaves out all rows.
-    pub(super) fn account(&self, sheet: &Sheet) -> Account {
+    pub fn account(&self, sheet: &Sheet) -> Account {
         let is_wrong = |row: &PlannedRow| !row.errors.is_empty();
         let has_errors = !self.other_errors.is_empty() || self.rows.iter().any(is_wrong);
         let decision = |row: &PlannedRow| {
@@ -204,7 +194,7 @@ impl Plan {
     }
 
     /// The routes that the cluster has as the file has them.
-    pub(super) fn unchanged(&self) -> Vec<EntryName> {
+    pub fn unchanged(&self) -> Vec<EntryName> {
         let rows = self.rows.iter();
         let rows = rows.filter(|row| matches!(row.comparison, Comparison::Unchanged));
         rows.map(|row| row.route.name()).collect()
@@ -217,7 +207,7 @@ impl PlannedRow {
         let comparison = stored.map_or(Comparison::New, |stored| {
             for option in Field::options().filter(|option| !columns.has(*option)) {
                 let retained = option.set(&mut row.route, &option.text(stored));
-                row.errors.extend(retained.err());
+                row.errors.extend(message(retained));
             }
             match stored.differences(&row.route) {
                 differences if differences.is_empty() => Comparison::Unchanged,
@@ -256,4 +246,8 @@ impl PlannedRow {
         };
         self.errors.is_empty() && differences.iter().any(|it| it.field == "edge")
     }
+}
+
+fn message(checked: Result<(), Error>) -> Option<String> {
+    checked.err().map(|error| error.to_string())
 }

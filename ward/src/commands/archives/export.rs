@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use archive::reader::{Archive, DataKeySource, Exported, Filter};
+use archive_access::reading::Reading;
+use archive_access::selection::kinds::KindFilter;
 use common::archive_read::Purpose;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -10,8 +12,7 @@ use serde_json::{Map, Value, json};
 use super::ExportArchiveArguments;
 use super::known_devices;
 use super::open::archive;
-use super::reading::Reading;
-use super::selection::kinds::KindFilter;
+use super::selection::warn_of_unknown_kinds;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -34,12 +35,12 @@ pub(crate) async fn run(
         for object in archive.query(of_any_kind)?.flatten() {
             kinds.selects(&object);
         }
-        kinds.warn();
+        warn_of_unknown_kinds(&kinds);
         kinds.require_match()?;
     }
     let exported = archive.export_selected(&query, dir)?;
     if let (Some(path), Some(client)) = (&arguments.data_keys, client) {
-        let reading = Reading::new(&client, Purpose::Export, &arguments.reason);
+        let reading = Reading::new(&client, Purpose::Export, arguments.reason.text());
         let reading = match exported.objects {
             // Without a segment the folder is no archive.
             0 => reading,

@@ -1,8 +1,8 @@
 //! `ward archive gaps`: what was forwarded and is not in the archive. Needs no KMS.
 
 use archive::reader::GapInfo;
-use common::time::rfc3339_or_unknown;
-use envelope::segment::{GapCause, Range, UNKNOWN_OFFSET};
+use archive_access::selection::cause_name;
+use envelope::segment::{Range, UNKNOWN_OFFSET};
 use serde::Serialize;
 
 use super::open::archive;
@@ -62,16 +62,6 @@ fn range(range: Range) -> Option<RangeView> {
         from: range.from,
         to: known.then_some(range.to),
     })
-}
-
-pub(super) fn cause_name(cause: GapCause) -> &'static str {
-    match cause {
-        GapCause::QueueFull => "queue-full",
-        GapCause::NoDataKey => "no-data-key",
-        GapCause::Storage => "storage",
-        GapCause::UncleanStop => "unclean-stop",
-        GapCause::Shutdown => "shutdown",
-    }
 }
 
 impl GapView {

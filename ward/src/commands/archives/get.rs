@@ -1,10 +1,10 @@
 //! `ward archive get`: one object's bytes to standard output.
 
+use archive_access::reading::Reading;
 use common::archive_read::Purpose;
 
 use super::GetArguments;
 use super::open::archive;
-use super::reading::Reading;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -15,7 +15,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Res
     let archive = archive(global)?;
     let client = client(global)?;
     let object = archive.locate(arguments.object)?;
-    let reading = Reading::new(&client, Purpose::Get, &arguments.reason).of([&object]);
+    let reading = Reading::new(&client, Purpose::Get, arguments.reason.text()).of([&object]);
     let mut out = Stdout::lock();
     archive.opener(&reading).open(&object, &mut out).await?;
     out.finish()

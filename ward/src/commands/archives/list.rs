@@ -4,6 +4,8 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use archive::reader::ObjectInfo;
+use archive_access::selection::kinds::KindFilter;
+use archive_access::selection::time_ms;
 use clap::{Args, ValueEnum};
 use common::text::counted;
 use serde::Serialize;
@@ -11,8 +13,7 @@ use sys::terminal::visible_value;
 
 use super::known_devices;
 use super::open::archive;
-use super::selection::kinds::KindFilter;
-use super::selection::{SelectionArguments, time_ms};
+use super::selection::{SelectionArguments, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Format, json_lines, text_lines};
@@ -63,7 +64,7 @@ pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(
             text_lines(HEADING, lines.chain(std::iter::once_with(total)))?;
         }
     }
-    kinds.warn();
+    warn_of_unknown_kinds(&kinds);
     if let Some(device) = query.device.filter(|_| count.get() == 0) {
         known_devices::check(&archive, &device);
     }

@@ -1,6 +1,5 @@
 //! `ward archive …`.
 
-mod associations;
 pub(crate) mod export;
 pub(crate) mod gaps;
 pub(crate) mod get;
@@ -11,8 +10,7 @@ pub(crate) mod list;
 mod lost;
 mod open;
 mod readable;
-mod reading;
-mod render;
+mod reason;
 mod replay;
 mod selection;
 mod show;
@@ -25,7 +23,7 @@ use clap::{ArgGroup, Args, Subcommand};
 use envelope::id::{ArchiveId, ObjectId};
 
 use self::list::ListArguments;
-use self::reading::ReasonArgument;
+use self::reason::ReasonArgument;
 use self::replay::ReplayArguments;
 use self::selection::SelectionArguments;
 use crate::arguments::GlobalOptions;

@@ -1,17 +1,14 @@
-//! The options that select objects, and what commands need of a selection.
+//! The options that select objects, and warnings about a selection.
 
-pub(super) mod handshakes;
-pub(super) mod kinds;
-
-use archive::reader::{Archive, Direction, GapInfo, ObjectInfo, Query};
+use archive::reader::{Direction, Query};
+use archive_access::selection::kinds::KindFilter;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use common::text::grouped;
 use common::time::parse_rfc3339;
 use protocols::protocol::Protocol;
 
-use self::kinds::KindFilter;
-use crate::error::{Failure, Reason};
+use crate::error::Failure;
 use crate::output::print_note;
 use crate::route::DeviceName;
 use crate::time::{Period, TypedTime, local};
@@ -85,58 +82,9 @@ pub(super) fn period(from: Option<&TypedTime>, to: Option<&TypedTime>) -> Result
     Ok(period)
 }
 
-/// The selected objects, the gaps among them, and what could not be read.
-pub(super) struct Selection {
-    pub(super) objects: Vec<ObjectInfo>,
-    pub(super) gaps: Vec<GapInfo>,
-    pub(super) damage: Vec<Failure>,
-    pub(super) kinds: KindFilter,
-}
-
-impl Selection {
-    pub(super) fn read(archive: &Archive, query: &Query) -> Result<Self, Failure> {
-        let (mut objects, mut damage) = (Vec::new(), Vec::new());
-        let (mut kinds, of_any_kind) = KindFilter::split(query);
-        for object in archive.query(of_any_kind)? {
-            match object.map_err(Failure::from) {
-                Ok(object) if kinds.selects(&object) => objects.push(object),
-                Ok(_) => {}
-                Err(failure) if is_damage(&failure) => damage.push(failure),
-                Err(failure) => return Err(failure),
-            }
-            if objects.len() + damage.len() > OBJECTS_MAX {
-                let sentence = format!(
-                    "more than {} objects are selected: name a device, or a shorter period",
-                    grouped(OBJECTS_MAX as u64)
-                );
-                return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
-            }
-        }
-        kinds.warn();
-        Ok(Self {
-            kinds,
-            objects,
-            // The list of objects has met the same damage.
-            gaps: archive.gaps_in(query.clone())?.flatten().collect(),
-            damage,
-        })
+/// Warns of the objects whose kind `--message` could not decide.
+pub(super) fn warn_of_unknown_kinds(kinds: &KindFilter) {
+    if let Some(omission) = kinds.omission() {
+        print_note(format_args!("warning: {omission}"));
     }
 }
-
-/// Whether a part of the archive is at fault, and not the KMS or a store.
-pub(super) fn is_damage(failure: &Failure) -> bool {
-    [Reason::STORAGE, Reason::OPEN_FAILED].contains(failure.reason())
-}
-
-/// When an object's first byte passed, in milliseconds since 1970-01-01 UTC.
-pub(super) fn time_ms(object: &ObjectInfo) -> u64 {
-    parse_rfc3339(&object.time).unwrap_or(0)
-}
-
-/// A label of an object; empty where it has none.
-pub(super) fn label<'a>(object: &'a ObjectInfo, name: &str) -> &'a str {
-    object.label.get(name).map_or("", String::as_str)
-}
-
-/// A selection is held in memory, with about a kilobyte for each object.
-const OBJECTS_MAX: usize = 1_000_000;

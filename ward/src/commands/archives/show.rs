@@ -1,14 +1,14 @@
 //! `ward archive show`: one object as text for people.
 
+use archive_access::reading::{Decryptor, Reading};
+use archive_access::render;
+use archive_access::selection::handshakes::mqtt_versions;
 use common::archive_read::Purpose;
 use serde::Serialize;
 
 use super::GetArguments;
 use super::list::ObjectView;
 use super::open::archive;
-use super::reading::{Decryptor, Reading};
-use super::render;
-use super::selection::handshakes::mqtt_versions;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -18,8 +18,9 @@ use crate::output::{Format, json_lines, text_lines};
 pub(super) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Result<(), Failure> {
     let (archive, client) = (archive(global)?, client(global)?);
     let located = archive.locate(arguments.object)?;
-    let reading = Reading::new(&client, Purpose::Show, &arguments.reason).of([&located]);
+    let reading = Reading::new(&client, Purpose::Show, arguments.reason.text()).of([&located]);
     let (bytes, opened) = Decryptor::new(&archive, &reading).decrypt(&located).await;
+    let opened = opened.map_err(Failure::from);
     let object = match &opened {
         Ok(object) => object,
         Err(failure) if bytes.is_empty() => return Err(failure.clone()),

@@ -3,6 +3,7 @@
 use archive::reader::{
     Archive, Filter, SignatureReport, StructureReport, VerifyFailure as Finding, VerifyReport,
 };
+use archive_access::reading::Reading;
 use common::archive_read::Purpose;
 use common::status::Status;
 use envelope::segment::segment_name;
@@ -14,7 +15,6 @@ use super::VerifyArchiveArguments;
 use super::ledger::LedgerView;
 use super::lost::LostObjects;
 use super::open::archive;
-use super::reading::Reading;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
@@ -32,7 +32,7 @@ pub(crate) async fn run(
     let report = if decrypts {
         // What cannot be listed is in the report.
         let objects = archive.list(Filter::default())?.flatten();
-        let reading = Reading::new(&client, Purpose::Verify, &arguments.reason).of(objects);
+        let reading = Reading::new(&client, Purpose::Verify, arguments.reason.text()).of(objects);
         let report =
             archive.verify_except(Filter::default(), &reading, |it, why| lost.add(it, why));
         report.await?

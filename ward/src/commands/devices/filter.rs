@@ -6,8 +6,8 @@ use clap::{Args, ValueEnum};
 use common::text::counted;
 use inventory::{Query, Row, Snapshot, State};
 use kms_client::model::ContainLevel;
+use routes::values;
 
-use crate::commands::routes::values;
 use crate::duration;
 use crate::error::{Failure, Reason};
 use crate::listing::is_in_location;

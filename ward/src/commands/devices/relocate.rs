@@ -3,20 +3,21 @@
 use std::net::{IpAddr, SocketAddr};
 
 use clap::Args;
+use common::error::Error;
 use common::networks::parse_network;
 use kms_client::Client;
 use kms_client::model::{GatewayRole, RouteChanges, RouteList};
-use routes::Route;
+use route_changes::precheck;
+use route_changes::rollout::{Change, Rollout};
+use routes::{Route, values};
 use serde::Serialize;
 
 use super::DeviceArguments;
 use super::known::known;
 use super::view::DeviceView;
 use crate::commands::routes::edit::{all_sources, sources};
-use crate::commands::routes::lookup::invalid;
-use crate::commands::routes::rollout::{Change, Rollout, WaitArgument};
-use crate::commands::routes::{precheck, values};
-use crate::error::Failure;
+use crate::commands::routes::rollout::{WaitArgument, roll_out};
+use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print};
 
 /// Which device, and where it is now.
@@ -58,10 +59,13 @@ pub(super) async fn run(
         }
         Ok(_) if changes_routes => {
             known(client, id, client.describe_device(id)).await?;
-            return Err(invalid(format!(
-                "{id} has no route in the cluster: leave out --listen and --from, and change its \
+            return Err(Failure::new(
+                Reason::INVALID_ARGUMENT,
+                format!(
+                    "{id} has no route in the cluster: leave out --listen and --from, and change its \
                  [[route]] in the gateway.toml of both edges"
-            )));
+                ),
+            ));
         }
         Err(error) if changes_routes || error.reason().may_pass() => return Err(error.into()),
         // Older nodes list no routes; newer ones refuse this move for a device that has some.
@@ -96,29 +100,33 @@ async fn with_routes(
         },
         unchanged: unchanged.iter().map(Route::name).collect(),
     };
-    let rollout = change.roll_out(client, arguments.wait).await?;
+    let rollout = roll_out(client, change, arguments.wait).await?;
     let view = MoveView {
         device: client.describe_device(id).await?.into(),
         routes,
         rollout,
     };
     print(format, &view)?;
-    view.rollout.into_result()
+    Ok(view.rollout.check()?)
 }
 
 /// The device's routes as they are after the move.
 fn moved_routes(list: &RouteList, arguments: &MoveArguments) -> Result<Vec<Route>, Failure> {
     let (id, edge) = (&arguments.device.id, &arguments.gateway);
     if edge.is_empty() {
-        return Err(invalid(format!(
-            "{id} has routes, and a route is at one edge gateway: name it with --gateway"
-        )));
+        return Err(Failure::new(
+            Reason::INVALID_ARGUMENT,
+            format!("{id} has routes, and a route is at one edge gateway: name it with --gateway"),
+        ));
     }
     if list.routes.len() > 1 && arguments.listen.is_some_and(|it| it.port.is_some()) {
-        return Err(invalid(format!(
-            "{id} has several routes: give --listen without a port, and change ports with `ward \
+        return Err(Failure::new(
+            Reason::INVALID_ARGUMENT,
+            format!(
+                "{id} has several routes: give --listen without a port, and change ports with `ward \
              route edit`"
-        )));
+            ),
+        ));
     }
     let mut routes: Vec<_> = list.routes.iter().map(|(it, _)| it.clone()).collect();
     for route in &mut routes {
@@ -132,7 +140,7 @@ fn moved_routes(list: &RouteList, arguments: &MoveArguments) -> Result<Vec<Route
         if !arguments.from.is_empty() {
             route.from = all_sources(&arguments.from)?;
         }
-        precheck::route(list, route).map_err(invalid)?;
+        precheck::route(list, route)?;
     }
     Ok(routes)
 }
@@ -147,9 +155,12 @@ fn only_address(list: &RouteList, edge: &str) -> Result<Listen, Failure> {
     let Some(gateway) = edges().find(|it| it.gateway_id == edge) else {
         let known: Vec<_> = edges().map(|it| &*it.gateway_id).collect();
         let known = known.join(", ");
-        return Err(invalid(format!(
-            "no edge gateway {edge} has started: start it, or choose one of these: {known}"
-        )));
+        return Err(Failure::new(
+            Reason::INVALID_ARGUMENT,
+            format!(
+                "no edge gateway {edge} has started: start it, or choose one of these: {known}"
+            ),
+        ));
     };
     let sentence = match &*gateway.bounds {
         [] if gateway.revision.is_some() => precheck::without_bounds(edge),
@@ -168,10 +179,10 @@ fn only_address(list: &RouteList, edge: &str) -> Result<Listen, Failure> {
             ),
         },
     };
-    Err(invalid(sentence))
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }
 
-fn listen(text: &str) -> Result<Listen, String> {
+fn listen(text: &str) -> Result<Listen, Error> {
     match text.trim().parse() {
         Ok(ip) => Ok(Listen { ip, port: None }),
         Err(_) => values::listen(text).map(Listen::from),

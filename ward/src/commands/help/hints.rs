@@ -6,10 +6,10 @@ use std::ffi::OsString;
 use clap::Command;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use routes::values::FROM_REQUIRED;
 
 use super::examples::{path_below, section};
 use super::guesses::{COMMANDS, DANGEROUS, OPTIONS, SIMILAR_COMMANDS, SIMILAR_OPTIONS};
-use crate::commands::routes::values::FROM_REQUIRED;
 
 /// Adds tips to an error of the command line `args`; `root` is the tool's definition.
 pub(crate) fn with_hint(

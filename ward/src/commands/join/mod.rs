@@ -229,7 +229,10 @@ fn token(text: &str) -> Result<Zeroizing<String>, std::convert::Infallible> {
 
 /// As typed, once it is an address with a port that is not 0.
 fn endpoint(text: &str) -> Result<String, String> {
-    match crate::address::parse(text)?.port() {
+    match net::typed_address::parse(text)
+        .map_err(|error| error.to_string())?
+        .port()
+    {
         0 => Err("the port cannot be 0".to_owned()),
         _ => Ok(text.to_owned()),
     }

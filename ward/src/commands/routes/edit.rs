@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use clap::{ArgGroup, Args};
+use common::error::Error;
 use kms_client::model::{EntryStatus, RouteList};
-use routes::{EntryName, Route};
+use route_changes::lookup;
+use route_changes::outdated::Progress;
+use routes::fields::Field;
+use routes::{EntryName, Route, values};
 
-use super::fields::Field;
-use super::lookup::{self, invalid};
 use super::outcome::{Edit, Editor, Entry};
-use super::outdated::Progress;
 use super::rollout::WaitArgument;
-use super::values;
 use crate::error::{Failure, Reason};
 
 /// A new route.
@@ -121,26 +121,21 @@ pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<
         Some(edge) => Ok(edge.clone()),
         None => lookup::default_edge(&list, device),
     };
-    let mut route = Route {
-        device: device.clone(),
-        service: service.clone(),
-        protocol: (lookup::service(&list, service).map_err(invalid)?.0.protocol).clone(),
-        edge: edge.map_err(|problem| invalid(problem).of("--edge is missing"))?,
-        listen: arguments.listen,
-        from: all_sources(&arguments.from)?,
-        profile: None,
-        allow: BTreeMap::new(),
-        replay_kib: None,
-        tcp_user_timeout_seconds: None,
-    };
+    let (target, _) = lookup::service(&list, service)?;
+    let edge = edge.map_err(|error| Failure::from(error).of("--edge is missing"))?;
+    let from = all_sources(&arguments.from)?;
+    let mut route = Route::new(device, target, &edge, arguments.listen, from);
     arguments.options.apply_to(&mut route);
     let existing = lookup::route(&list, device, Some(service)).ok();
     let edit = Edit::route(existing.map(|(route, _)| route), route);
     if let Some(fields) = edit.changed_fields() {
-        return Err(invalid(format!(
-            "{device} has a route to {service} already, and this one differs ({fields}): change \
+        return Err(Failure::new(
+            Reason::INVALID_ARGUMENT,
+            format!(
+                "{device} has a route to {service} already, and this one differs ({fields}): change \
              it with `ward route edit {device} --service {service}`"
-        )));
+            ),
+        ));
     }
     editor.apply(&list, edit, arguments.wait).await
 }
@@ -160,15 +155,16 @@ pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Resul
     check_revision(status, arguments.revision)?;
     let mut route = before.clone();
     for option in arguments.unset {
-        option.set(&mut route, "").map_err(invalid)?;
+        option.set(&mut route, "")?;
     }
     if let Some(name) = arguments.new_service.filter(|it| *it != before.service) {
         if lookup::route(&list, device, Some(&name)).is_ok() {
-            return Err(invalid(format!(
-                "{device} has a route to {name} already: remove one of the two"
-            )));
+            return Err(Failure::new(
+                Reason::INVALID_ARGUMENT,
+                format!("{device} has a route to {name} already: remove one of the two"),
+            ));
         }
-        let (service, _) = lookup::service(&list, &name).map_err(invalid)?;
+        let (service, _) = lookup::service(&list, &name)?;
         (route.service, route.protocol) = (name, service.protocol.clone());
     }
     route.listen = arguments.listen.unwrap_or(route.listen);
@@ -253,20 +249,20 @@ impl RouteOptions {
 }
 
 /// The value of one `--from`.
-pub(crate) fn sources(text: &str) -> Result<String, String> {
+pub(crate) fn sources(text: &str) -> Result<String, Error> {
     Ok(values::from(text)?.join(" "))
 }
 
 /// The values of all `--from`.
 pub(crate) fn all_sources(typed: &[String]) -> Result<Vec<String>, Failure> {
-    values::from(&typed.join(" ")).map_err(|problem| invalid(problem).of("--from"))
+    values::from(&typed.join(" ")).map_err(|error| Failure::from(error).of("--from"))
 }
 
-fn option(text: &str) -> Result<Field, String> {
+fn option(text: &str) -> Result<Field, Error> {
     let name = text.replace(['-', '.'], "_");
     let found = Field::options().find(|it| it.to_string() == name);
     found.ok_or_else(|| {
         let names: Vec<_> = Field::options().map(|it| it.to_string()).collect();
-        format!("write one of {}", names.join(", "))
+        Error::invalid(format!("write one of {}", names.join(", ")))
     })
 }

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use clap::{Args, ValueEnum};
 use kms_client::Client;
 use kms_client::model::RouteList;
-use routes::Route;
+use route_changes::lookup;
+use routes::fields::Field;
+use routes::{Route, values};
 use serde::Serialize;
 
 use super::edit::RouteName;
-use super::fields::Field;
 use super::rollout::warn_of_unconfirmed_rules;
 use super::status::{Shown, State, explain_pending};
-use super::{lookup, values};
 use crate::error::Failure;
 use crate::listing::{self, count_line, is_in_location};
 use crate::output::{Format, Output, print};

@@ -1,18 +1,12 @@
 //! `ward route …` and `ward service …`: the routes and services that the cluster stores.
 
-mod contained;
 pub(super) mod edit;
-mod fields;
 mod import;
 mod list;
-pub(super) mod lookup;
 mod outcome;
-mod outdated;
-pub(super) mod precheck;
 pub(super) mod rollout;
 pub(super) mod services;
 mod status;
-pub(super) mod values;
 
 use clap::Subcommand;
 

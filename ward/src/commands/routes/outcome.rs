@@ -2,14 +2,14 @@
 
 use kms_client::Client;
 use kms_client::model::{RouteChanges, RouteList};
+use route_changes::precheck;
+use route_changes::rollout::{Change, Rollout};
+use routes::fields::{self, Difference, Fields};
 use routes::{EntryName, Route, Service};
 use serde::Serialize;
 use sys::terminal::visible_value;
 
-use super::fields::{self, Difference, Fields};
-use super::lookup::invalid;
-use super::precheck;
-use super::rollout::{Change, Rollout, WaitArgument};
+use super::rollout::{WaitArgument, roll_out};
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
 
@@ -124,8 +124,9 @@ impl Editor<'_> {
     ) -> Result<(), Failure> {
         let changes = edit.changes();
         for route in &changes.routes {
-            precheck::route(before, route).map_err(invalid)?;
+            precheck::route(before, route)?;
         }
+        changes.services.iter().try_for_each(precheck::service)?;
         let change = Change {
             before,
             device: match &edit.entry {
@@ -135,10 +136,10 @@ impl Editor<'_> {
             changes,
             unchanged: Vec::from_iter((edit.result == Action::Unchanged).then(|| edit.name())),
         };
-        let rollout = change.roll_out(self.client, wait).await?;
+        let rollout = roll_out(self.client, change, wait).await?;
         let view = EditView { edit, rollout };
         print(self.format, &view)?;
-        view.rollout.into_result()
+        Ok(view.rollout.check()?)
     }
 
     /// Ends the connections of entries that are `removed` already. `before` was listed for
@@ -156,9 +157,9 @@ impl Editor<'_> {
             changes: RouteChanges::default(),
             unchanged: removed,
         };
-        let rollout = change.roll_out(self.client, wait).await?;
+        let rollout = roll_out(self.client, change, wait).await?;
         print(self.format, &rollout)?;
-        rollout.into_result()
+        Ok(rollout.check()?)
     }
 }
 

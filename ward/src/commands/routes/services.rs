@@ -2,19 +2,18 @@
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use kms_client::model::{EntryStatus, RouteList};
-use routes::{EntryName, Service};
+use route_changes::lookup;
+use route_changes::outdated::has_connections_to;
+use routes::{EntryName, Service, fields, values};
 use serde::Serialize;
 
 use super::edit::check_revision;
-use super::lookup::{self, invalid};
 use super::outcome::{Edit, Editor, Entry};
-use super::outdated::has_connections_to;
 use super::rollout::{WaitArgument, warn_of_unconfirmed_rules};
 use super::status::{Shown, explain_pending};
-use super::{fields, values};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::error::Failure;
+use crate::error::{Failure, Reason};
 use crate::listing::count_line;
 use crate::output::{Output, print};
 use crate::text::Table;
@@ -126,7 +125,7 @@ pub(crate) struct RemoveArguments {
 pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(), Failure> {
     let (client, format) = (&client(global)?, global.format());
     let list = client.list_routes(None).await?;
-    let find = |which: &ServiceName| lookup::service(&list, &which.name).map_err(invalid);
+    let find = |which: &ServiceName| lookup::service(&list, &which.name);
     let editor = Editor { client, format };
     let (edit, wait) = match verb {
         ServiceVerb::List => {
@@ -165,23 +164,19 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(),
 /// A service that exists with the same fields is left as it is.
 fn addition(list: &RouteList, arguments: &AddArguments) -> Result<Edit, Failure> {
     let name = &arguments.service.name;
-    let mut service = Service {
-        name: name.clone(),
-        protocol: arguments.protocol.clone(),
-        upstream: arguments.upstream.clone(),
-        cores: Vec::new(),
-        profile: None,
-        tcp_user_timeout_seconds: None,
-    };
+    let mut service = Service::new(name, &arguments.protocol, &arguments.upstream);
     arguments.options.apply_to(&mut service);
     let existing = lookup::service(list, name).ok();
     let edit = Edit::service(existing.map(|(service, _)| service), service);
     match edit.changed_fields() {
         None => Ok(edit),
-        Some(fields) => Err(invalid(format!(
-            "there is a service {name} already, and this one differs ({fields}): change it with \
+        Some(fields) => Err(Failure::new(
+            Reason::INVALID_ARGUMENT,
+            format!(
+                "there is a service {name} already, and this one differs ({fields}): change it with \
              `ward service edit {name}`"
-        ))),
+            ),
+        )),
     }
 }
 

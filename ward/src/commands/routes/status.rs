@@ -7,11 +7,11 @@ use common::status::Status;
 use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::EntryStatus;
+use route_changes::rollout::problem;
+use routes::fields::Fields;
 use serde::{Serialize, Serializer};
 use sys::terminal::visible_value;
 
-use super::fields::Fields;
-use super::rollout::problem;
 use crate::commands::gateways::health;
 use crate::output::print_note;
 use crate::text::identity;

@@ -1,32 +1,28 @@
 //! `ward archive replay`: sends archived HL7 messages or DICOM images of a device again.
-//!
-//! The `plan` is made of labels, which need no key: a replay that is declined has decrypted nothing
-//! and leaves no record of one. `progress` then opens each object, which the KMS must permit and
-//! record, before `hl7` or `dicom` sends it over a `connection`.
 
-mod answers;
-mod connection;
-mod dicom;
-mod hl7;
-mod outcome;
-mod plan;
 mod progress;
+mod summary;
 mod tls;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
+use archive::reader::Archive;
+use archive_access::reading::{Decryptor, Reading};
+use archive_access::replay::{Options, Part, Plan, Receiver, Sender};
+use archive_access::selection::Selection;
 use clap::Args;
 use common::archive_read::Purpose;
+use common::error::Error;
 use envelope::id::ObjectId;
 use net::address::HostPort;
 use protocols::protocol::Protocol;
 
-use self::connection::Receiver;
-use self::plan::Plan;
+use self::summary::PlanView;
+use super::known_devices;
 use super::open::archive;
-use super::reading::{Decryptor, Reading, ReasonArgument};
-use super::selection::protocol_parser;
+use super::reason::ReasonArgument;
+use super::selection::{period, protocol_parser, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::commands::confirm::is_at_terminal;
@@ -118,13 +114,25 @@ pub(super) async fn run(
     global: &GlobalOptions,
     arguments: &ReplayArguments,
 ) -> Result<(), Failure> {
-    let (archive, receiver) = (archive(global)?, Receiver::new(arguments)?);
-    let plan = Plan::new(&archive, arguments)?;
+    let archive = archive(global)?;
+    let tls = (!arguments.plaintext).then(|| tls::client(arguments));
+    let receiver = Receiver {
+        address: arguments.to.clone(),
+        tls: tls.transpose()?,
+        timeout: Duration::from_secs(arguments.timeout),
+    };
+    let plan = plan(&archive, arguments)?;
+    let view = PlanView {
+        device: arguments.device.as_str(),
+        destination: arguments.to.to_string(),
+        plaintext: arguments.plaintext,
+        summary: &plan.summary,
+    };
     if arguments.dry_run {
-        return print(global.format(), &plan.view);
+        return print(global.format(), &view);
     }
     let client = client(global)?;
-    print_note(plan.view.text().trim_end());
+    print_note(view.text().trim_end());
     if plan.objects.is_empty() {
         let sentence = "nothing was sent: check device, period and kinds with `ward archive list`";
         return match arguments.after {
@@ -136,11 +144,38 @@ pub(super) async fn run(
     if !arguments.yes {
         confirm()?;
     }
-    let reading = Reading::new(&client, Purpose::Replay, &arguments.reason);
+    let reading = Reading::new(&client, Purpose::Replay, arguments.reason.text());
     let reading = reading.sent_to(arguments.to.to_string(), arguments.plaintext);
     let reading = reading.of(&plan.objects);
-    let decryptor = Decryptor::new(&archive, &reading);
-    progress::send_all(global.format(), arguments, &plan, &receiver, decryptor).await
+    let sender = Sender::new(&plan, &receiver, Decryptor::new(&archive, &reading));
+    progress::send_all(global.format(), arguments, &plan.objects, sender).await
+}
+
+fn plan(archive: &Archive, arguments: &ReplayArguments) -> Result<Plan, Failure> {
+    let device = arguments.device.as_str();
+    let period = period(Some(&arguments.from), arguments.until.as_ref())?;
+    let mut query = Plan::query(device, period.range());
+    query.protocol = arguments.protocol.map(|it| it.as_str().to_owned());
+    query.messages.clone_from(&arguments.message);
+    let selection = Selection::read(archive, &query)?;
+    warn_of_unknown_kinds(&selection.kinds);
+    if selection.objects.is_empty() && selection.damage.is_empty() {
+        known_devices::check(archive, device);
+    }
+    let options = Options {
+        part: match (arguments.after, arguments.start_at, arguments.only) {
+            (Some(id), _, _) => Part::After(id),
+            (_, Some(id), _) => Part::StartAt(id),
+            (_, _, Some(id)) => Part::Only(id),
+            (None, None, None) => Part::All,
+        },
+        include_orders: arguments.include_orders,
+        connection_per_message: arguments.connection_per_message,
+        no_answers: arguments.no_answers,
+        called_ae: arguments.called_ae.clone(),
+        calling_ae: arguments.calling_ae.clone(),
+    };
+    Ok(Plan::new(archive, selection, options)?)
 }
 
 fn confirm() -> Result<(), Failure> {
@@ -156,15 +191,15 @@ fn confirm() -> Result<(), Failure> {
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }
 
-fn parse_receiver(text: &str) -> Result<HostPort, String> {
+fn parse_receiver(text: &str) -> Result<HostPort, Error> {
     if text.parse::<TypedTime>().is_ok() {
-        return Err(
-            "that is a time: the period ends with --until, and --to is the receiver".into(),
-        );
+        return Err(Error::invalid(
+            "that is a time: the period ends with --until, and --to is the receiver",
+        ));
     }
-    let address = crate::address::parse(text.trim())?;
+    let address = net::typed_address::parse(text.trim())?;
     match address.port() {
-        0 => Err("name the port that the receiver listens on".into()),
+        0 => Err(Error::invalid("name the port that the receiver listens on")),
         _ => Ok(address),
     }
 }

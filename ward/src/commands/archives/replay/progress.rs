@@ -7,22 +7,15 @@ use std::pin::pin;
 use std::time::Duration;
 
 use archive::reader::ObjectInfo;
+use archive_access::replay::{Outcome, ReplayError, SendError, Sender};
+use archive_access::selection::{label, time_ms};
 use common::status::Status;
 use common::text::counted;
 use serde::Serialize;
 use sys::terminal::visible_value;
 use tokio::time::{sleep, timeout};
-use zeroize::Zeroizing;
 
 use super::ReplayArguments;
-use super::answers::Ending;
-use super::connection::Receiver;
-use super::dicom::DicomSender;
-use super::hl7::Hl7Sender;
-use super::outcome::{Outcome, SendError};
-use super::plan::Plan;
-use crate::commands::archives::reading::Decryptor;
-use crate::commands::archives::selection::{label, time_ms};
 use crate::error::{Failure, Reason};
 use crate::output::{Format, json, line_at_once, print_note};
 use crate::time::local;
@@ -31,19 +24,15 @@ use crate::time::local;
 pub(super) async fn send_all(
     format: Format,
     arguments: &ReplayArguments,
-    plan: &Plan,
-    receiver: &Receiver,
-    decryptor: Decryptor<'_>,
+    objects: &[ObjectInfo],
+    sender: Sender<'_, '_>,
 ) -> Result<(), Failure> {
     let mut replay = Replay {
-        arguments,
-        plan,
-        decryptor,
-        hl7: Hl7Sender::new(receiver, arguments),
-        dicom: DicomSender::new(receiver, arguments),
+        interval: arguments.interval,
+        sender,
         log: AnswerLog {
             format,
-            objects: &plan.objects,
+            objects,
             expects_answers: !arguments.no_answers,
             done: 0,
             sent: 0,
@@ -54,50 +43,59 @@ pub(super) async fn send_all(
         },
     };
     let stopped = Box::pin(replay.run()).await;
-    Box::pin(replay.finish_hl7(&stopped)).await;
-    replay.dicom.close(stopped.is_ok()).await;
+    Box::pin(replay.finish(&stopped)).await;
+    replay.sender.close(stopped.is_ok()).await;
     replay.log.conclude(stopped)
 }
 
-struct Replay<'a, 'b> {
-    arguments: &'a ReplayArguments,
-    plan: &'a Plan,
-    decryptor: Decryptor<'b>,
-    hl7: Hl7Sender<'a>,
-    dicom: DicomSender<'a>,
-    log: AnswerLog<'a>,
+struct Replay<'a, 'b, 'c> {
+    interval: Duration,
+    sender: Sender<'a, 'b>,
+    log: AnswerLog<'c>,
 }
 
-impl Replay<'_, '_> {
+/// Why a replay has stopped at an object.
+enum Stop {
+    /// None of its bytes has left.
+    NotSent(Failure),
+    /// The receiver may have it.
+    Unconfirmed(Failure),
+}
+
+impl Replay<'_, '_, '_> {
     /// Ends at the last object, at an error answer, or with the error of the next object.
-    async fn run(&mut self) -> Result<(), SendError> {
+    async fn run(&mut self) -> Result<(), Stop> {
         let mut interrupted = pin!(sys::shutdown::requested(false));
         let signal = || Failure::new(Reason::INTERRUPTED, "stopped by a signal");
         let mut due = sys::clock::monotonic();
         let mut progress_due = due + PROGRESS_INTERVAL;
-        for (at, object) in self.plan.objects.iter().enumerate() {
+        for at in 0..self.log.objects.len() {
             tokio::select! {
                 biased;
-                _ = &mut interrupted => return Err(SendError::NotSent(signal())),
+                _ = &mut interrupted => return Err(Stop::NotSent(signal())),
                 () = sleep(due.saturating_duration_since(sys::clock::monotonic())) => {}
             }
             let prepared = tokio::select! {
                 biased;
                 _ = &mut interrupted => Err(signal()),
-                prepared = self.prepare(object) => prepared,
+                prepared = self.sender.prepare(at) => prepared.map_err(Failure::from),
             };
-            let bytes = prepared.map_err(SendError::NotSent)?;
+            let bytes = prepared.map_err(Stop::NotSent)?;
+            self.note_late_answers();
+            if let Some(fault) = self.log.fault.take() {
+                return Err(Stop::NotSent(fault));
+            }
             if self.log.failed.is_some() {
                 return Ok(());
             }
             let now = sys::clock::monotonic();
-            due = now + self.arguments.interval;
+            due = now + self.interval;
             if now >= progress_due && !std::io::stdout().is_terminal() {
-                print_note(format_args!("{at} of {} done", self.plan.objects.len()));
+                print_note(format_args!("{at} of {} done", self.log.objects.len()));
                 progress_due = now + PROGRESS_INTERVAL;
             }
             let (outcome, is_interrupted) = {
-                let mut exchange = pin!(self.exchange(at, object, &bytes));
+                let mut exchange = pin!(self.sender.send(at, &bytes));
                 tokio::select! {
                     outcome = &mut exchange => (Ok(outcome), false),
                     // With its answer it is certain where to continue.
@@ -105,76 +103,69 @@ impl Replay<'_, '_> {
                 }
             };
             self.note_late_answers();
-            let outcome = outcome.map_err(|_| SendError::Unconfirmed(signal()))??;
+            let outcome = outcome.map_err(|_| Stop::Unconfirmed(signal()))??;
             self.log.done += 1;
             self.log.sent += u64::from(!matches!(outcome, Outcome::LeftOut(_)));
             self.log.unanswered +=
                 u64::from(matches!(outcome, Outcome::Unanswered | Outcome::Reset));
             self.log.note(at, outcome);
-            if self.log.failed.is_some() || self.log.done == self.plan.objects.len() {
+            if self.log.failed.is_some() || self.log.done == self.log.objects.len() {
                 break;
             }
             if is_interrupted {
-                return Err(SendError::NotSent(signal()));
+                return Err(Stop::NotSent(signal()));
             }
         }
         Ok(())
     }
 
-    /// The KMS has permitted and recorded the replay before a connection is opened.
-    async fn prepare(&mut self, object: &ObjectInfo) -> Result<Zeroizing<Vec<u8>>, Failure> {
-        let (bytes, opened) = self.decryptor.decrypt(object).await;
-        opened?;
-        if object.protocol == "hl7" {
-            self.hl7.prepare(&bytes).await;
-            self.note_late_answers();
-        }
-        self.log.fault.take().map_or(Ok(bytes), Err)
-    }
-
-    async fn exchange(
-        &mut self,
-        at: usize,
-        object: &ObjectInfo,
-        bytes: &[u8],
-    ) -> Result<Outcome, SendError> {
-        if object.protocol == "hl7" {
-            return self.hl7.send(at, bytes).await;
-        }
-        let agreed = self.plan.associations.agreed(object, &mut self.decryptor);
-        let agreed = agreed.await.map_err(SendError::NotSent)?;
-        self.dicom.send(agreed, bytes).await
-    }
-
     /// Notes the last answers, also after a failure: they may refuse earlier messages.
-    async fn finish_hl7(&mut self, stopped: &Result<(), SendError>) {
-        if stopped.is_err() || self.log.failed.is_some() {
-            self.hl7.shorten_waits();
-        }
+    async fn finish(&mut self, stopped: &Result<(), Stop>) {
+        let has_failed = stopped.is_err() || self.log.failed.is_some();
         let waits = match stopped {
             Ok(()) => true,
-            Err(SendError::NotSent(failure)) => *failure.reason() != Reason::INTERRUPTED,
-            Err(SendError::Unconfirmed(_)) => false,
+            Err(Stop::NotSent(failure)) => *failure.reason() != Reason::INTERRUPTED,
+            Err(Stop::Unconfirmed(_)) => false,
         };
         if waits {
             tokio::select! {
-                () = self.hl7.finish() => {}
+                () = self.sender.await_last_answers(has_failed) => {}
                 _ = sys::shutdown::requested(false) => {
                     let sentence = "stopped by a signal before the last answers: check the receiver";
                     self.log.fault = Some(Failure::new(Reason::INTERRUPTED, sentence));
                 }
             }
         }
-        self.hl7.end(Ending::Lost);
+        let warnings = self.sender.end_answers();
         self.note_late_answers();
-        for warning in self.hl7.warnings() {
+        for warning in warnings {
             print_note(format_args!("warning: {warning}"));
         }
     }
 
     fn note_late_answers(&mut self) {
-        for (at, outcome) in self.hl7.answers.late.drain(..) {
+        for (at, outcome) in self.sender.late_answers() {
             self.log.note(at, outcome);
+        }
+    }
+}
+
+impl From<SendError> for Stop {
+    fn from(error: SendError) -> Self {
+        match error {
+            SendError::NotSent(error) => Self::NotSent(error.into()),
+            SendError::Unconfirmed { error, advice } => {
+                Self::Unconfirmed(advice.into_iter().fold(error.into(), Failure::and))
+            }
+        }
+    }
+}
+
+impl From<ReplayError> for Failure {
+    fn from(error: ReplayError) -> Self {
+        match error.reason() {
+            Some(reason) => Self::with_reason(reason.as_str(), &error),
+            None => Self::new(Reason::CHECK_FAILED, error.to_string()),
         }
     }
 }
@@ -246,11 +237,11 @@ impl AnswerLog<'_> {
         }
     }
 
-    fn conclude(self, stopped: Result<(), SendError>) -> Result<(), Failure> {
+    fn conclude(self, stopped: Result<(), Stop>) -> Result<(), Failure> {
         let id = |at: usize| self.objects[at].object_id;
         let total = counted(self.objects.len() as u64, "message");
         let mut count = format!("{} of {total} sent", self.sent);
-        if matches!(stopped, Err(SendError::Unconfirmed(_))) {
+        if matches!(stopped, Err(Stop::Unconfirmed(_))) {
             count += ", and one more without an answer";
         }
         if self.all_failed.len() > 1 {
@@ -287,14 +278,14 @@ impl AnswerLog<'_> {
                 }
                 (Failure::new(Reason::CHECK_FAILED, refusal), remedy)
             }
-            (Err(SendError::NotSent(failure)), _) if self.done == 0 => {
+            (Err(Stop::NotSent(failure)), _) if self.done == 0 => {
                 return Err(failure.of("nothing was sent"));
             }
-            (Err(SendError::NotSent(failure)), _) => {
+            (Err(Stop::NotSent(failure)), _) => {
                 let remedy = format!("repeat the command with --start-at {}", id(self.done));
                 (refusal.into_iter().fold(failure, Failure::and), remedy)
             }
-            (Err(SendError::Unconfirmed(failure)), _) => {
+            (Err(Stop::Unconfirmed(failure)), _) => {
                 let next = id(self.done);
                 let remedy = format!(
                     "check whether the receiver has object {next}, and repeat the command with \

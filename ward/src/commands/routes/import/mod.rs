@@ -1,8 +1,6 @@
 //! `ward route import`: reads a file, compares it with the cluster, lets the cluster check the
 //! changes, and stores all of them or none.
 
-mod columns;
-mod plan;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -10,17 +8,14 @@ mod tests;
 use std::path::PathBuf;
 
 use clap::Args;
-use common::text::counted;
+use common::error::Error;
 use kms_client::Client;
-use routes::CHANGE_ENTRIES_MAX;
-use spreadsheet::{Options, Origin, Sheet};
+use route_changes::contained::{self, Stage};
+use route_changes::import::{Plan, check, table};
+use route_changes::rollout::Change;
 
-use self::columns::{Columns, HEADER};
-use self::plan::Plan;
 use self::report::ImportView;
-use super::contained;
-use super::lookup::invalid;
-use super::rollout::{Change, WaitArgument};
+use super::rollout::{WaitArgument, roll_out};
 use crate::error::Failure;
 use crate::output::{Format, print, print_note};
 use crate::table_file::{self, ReadArguments};
@@ -46,7 +41,7 @@ pub(super) async fn run(
     format: Format,
     arguments: &ImportArguments,
 ) -> Result<(), Failure> {
-    let in_file = |problem| invalid(problem).of(arguments.file.display());
+    let in_file = |error: Error| Failure::from(error).of(arguments.file.display());
     let bytes = table_file::read(&arguments.file)?;
     let (columns, sheet) = table(&bytes, &arguments.read.options()).map_err(in_file)?;
     if !columns.ignored.is_empty() {
@@ -60,16 +55,12 @@ pub(super) async fn run(
     let errors = errors(&plan);
     if errors.is_some() || arguments.dry_run {
         print(format, &ImportView::new(&sheet, &plan, &new_devices, None))?;
-        Box::pin(contained::warn(
-            client,
-            &plan.changes(),
-            contained::Stage::Planned,
-        ))
-        .await;
+        let warnings = contained::warnings(client, &plan.changes(), Stage::Planned).await;
+        warnings.into_iter().for_each(print_note);
         if errors.is_none() {
             print_note("nothing was changed: repeat it without --dry-run");
         }
-        return errors.map(in_file).map_or(Ok(()), Err);
+        return errors.map(Error::invalid).map(in_file).map_or(Ok(()), Err);
     }
     let change = Change {
         before,
@@ -77,46 +68,10 @@ pub(super) async fn run(
         changes: plan.changes(),
         unchanged: plan.unchanged(),
     };
-    let rollout = change.roll_out(client, arguments.wait).await?;
+    let rollout = roll_out(client, change, arguments.wait).await?;
     let view = ImportView::new(&sheet, &plan, &new_devices, Some(&rollout));
     print(format, &view)?;
-    rollout.into_result()
-}
-
-fn table(bytes: &[u8], options: &Options) -> Result<(Columns, Sheet), String> {
-    let sheet = Sheet::read(bytes, options, Origin::Ward, &Columns::is_known)
-        .map_err(|error| error.to_string())?;
-    let mut sheet = sheet.ok_or_else(|| format!("no line names the columns: {HEADER}"))?;
-    let columns = Columns::of(&sheet.header)?;
-    sheet.check_not_empty().map_err(|error| error.to_string())?;
-    sheet.skip(inventory::import::disposal);
-    if sheet.rows.is_empty() {
-        return Err("the status of every row says that its device is disposed".to_owned());
-    }
-    Ok((columns, sheet))
-}
-
-/// Adds what the cluster would refuse to the plan; returns the devices that it would enrol.
-async fn check(client: &Client, plan: &mut Plan, is_dry_run: bool) -> Result<Vec<String>, Failure> {
-    if plan.changes().move_devices {
-        plan.refuse_hidden_moves(&client.list_devices().await?);
-    }
-    let changes = plan.changes();
-    match changes.routes.len() + changes.services.len() {
-        0 => Ok(Vec::new()),
-        1..=CHANGE_ENTRIES_MAX => {
-            let (mut checked, denied) = client.check_routes_with_denials(&changes).await?;
-            // A real attempt goes to the cluster, which answers DENIED and audits it.
-            if is_dry_run {
-                checked.errors.extend(denied);
-            }
-            plan.add_errors(checked.errors);
-            Ok(checked.new_devices)
-        }
-        count => Err(invalid(format!(
-            "the file has {count} changes, and one import may have {CHANGE_ENTRIES_MAX}: split it"
-        ))),
-    }
+    Ok(rollout.check()?)
 }
 
 /// The sentence for a plan with errors.

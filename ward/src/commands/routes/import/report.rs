@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use common::text::{counted, grouped};
+use route_changes::import::{Comparison, Plan, PlannedRow};
+use route_changes::rollout::Rollout;
 use routes::Service;
+use routes::fields::{self, Difference};
 use serde::Serialize;
 use spreadsheet::{Account, Sheet};
 use sys::terminal::visible_value;
 
-use super::plan::{Comparison, Plan, PlannedRow};
-use crate::commands::routes::fields::{self, Difference};
-use crate::commands::routes::rollout::Rollout;
 use crate::output::Output;
 use crate::table_file::account_text;
 

@@ -2,7 +2,7 @@
 
 use kms_client::model::{EntryStatus, GatewayRole, GatewayRoutes, RouteList};
 use routes::{Route, Service};
-use spreadsheet::testing;
+use spreadsheet::{Options, Sheet, testing};
 
 use super::*;
 use crate::output::Output;
@@ -147,7 +147,8 @@ fn a_change_expects_the_revisions_that_were_read() {
         unchanged: Vec::new(),
     };
     change.expect_revisions();
-    let [stored, new] = [0, 1].map(|index| change.changes.routes[index].name());
+    let routes = &change.changes.routes;
+    let (stored, new) = (routes[0].name(), routes[1].name());
     assert_eq!(change.changes.expected, [(stored, 1), (new, 0)]);
 }
 
@@ -163,7 +164,10 @@ fn a_wrong_header_says_what_is_expected() {
         ("device,listen,from,service,From\n", "two columns for from"),
         ("device,listen,from,service\n,,,\n", "no row below"),
     ] {
-        let problem = table(text.as_bytes(), &Options::default()).err().unwrap();
+        let problem = table(text.as_bytes(), &Options::default())
+            .err()
+            .unwrap()
+            .to_string();
         assert!(problem.contains(expected), "{problem}");
     }
     let text = b"Device ID;LISTEN ;from;service;Room;alow_hl7\nx";

@@ -1,0 +1,13 @@
+//! Shows, exports and replays archived objects. Nothing here prints, asks or handles signals.
+//!
+//! A [`selection`] needs only labels. [`reading`] decrypts its objects, which the KMS must permit
+//! and record. [`render`] makes lines of them, [`readable`] a folder, and [`replay`] sends them
+//! again. This is a crate above `archive`, so that gateways and users of `kms-client` do not
+//! compile the dictionary of DICOM.
+
+mod associations;
+pub mod readable;
+pub mod reading;
+pub mod render;
+pub mod replay;
+pub mod selection;

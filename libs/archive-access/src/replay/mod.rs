@@ -1,0 +1,22 @@
+//! Sends archived HL7 messages or DICOM images of a device again.
+//!
+//! The [`Plan`] is made of labels, which need no key: a replay that is declined has decrypted
+//! nothing and leaves no record of one. A [`Sender`] then opens each object, which the KMS must
+//! permit and record, before `hl7` or `dicom` sends it over a `connection`.
+
+mod answers;
+mod connection;
+mod dicom;
+mod error;
+mod hl7;
+mod options;
+mod outcome;
+mod plan;
+mod sender;
+
+pub use self::connection::{Receiver, TlsClient};
+pub use self::error::{ReplayError, SendError};
+pub use self::options::{Options, Part};
+pub use self::outcome::{Omission, Outcome};
+pub use self::plan::{Counts, Plan, Summary};
+pub use self::sender::Sender;

@@ -1,0 +1,9 @@
+//! Plans changes of routes and services, stores them, and waits until the gateways have applied
+//! them. Nothing here prints or asks. What needs no cluster is in `routes`.
+
+pub mod contained;
+pub mod import;
+pub mod lookup;
+pub mod outdated;
+pub mod precheck;
+pub mod rollout;
