@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ::routes::FROM_ANY;
 use protocols::protocol::Protocol;
+use routes::FROM_ANY;
 
 use super::cores::Cores;
 use super::file::{self, ConfigFile, Role, RouteProfile, ServiceProfile};
 use super::{
-    AllowedSources, Bounds, ConfigError, Core, Route, Service, TlsProfile, address, listen,
-    meaningless, named_service, refuse_other_role, routes, tls,
+    AllowedSources, Bounds, ConfigError, Core, Route, Service, TlsProfile, address, edge, listen,
+    meaningless, named_service, refuse_other_role, tls,
 };
 
 #[derive(Clone, Debug)]
@@ -59,7 +59,7 @@ impl ClusterSettings {
     }
 
     /// Whether the profile of a route makes it transparent.
-    pub(crate) fn is_transparent(&self, route: &::routes::Route) -> bool {
+    pub(crate) fn is_transparent(&self, route: &routes::Route) -> bool {
         let profile = route
             .profile
             .as_ref()
@@ -68,7 +68,7 @@ impl ClusterSettings {
     }
 
     /// A route at an edge. `cores` are those of its service; all when empty.
-    pub(super) fn route(&self, route: &::routes::Route, cores: &[String]) -> Result<Route, String> {
+    pub(super) fn route(&self, route: &routes::Route, cores: &[String]) -> Result<Route, String> {
         let profile = profile(&self.route_profiles, "route", route.profile.as_ref())?;
         let written = file::Route {
             device: route.device.clone(),
@@ -89,7 +89,7 @@ impl ClusterSettings {
             tcp_user_timeout_seconds: route.tcp_user_timeout_seconds,
         };
         let check = || {
-            let mut route = routes::named_route(&written, &self.cores, str::to_owned)?;
+            let mut route = edge::named_route(&written, &self.cores, str::to_owned)?;
             if let Some(name) = &written.tls {
                 route.tls = Some(tls::named(&self.tls, name, route.protocol, "tls".into())?);
             }
@@ -99,7 +99,7 @@ impl ClusterSettings {
     }
 
     /// A service at a core, without devices.
-    pub(super) fn service(&self, service: &::routes::Service) -> Result<Service, String> {
+    pub(super) fn service(&self, service: &routes::Service) -> Result<Service, String> {
         let profile = profile(&self.service_profiles, "service", service.profile.as_ref())?;
         let written = file::Service {
             name: service.name.clone(),
@@ -137,9 +137,9 @@ impl ClusterSettings {
         let field = |setting: &str| format!("route_profile.{name}.{setting}");
         listen::networks(&field("accept_proxy"), &profile.accept_proxy)?;
         if profile.transparent && !profile.accept_proxy.is_empty() {
-            return meaningless(field("accept_proxy"), routes::NO_PROXY_HEADER.into());
+            return meaningless(field("accept_proxy"), edge::NO_PROXY_HEADER.into());
         }
-        routes::plain(
+        edge::plain(
             profile.plain.as_deref(),
             profile.tls.is_some(),
             &field("plain"),
@@ -153,11 +153,11 @@ impl ClusterSettings {
 }
 
 /// The addresses that the device of a route may have.
-pub(super) fn sources(route: &::routes::Route) -> Result<AllowedSources, String> {
+pub(super) fn sources(route: &routes::Route) -> Result<AllowedSources, String> {
     listen::networks("from", &written_from(route)?).map_err(|error| error.to_string())
 }
 
-fn written_from(route: &::routes::Route) -> Result<Vec<String>, String> {
+fn written_from(route: &routes::Route) -> Result<Vec<String>, String> {
     match &route.from[..] {
         // In a settings file this would mean every address.
         [] => Err(format!("from: give the device's address, or `{FROM_ANY}`")),

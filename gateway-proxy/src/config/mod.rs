@@ -4,12 +4,12 @@
 mod bounds;
 mod cluster;
 mod cores;
+mod edge;
 mod listen;
 pub(crate) mod merge;
 mod replay;
 mod reports;
 mod reverse;
-mod routes;
 mod saved_routes;
 mod tls;
 mod user_timeout;
@@ -237,7 +237,7 @@ impl Config {
     /// The first thing that is wrong, and what to write instead.
     pub fn check(written: ConfigFile) -> Result<Self, ConfigError> {
         let role = match written.role {
-            Role::Edge => RoleConfig::Edge(routes::edge(&written)?),
+            Role::Edge => RoleConfig::Edge(edge::check(&written)?),
             Role::Core => RoleConfig::Core(Box::new(core(&written)?)),
         };
         let collector = written.collector.as_ref().map(CollectorSettings::check);

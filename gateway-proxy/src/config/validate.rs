@@ -6,8 +6,8 @@ use common::ids::GatewayId;
 use super::cores::Cores;
 use super::file::{ConfigFile, Role};
 use super::{
-    ClusterSettings, CollectorSettings, Config, ConfigError, RoleConfig, drain, memory_max,
-    one_line, parse, reverse, routes, service, threads,
+    ClusterSettings, CollectorSettings, Config, ConfigError, RoleConfig, drain, edge, memory_max,
+    one_line, parse, reverse, service, threads,
 };
 use crate::limits::CONFIG_BYTES_MAX;
 
@@ -92,7 +92,7 @@ impl Config {
             Role::Edge => match Cores::check(&written.cores) {
                 Ok(cores) => {
                     let forward = written.routes.iter().enumerate();
-                    let wrong = forward.filter_map(|entry| routes::route(entry, &cores).err());
+                    let wrong = forward.filter_map(|entry| edge::route(entry, &cores).err());
                     problems.extend(wrong);
                     let reversed = written.reverse_routes.iter().enumerate();
                     let wrong = reversed.filter_map(|entry| reverse::route(entry, &cores).err());

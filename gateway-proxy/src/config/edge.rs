@@ -24,7 +24,7 @@ impl Route {
     }
 }
 
-pub(super) fn edge(written: &ConfigFile) -> Result<EdgeConfig, ConfigError> {
+pub(super) fn check(written: &ConfigFile) -> Result<EdgeConfig, ConfigError> {
     refuse_other_role(written.tunnel.is_some(), "tunnel", "core")?;
     refuse_other_role(!written.services.is_empty(), "service", "core")?;
     refuse_other_role(written.archive.is_some(), "archive", "core")?;
