@@ -68,17 +68,21 @@ pub(crate) fn of_device(
     before: &ContainmentState,
     now: Option<&ContainmentState>,
 ) -> Option<String> {
-    let describe = |it: &ContainmentState| {
-        let order = if it.level == ContainLevel::None {
+    let describe = |state: &ContainmentState| {
+        let order = if state.level == ContainLevel::None {
             "not contained".to_owned()
         } else {
-            format!("at level {} {}", it.level.as_str(), it.services.join(" "))
+            format!(
+                "at level {} {}",
+                state.level.as_str(),
+                state.services.join(" ")
+            )
         };
-        let edge = it.gateway.as_deref().unwrap_or("any edge");
+        let edge = state.gateway.as_deref().unwrap_or("any edge");
         format!(
             "{} ({edge}, offline allowance {} s)",
             order.trim_end(),
-            it.allowance.as_secs()
+            state.allowance.as_secs()
         )
     };
     let (before, now) = (

@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::ops::RangeInclusive;
 
+use common::error::Error;
 use ipnet::IpNet;
 use net::address::HostPort;
 use net::identity::Endpoint;
@@ -33,6 +34,32 @@ pub struct OwnAddress {
     /// any time, so its port is refused on every host.
     ip: Option<IpAddr>,
     port: u16,
+}
+
+/// Why the bounds refuse an address, and what to do.
+#[derive(Debug, thiserror::Error)]
+pub enum OutOfBounds {
+    #[error("{address} is {kind} address, which no bounds allow; choose another address")]
+    Forbidden {
+        address: SocketAddr,
+        kind: &'static str,
+    },
+    #[error("{0} is a port of Ward itself, which no bounds allow; choose another port")]
+    OwnPort(SocketAddr),
+    #[error(
+        "{ip} is outside this gateway's bounds ({written}); choose another address, or add it to \
+         `bounds.{setting}` in gateway.toml"
+    )]
+    Address {
+        ip: IpAddr,
+        written: String,
+        setting: &'static str,
+    },
+    #[error(
+        "port {port} is outside this gateway's bounds ({written}); choose another port, or add it \
+         to `bounds.ports` in gateway.toml"
+    )]
+    Port { port: u16, written: String },
 }
 
 impl Bounds {
@@ -94,33 +121,27 @@ impl Bounds {
     }
 
     /// Decides on an address.
-    ///
-    /// # Errors
-    /// Why it is refused, and what to do.
-    pub fn permit(&self, address: SocketAddr) -> Result<(), String> {
+    pub fn permit(&self, address: SocketAddr) -> Result<(), OutOfBounds> {
         let (ip, port) = (address.ip().to_canonical(), address.port());
         if let Some(kind) = self.forbidden_kind(ip) {
-            return Err(format!(
-                "{address} is {kind} address, which no bounds allow; choose another address"
-            ));
+            return Err(OutOfBounds::Forbidden { address, kind });
         }
         if self.own.iter().any(|own| own.covers(ip, port)) {
-            return Err(format!(
-                "{address} is a port of Ward itself, which no bounds allow; choose another port"
-            ));
+            return Err(OutOfBounds::OwnPort(address));
         }
         if !self.networks.iter().any(|network| network.contains(&ip)) {
             let (setting, written) = (self.setting, self.written.join(", "));
-            return Err(format!(
-                "{ip} is outside this gateway's bounds ({written}); choose another address, or \
-                 add it to `bounds.{setting}` in gateway.toml"
-            ));
+            return Err(OutOfBounds::Address {
+                ip,
+                written,
+                setting,
+            });
         }
         self.permit_port(port)
     }
 
     /// Decides on a port alone.
-    pub(crate) fn permit_port(&self, port: u16) -> Result<(), String> {
+    pub(crate) fn permit_port(&self, port: u16) -> Result<(), OutOfBounds> {
         if self.ports.iter().any(|ports| ports.contains(&port)) {
             return Ok(());
         }
@@ -128,11 +149,8 @@ impl Bounds {
             1 => ports.start().to_string(),
             _ => format!("{}-{}", ports.start(), ports.end()),
         });
-        Err(format!(
-            "port {port} is outside this gateway's bounds ({}); choose another port, or add it to \
-             `bounds.ports` in gateway.toml",
-            shown.collect::<Vec<_>>().join(", ")
-        ))
+        let written = shown.collect::<Vec<_>>().join(", ");
+        Err(OutOfBounds::Port { port, written })
     }
 
     fn forbidden_kind(&self, ip: IpAddr) -> Option<&'static str> {
@@ -212,7 +230,7 @@ fn is_local(ip: IpAddr) -> bool {
 fn each<T, E: ToString>(
     setting: &str,
     written: &[String],
-    parse: fn(&str) -> Result<T, E>,
+    parse: fn(&str) -> Result<T, Error>,
 ) -> Result<Vec<T>, ConfigError> {
     let field = format!("bounds.{setting}");
     if written.is_empty() {
@@ -224,13 +242,13 @@ fn each<T, E: ToString>(
     parsed.or_else(|error| meaningless(field, error.to_string()))
 }
 
-fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, String> {
+fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, Error> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     match [first, last].map(|port| port.trim().parse::<u16>()) {
         [Ok(first), Ok(last)] if 0 < first && first <= last => Ok(first..=last),
-        _ => Err(format!(
+        _ => Err(Error::invalid(format!(
             "{text:?} is no port or range: write \"104\" or \"2575-2999\", from 1 to 65535"
-        )),
+        ))),
     }
 }
 
@@ -238,14 +256,14 @@ fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, String> {
 mod tests {
     use super::*;
 
-    fn checked(text: &str) -> Result<Bounds, String> {
-        Bounds::check(&toml::from_str(text).unwrap(), Role::Core).map_err(|it| it.to_string())
+    fn checked(text: &str) -> Result<Bounds, ConfigError> {
+        Bounds::check(&toml::from_str(text).unwrap(), Role::Core)
     }
 
     fn check(bounds: &Bounds, address: &str, expected: Option<&str>) {
         match (bounds.permit(address.parse().unwrap()), expected) {
             (Ok(()), None) => {}
-            (Err(refusal), Some(expected)) if refusal.contains(expected) => {}
+            (Err(refusal), Some(expected)) if refusal.to_string().contains(expected) => {}
             (decided, _) => panic!("{address}: {decided:?}"),
         }
     }
@@ -325,7 +343,7 @@ mod tests {
             ),
             ("connect = ['::1']\nports = ['70000']", "bounds.ports"),
         ] {
-            let refused = checked(text).unwrap_err();
+            let refused = checked(text).unwrap_err().to_string();
             assert!(refused.starts_with(expected), "{text}: {refused}");
         }
     }

@@ -10,8 +10,8 @@ use routes::FROM_ANY;
 use super::cores::Cores;
 use super::file::{self, ConfigFile, Role, RouteProfile, ServiceProfile};
 use super::{
-    AllowedSources, Bounds, ConfigError, Core, Route, Service, TlsProfile, address, edge, listen,
-    meaningless, named_service, refuse_other_role, tls,
+    AllowedSources, Bounds, ConfigError, Core, Refusal, Route, Service, TlsProfile, address, edge,
+    listen, meaningless, named_service, refuse_other_role, tls,
 };
 
 #[derive(Clone, Debug)]
@@ -68,7 +68,7 @@ impl ClusterSettings {
     }
 
     /// A route at an edge. `cores` are those of its service; all when empty.
-    pub(super) fn route(&self, route: &routes::Route, cores: &[String]) -> Result<Route, String> {
+    pub(super) fn route(&self, route: &routes::Route, cores: &[String]) -> Result<Route, Refusal> {
         let profile = profile(&self.route_profiles, "route", route.profile.as_ref())?;
         let written = file::Route {
             device: route.device.clone(),
@@ -88,18 +88,15 @@ impl ClusterSettings {
             allow: allow(&route.allow)?,
             tcp_user_timeout_seconds: route.tcp_user_timeout_seconds,
         };
-        let check = || {
-            let mut route = edge::named_route(&written, &self.cores, str::to_owned)?;
-            if let Some(name) = &written.tls {
-                route.tls = Some(tls::named(&self.tls, name, route.protocol, "tls".into())?);
-            }
-            Ok(route)
-        };
-        check().map_err(|error: ConfigError| error.to_string())
+        let mut route = edge::named_route(&written, &self.cores, str::to_owned)?;
+        if let Some(name) = &written.tls {
+            route.tls = Some(tls::named(&self.tls, name, route.protocol, "tls".into())?);
+        }
+        Ok(route)
     }
 
     /// A service at a core, without devices.
-    pub(super) fn service(&self, service: &routes::Service) -> Result<Service, String> {
+    pub(super) fn service(&self, service: &routes::Service) -> Result<Service, Refusal> {
         let profile = profile(&self.service_profiles, "service", service.profile.as_ref())?;
         let written = file::Service {
             name: service.name.clone(),
@@ -112,10 +109,10 @@ impl ClusterSettings {
             tls: profile.tls,
             tcp_user_timeout_seconds: service.tcp_user_timeout_seconds,
         };
-        named_service(&written, str::to_owned).map_err(|error| error.to_string())
+        Ok(named_service(&written, str::to_owned)?)
     }
 
-    fn known_cores(&self, named: &[String]) -> Result<Vec<String>, String> {
+    fn known_cores(&self, named: &[String]) -> Result<Vec<String>, Refusal> {
         let ids = self.cores().map(|core| core.id.to_string());
         let known: Vec<_> = ids
             .filter(|id| named.is_empty() || named.contains(id))
@@ -125,10 +122,10 @@ impl ClusterSettings {
                 [] => "a core gateway".to_owned(),
                 named => named.join(" or "),
             };
-            return Err(format!(
+            return Err(Refusal::new(format!(
                 "this edge does not know where {which} is; write a `[[core]]` with its `id` and \
                  `address` in gateway.toml, and reload"
-            ));
+            )));
         }
         Ok(known)
     }
@@ -153,14 +150,16 @@ impl ClusterSettings {
 }
 
 /// The addresses that the device of a route may have.
-pub(super) fn sources(route: &routes::Route) -> Result<AllowedSources, String> {
-    listen::networks("from", &written_from(route)?).map_err(|error| error.to_string())
+pub(super) fn sources(route: &routes::Route) -> Result<AllowedSources, Refusal> {
+    Ok(listen::networks("from", &written_from(route)?)?)
 }
 
-fn written_from(route: &routes::Route) -> Result<Vec<String>, String> {
+fn written_from(route: &routes::Route) -> Result<Vec<String>, Refusal> {
     match &route.from[..] {
         // In a settings file this would mean every address.
-        [] => Err(format!("from: give the device's address, or `{FROM_ANY}`")),
+        [] => Err(Refusal::new(format!(
+            "from: give the device's address, or `{FROM_ANY}`"
+        ))),
         _ if route.is_from_any() => Ok(Vec::new()),
         from => Ok(from.to_vec()),
     }
@@ -170,23 +169,23 @@ fn profile<P: Clone + Default>(
     profiles: &BTreeMap<String, P>,
     kind: &str,
     name: Option<&String>,
-) -> Result<P, String> {
+) -> Result<P, Refusal> {
     let Some(name) = name else {
         return Ok(P::default());
     };
     profiles.get(name).cloned().ok_or_else(|| {
-        format!(
+        Refusal::new(format!(
             "gateway.toml has no `[{kind}_profile.{name}]`; write it there and reload, or name \
              another profile"
-        )
+        ))
     })
 }
 
 /// A rule that this version does not know is an error: without it the device could say more.
-fn allow(rules: &BTreeMap<String, Vec<String>>) -> Result<Option<file::Allow>, String> {
+fn allow(rules: &BTreeMap<String, Vec<String>>) -> Result<Option<file::Allow>, Refusal> {
     if rules.is_empty() {
         return Ok(None);
     }
     let allow = serde_json::to_value(rules).and_then(serde_json::from_value);
-    allow.map_err(|error| format!("allow: {error}; update this gateway"))
+    allow.map_err(|error| Refusal::new(format!("allow: {error}; update this gateway")))
 }

@@ -19,12 +19,11 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use common::error::Error;
 use net::address::HostPort;
 use routes::{EntryName, RouteTable};
 use serde::{Deserialize, Serialize};
 
-use super::{Bounds, Config, RoleConfig, ServerTls, TlsProfile};
+use super::{Bounds, Config, Refusal, RoleConfig, ServerTls, TlsProfile};
 
 /// Routes and services of the cluster, as one gateway needs them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
@@ -79,26 +78,18 @@ pub(crate) struct Merged {
     pub(crate) refusals: BTreeMap<EntryName, Refusal>,
 }
 
-/// Why an entry is not applied, and what to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Refusal {
-    pub(crate) message: String,
-    /// The host's administrator forbids it, which is no mistake.
-    pub(crate) is_out_of_bounds: bool,
-}
-
 /// What only the host can say of an entry. Each error says what to do.
 pub(crate) trait Host {
     /// Makes sure that the gateway can listen there.
-    fn listen(&mut self, address: SocketAddr, transparent: bool) -> Result<(), String>;
+    fn listen(&mut self, address: SocketAddr, transparent: bool) -> Result<(), Refusal>;
     /// Makes sure that the files can be used.
-    fn device_tls(&mut self, tls: &Arc<TlsProfile>) -> Result<(), String>;
+    fn device_tls(&mut self, tls: &Arc<TlsProfile>) -> Result<(), Refusal>;
     /// The same for a server.
-    fn server_tls(&mut self, tls: &ServerTls) -> Result<(), String>;
+    fn server_tls(&mut self, tls: &ServerTls) -> Result<(), Refusal>;
     /// Makes sure that the gateway may use addresses of other hosts.
-    fn foreign_addresses(&mut self) -> Result<(), String>;
+    fn foreign_addresses(&mut self) -> Result<(), Refusal>;
     /// The addresses of a host name; `None` for that of a service in force, which is not looked up.
-    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, String>>;
+    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, Refusal>>;
 }
 
 impl Entries {
@@ -134,30 +125,6 @@ impl Entries {
         let mut names = differing(&self.services, &other.services);
         names.extend(differing(&self.routes, &other.routes));
         names
-    }
-}
-
-impl From<String> for Refusal {
-    fn from(message: String) -> Self {
-        Self {
-            message,
-            is_out_of_bounds: false,
-        }
-    }
-}
-
-impl From<Error> for Refusal {
-    fn from(error: Error) -> Self {
-        error.to_string().into()
-    }
-}
-
-impl Refusal {
-    fn out_of_bounds(message: String) -> Self {
-        Self {
-            message,
-            is_out_of_bounds: true,
-        }
     }
 }
 
@@ -264,7 +231,7 @@ fn choose<E: Entry>(
     for (name, entry) in unchanged.into_iter().chain(changed) {
         let added = match handovers.get(&name).map(|it| it.cores) {
             Some(CoresState::InForce) | None => add(entry),
-            Some(CoresState::Pending | CoresState::Failed) => Err(NO_CORE.to_owned().into()),
+            Some(CoresState::Pending | CoresState::Failed) => Err(Refusal::new(NO_CORE)),
         };
         match added {
             Ok(()) => drop(taken.insert(name, entry)),

@@ -10,7 +10,7 @@ use net::address::HostPort;
 use serde::{Deserialize, Serialize};
 
 use super::merge::{Entries, Host, merge};
-use super::{Config, ServerTls, TlsProfile};
+use super::{Config, Refusal, ServerTls, TlsProfile};
 use crate::limits::ROUTES_FILE_BYTES_MAX;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
@@ -75,23 +75,23 @@ impl SavedRoutes {
 struct UncheckedHost;
 
 impl Host for UncheckedHost {
-    fn listen(&mut self, _: SocketAddr, _: bool) -> Result<(), String> {
+    fn listen(&mut self, _: SocketAddr, _: bool) -> Result<(), Refusal> {
         Ok(())
     }
 
-    fn device_tls(&mut self, _: &Arc<TlsProfile>) -> Result<(), String> {
+    fn device_tls(&mut self, _: &Arc<TlsProfile>) -> Result<(), Refusal> {
         Ok(())
     }
 
-    fn server_tls(&mut self, _: &ServerTls) -> Result<(), String> {
+    fn server_tls(&mut self, _: &ServerTls) -> Result<(), Refusal> {
         Ok(())
     }
 
-    fn foreign_addresses(&mut self) -> Result<(), String> {
+    fn foreign_addresses(&mut self) -> Result<(), Refusal> {
         Ok(())
     }
 
-    fn addresses(&self, _: &HostPort) -> Option<Result<Vec<SocketAddr>, String>> {
+    fn addresses(&self, _: &HostPort) -> Option<Result<Vec<SocketAddr>, Refusal>> {
         None
     }
 }

@@ -126,19 +126,21 @@ impl NewListeners {
     }
 
     /// Binds an address, unless the gateway has it.
-    pub(super) fn bind(&mut self, address: SocketAddr, transparent: bool) -> Result<(), String> {
+    pub(super) fn bind(&mut self, address: SocketAddr, transparent: bool) -> Result<(), Error> {
         if self.held.contains(&address) {
             return Ok(());
         }
         if self.held.len() >= self.held_max {
-            return Err(format!(
-                "the gateway has open files for {} listeners; raise its limit (LimitNOFILE), or \
+            return Err(Error::new(
+                Reason::Overloaded,
+                format!(
+                    "the gateway has open files for {} listeners; raise its limit (LimitNOFILE), or \
                  let devices share a listener",
-                self.held_max
+                    self.held_max
+                ),
             ));
         }
-        let bound = bind_one(&mut self.bound, address, route_kind(transparent));
-        let bound = bound.map_err(|error| error.message().to_owned())?;
+        let bound = bind_one(&mut self.bound, address, route_kind(transparent))?;
         self.bound.add(address, bound.tcp, false);
         self.held.insert(address);
         Ok(())

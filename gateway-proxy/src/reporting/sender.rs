@@ -33,7 +33,9 @@ async fn send_loop(shared: &Shared, client: &CollectorClient) {
     loop {
         let is_last = shared.closed.is_cancelled();
         let sent = send(shared, client).await;
-        shared.state.set_outcome(sent.clone().err());
+        shared
+            .state
+            .set_outcome(sent.as_ref().err().map(ToString::to_string));
         if is_last && !matches!(sent, Ok(1..)) {
             return;
         }
@@ -63,8 +65,17 @@ async fn send_loop(shared: &Shared, client: &CollectorClient) {
     }
 }
 
-/// Sends one report. Returns how many records are left, or the error for people.
-async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> {
+/// Why a report was not stored.
+#[derive(Debug, thiserror::Error)]
+enum SendError {
+    #[error("{}: {}", .0.reason(), .0.message())]
+    Collector(common::error::Error),
+    #[error("the event log cannot be read: {0}")]
+    Log(std::io::Error),
+}
+
+/// Sends one report. Returns how many records are left.
+async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, SendError> {
     let report = async |request: v1::ReportRequest| {
         let now_ms = sys::clock::wall_ms();
         let (log_id, acknowledged) = shared.spool().delivered();
@@ -74,13 +85,11 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> 
             acknowledged,
             ..request
         };
-        let answer = client.report(request).await;
-        let answer = answer.map(|it| {
-            shared
-                .store_lost_ms
-                .store(it.store_lost_ms, Ordering::Relaxed)
-        });
-        answer.map_err(|error| format!("{}: {}", error.reason(), error.message()))
+        let answer = client.report(request).await.map_err(SendError::Collector)?;
+        shared
+            .store_lost_ms
+            .store(answer.store_lost_ms, Ordering::Relaxed);
+        Ok::<(), SendError>(())
     };
     // No batch is read and encoded for a collector that is away.
     if shared.state.is_failing() {
@@ -92,8 +101,7 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> 
         .await?;
     }
     let next = shared.spool().next();
-    let (mut outgoing, backlog) =
-        next.map_err(|error| format!("the event log cannot be read: {error}"))?;
+    let (mut outgoing, backlog) = next.map_err(SendError::Log)?;
     let active: Vec<_> = {
         let mut active = shared.active();
         active

@@ -67,7 +67,7 @@ impl<'a> CoreMerge<'a> {
 
     pub(super) fn add_route(&mut self, route: &routes::Route) -> Result<(), Refusal> {
         let Some(service) = self.added.get_mut(&route.service) else {
-            let unknown = || Refusal::from("this core does not serve it".to_owned());
+            let unknown = || Refusal::new("this core does not serve it");
             let refusal = self.refused.get(&route.service).cloned();
             let mut refusal = refusal.unwrap_or_else(unknown);
             refusal.message = format!("service {}: {}", route.service, refusal.message);
@@ -75,19 +75,20 @@ impl<'a> CoreMerge<'a> {
         };
         if service.protocol.as_str() != route.protocol {
             let (name, protocol) = (&service.name, service.protocol);
-            return Err(format!("service {name} speaks {protocol} here; correct it first").into());
+            return Err(Refusal::new(format!(
+                "service {name} speaks {protocol} here; correct it first"
+            )));
         }
         let device = route.device.parse::<DeviceId>();
-        let device = device.map_err(|error| format!("device: {error}"))?;
+        let device = device.map_err(|error| Refusal::new(format!("device: {error}")))?;
         let from = cluster::sources(route)?;
         if let Some(setting) = service.passes_source_by()
             && from.is_everywhere()
         {
-            return Err(format!(
+            return Err(Refusal::new(format!(
                 "the profile of its service has `{setting}`, so the server trusts any address \
                  that the edge names; give the device's address as `from`"
-            )
-            .into());
+            )));
         }
         if self.changed.contains(&route.name()) {
             self.graph.check_route(route)?;
@@ -104,15 +105,14 @@ impl<'a> CoreMerge<'a> {
 
     fn service(&mut self, entry: &routes::Service) -> Result<Service, Refusal> {
         let upstream = entry.upstream.parse();
-        self.check_bounds(&upstream.map_err(|error| format!("upstream: {error}"))?)?;
+        self.check_bounds(&upstream.map_err(|error| Refusal::new(format!("upstream: {error}")))?)?;
         let mut in_file = self.config.services.iter();
         if in_file.any(|service| service.name.as_str() == entry.name) {
-            return Err(format!(
+            return Err(Refusal::new(format!(
                 "both the cluster and a `[[service]]` of gateway.toml define {}; remove or rename \
                  one of them",
                 entry.name
-            )
-            .into());
+            )));
         }
         let service = self.settings.service(entry)?;
         if let Some(tls) = &service.tls {
@@ -153,11 +153,9 @@ impl<'a> CoreMerge<'a> {
     fn check_bounds(&self, upstream: &HostPort) -> Result<(), Refusal> {
         let bounds = self.bounds;
         if let Ok(ip) = upstream.host().parse() {
-            let permitted = bounds.permit(SocketAddr::new(ip, upstream.port()));
-            return permitted.map_err(Refusal::out_of_bounds);
+            return Ok(bounds.permit(SocketAddr::new(ip, upstream.port()))?);
         }
-        let permitted = bounds.permit_port(upstream.port());
-        permitted.map_err(Refusal::out_of_bounds)?;
+        bounds.permit_port(upstream.port())?;
         let Some(addresses) = self.host.addresses(upstream) else {
             return Ok(());
         };

@@ -51,7 +51,7 @@ impl<'a> EdgeMerge<'a> {
 
     pub(super) fn add(&mut self, entry: &RouteEntry) -> Result<(), Refusal> {
         let listen = entry.route.listen;
-        self.bounds.permit(listen).map_err(Refusal::out_of_bounds)?;
+        self.bounds.permit(listen)?;
         routes::check::canonical_listen(listen)?;
         let route = Route {
             version: Some(route_version(&entry.route)),
@@ -59,11 +59,13 @@ impl<'a> EdgeMerge<'a> {
         };
         let unmatchable = route.unmatchable_sources();
         if unmatchable.len() == entry.route.from.len() {
-            return Err(format!("from: {}", unmatchable.join("; ")).into());
+            return Err(Refusal::new(format!("from: {}", unmatchable.join("; "))));
         }
         if entry.loops && !route.transparent {
             let message = "is also the server of its service, so flows would loop";
-            return Err(format!("{listen} {message}; choose another port").into());
+            return Err(Refusal::new(format!(
+                "{listen} {message}; choose another port"
+            )));
         }
         self.check_conflicts(&route)?;
         if let Some(tls) = &route.tls {
@@ -94,13 +96,13 @@ impl<'a> EdgeMerge<'a> {
         self.config.routes.push(route);
     }
 
-    fn check_conflicts(&self, route: &Route) -> Result<(), String> {
+    fn check_conflicts(&self, route: &Route) -> Result<(), Refusal> {
         if self.file_names.contains(&name(route)) {
             let (device, service) = (&route.device, &route.service);
-            return Err(format!(
+            return Err(Refusal::new(format!(
                 "both the cluster and a `[[route]]` of gateway.toml lead {device} to {service}; \
                  remove one of them"
-            ));
+            )));
         }
         let Some((other, remedy)) = self.listener_conflict(route) else {
             return Ok(());
@@ -111,10 +113,10 @@ impl<'a> EdgeMerge<'a> {
             "the cluster"
         };
         let other = &self.config.routes[other];
-        Err(format!(
+        Err(Refusal::new(format!(
             "its listener {} in the cluster is also that of route {} → {} in {place}; {remedy}",
             route.listen, other.device, other.service
-        ))
+        )))
     }
 
     /// The route with which this one cannot share its listener, and what to do.

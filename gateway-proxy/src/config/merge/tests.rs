@@ -50,48 +50,38 @@ devices = ["old-1"]
 struct TestHost;
 
 impl Host for TestHost {
-    fn listen(&mut self, address: SocketAddr, _: bool) -> Result<(), String> {
+    fn listen(&mut self, address: SocketAddr, _: bool) -> Result<(), Refusal> {
         match address.port() {
-            2999 => Err("in use".into()),
+            2999 => Err(Refusal::new("in use")),
             _ => Ok(()),
         }
     }
 
-    fn device_tls(&mut self, _: &Arc<TlsProfile>) -> Result<(), String> {
+    fn device_tls(&mut self, _: &Arc<TlsProfile>) -> Result<(), Refusal> {
         Ok(())
     }
 
-    fn server_tls(&mut self, _: &ServerTls) -> Result<(), String> {
+    fn server_tls(&mut self, _: &ServerTls) -> Result<(), Refusal> {
         Ok(())
     }
 
-    fn foreign_addresses(&mut self) -> Result<(), String> {
+    fn foreign_addresses(&mut self) -> Result<(), Refusal> {
         Ok(())
     }
 
-    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, String>> {
+    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, Refusal>> {
         let found = |all: &[&str]| Ok(all.iter().map(|it| it.parse().unwrap()).collect());
         Some(match name.host() {
             "both.example" => found(&["10.31.0.1:6661", "10.30.0.1:6661"]),
             "outside.example" => found(&["10.31.0.1:6661"]),
-            _ => Err("not found".into()),
+            _ => Err(Refusal::new("not found")),
         })
     }
 }
 
 fn route(device: &str, port: u16, from: &str) -> RouteEntry {
-    let route = routes::Route {
-        device: device.into(),
-        service: "lab".into(),
-        protocol: "hl7".into(),
-        edge: "edge-1".into(),
-        listen: SocketAddr::from(([10, 20, 0, 4], port)),
-        from: vec![from.into()],
-        profile: None,
-        allow: BTreeMap::new(),
-        replay_kib: None,
-        tcp_user_timeout_seconds: None,
-    };
+    let (lab, listen) = (service("lab", "", None), ([10, 20, 0, 4], port).into());
+    let route = routes::Route::new(device, &lab, "edge-1", listen, vec![from.into()]);
     RouteEntry {
         route,
         cores: Vec::new(),
@@ -106,12 +96,8 @@ fn with(mut entry: RouteEntry, change: impl FnOnce(&mut RouteEntry)) -> RouteEnt
 
 fn service(name: &str, upstream: &str, profile: Option<&str>) -> routes::Service {
     routes::Service {
-        name: name.into(),
-        protocol: "hl7".into(),
-        upstream: upstream.into(),
-        cores: Vec::new(),
         profile: profile.map(Into::into),
-        tcp_user_timeout_seconds: None,
+        ..routes::Service::new(name, "hl7", upstream)
     }
 }
 
@@ -214,6 +200,38 @@ fn a_route_that_cannot_be_applied_says_why_and_stops_no_other() {
         assert_eq!(merged.in_force.routes, good, "{expected}");
         let devices = routes_of(&merged).iter().map(|it| it.device.as_str());
         assert!(devices.eq(["old-2", "a", "old-1", "b"]), "by listener");
+    }
+}
+
+#[test]
+fn gateways_and_the_cluster_agree_on_each_field() {
+    let changes: [fn(&mut routes::Route); 10] = [
+        |it| it.replay_kib = Some(63),
+        |it| it.replay_kib = Some(64),
+        |it| it.tcp_user_timeout_seconds = Some(9),
+        |it| it.tcp_user_timeout_seconds = Some(10),
+        |it| it.allow = [("hl7".into(), vec!["ORU R01".into()])].into(),
+        |it| it.allow = [("hl7".into(), vec!["ORU^R01".into()])].into(),
+        |it| it.allow = [("http".into(), vec!["GET /".into()])].into(),
+        |it| it.device = "..".into(),
+        |it| it.service = ".".into(),
+        |it| it.listen = "[::ffff:10.20.0.4]:2575".parse().unwrap(),
+    ];
+    let is_applied = |settings, requested| {
+        let merged = merged(settings, &requested, &Entries::default());
+        merged.refusals.is_empty()
+    };
+    for change in changes {
+        let entry = with(route("a", 2575, "any"), |it| change(&mut it.route));
+        let is_stored = routes::check::route(&entry.route).is_ok();
+        let requested = entries(std::slice::from_ref(&entry), &[]);
+        assert_eq!(is_applied(EDGE, requested), is_stored, "{entry:?}");
+    }
+    for (name, seconds) in [("lab", 9), ("lab", 10), ("..", 10)] {
+        let mut lab = service(name, "10.30.0.1:6661", None);
+        lab.tcp_user_timeout_seconds = Some(seconds);
+        let is_stored = routes::check::service(&lab).is_ok();
+        assert_eq!(is_applied(CORE, entries(&[], &[lab])), is_stored);
     }
 }
 
@@ -333,8 +351,8 @@ fn a_route_to_another_service_leaves_the_former_one_until_it_can_be_applied() {
         (2999, CoresState::InForce, "lab"),
         (2575, CoresState::InForce, "adt"),
     ] {
-        let new = with(route("a", port, "any"), |it| {
-            it.route.service = "adt".into()
+        let new = with(route("a", port, "any"), |entry| {
+            entry.route.service = "adt".into()
         });
         let (route, former) = (new.name(), before.routes[0].name());
         let requested = Entries {

@@ -8,7 +8,7 @@ use net::address::HostPort;
 
 use super::lookups::FoundAddresses;
 use crate::config::merge::Host;
-use crate::config::{ServerTls, TlsProfile};
+use crate::config::{Refusal, ServerTls, TlsProfile};
 use crate::process::listeners::{NET_ADMIN, NewListeners};
 use crate::socket::tls::files::CertificateSource;
 use crate::socket::{self, InheritedListeners};
@@ -29,7 +29,7 @@ pub(super) struct UsableTls {
 }
 
 /// The files of a profile are read once, however many routes name it.
-struct Tried<S>(Vec<(S, Result<(), String>)>);
+struct Tried<S>(Vec<(S, Result<(), Refusal>)>);
 
 impl<'a> HostChecks<'a> {
     pub(super) fn new(
@@ -57,37 +57,42 @@ impl<'a> HostChecks<'a> {
 }
 
 impl Host for HostChecks<'_> {
-    fn listen(&mut self, address: SocketAddr, transparent: bool) -> Result<(), String> {
-        self.listeners.bind(address, transparent)
+    fn listen(&mut self, address: SocketAddr, transparent: bool) -> Result<(), Refusal> {
+        Ok(self.listeners.bind(address, transparent)?)
     }
 
-    fn device_tls(&mut self, tls: &Arc<TlsProfile>) -> Result<(), String> {
+    fn device_tls(&mut self, tls: &Arc<TlsProfile>) -> Result<(), Refusal> {
         self.device_tls.check(tls, &self.before.devices)
     }
 
-    fn server_tls(&mut self, tls: &ServerTls) -> Result<(), String> {
+    fn server_tls(&mut self, tls: &ServerTls) -> Result<(), Refusal> {
         self.server_tls.check(tls, &self.before.servers)
     }
 
-    fn foreign_addresses(&mut self) -> Result<(), String> {
+    fn foreign_addresses(&mut self) -> Result<(), Refusal> {
         let checked = socket::check_transparent();
-        checked.map_err(|error| format!("its profile cannot be used: {error}; {NET_ADMIN}"))
+        checked.map_err(|error| {
+            Refusal::new(format!("its profile cannot be used: {error}; {NET_ADMIN}"))
+        })
     }
 
-    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, String>> {
+    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, Refusal>> {
         self.found.get(name).cloned()
     }
 }
 
 impl<S: CertificateSource + Clone + PartialEq> Tried<S> {
-    fn check(&mut self, source: &S, in_use: &[S]) -> Result<(), String> {
+    fn check(&mut self, source: &S, in_use: &[S]) -> Result<(), Refusal> {
         if let Some((_, result)) = self.0.iter().find(|(tried, _)| tried == source) {
             return result.clone();
         }
         let result = if in_use.contains(source) {
             Ok(())
         } else {
-            source.make().map(drop).map_err(|error| with_causes(&error))
+            source
+                .make()
+                .map(drop)
+                .map_err(|error| Refusal::new(with_causes(&error)))
         };
         self.0.push((source.clone(), result.clone()));
         result

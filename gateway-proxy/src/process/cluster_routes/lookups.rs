@@ -11,12 +11,13 @@ use routes::Service;
 use sys::task::AbortOnDrop;
 use tokio::time::timeout;
 
+use crate::config::Refusal;
 use crate::limits::{LOOKUP_TIMEOUT, LOOKUPS_MAX};
 
 /// The addresses of each name, or what to do.
 pub(super) type FoundAddresses = BTreeMap<HostPort, Found>;
 
-type Found = Result<Vec<SocketAddr>, String>;
+type Found = Result<Vec<SocketAddr>, Refusal>;
 
 /// Those that were not answered in time. They continue, for the next try.
 #[derive(Default)]
@@ -61,15 +62,15 @@ fn start(name: HostPort) -> AbortOnDrop<Found> {
     AbortOnDrop(sys::task::spawn("lookup", async move {
         let host = name.host();
         let found = sys::connect::resolve(host, name.port()).await;
-        found.map_err(|error| format!("{host} is not found: {error}; {REMEDY}"))
+        found.map_err(|error| Refusal::new(format!("{host} is not found: {error}; {REMEDY}")))
     }))
 }
 
-fn unanswered(name: &HostPort) -> String {
-    format!(
+fn unanswered(name: &HostPort) -> Refusal {
+    Refusal::new(format!(
         "the name server has not answered for {} yet; {REMEDY}",
         name.host()
-    )
+    ))
 }
 
 const REMEDY: &str = "check the name and this gateway's name server, or give an address";

@@ -31,8 +31,8 @@ pub(super) use self::report::{Outcome, report_loop};
 use super::health::Health;
 use super::listeners::NewListeners;
 use crate::admission::DeviceTable;
-use crate::config::merge::{Entries, Merged, Refusal, merge};
-use crate::config::{Bounds, Config, CoresState, OwnAddress, SavedRoutes};
+use crate::config::merge::{Entries, Merged, merge};
+use crate::config::{Bounds, Config, CoresState, OwnAddress, Refusal, SavedRoutes};
 use crate::firewall::RequiredRules;
 use crate::socket::InheritedListeners;
 use crate::{telemetry, undone};
@@ -229,7 +229,7 @@ impl ClusterRoutes {
         let mut refusals = self.refusals.clone();
         if let Err(why) = self.save(state_dir) {
             for name in self.current.in_force.differing_from(&self.on_disk.in_force) {
-                refusals.entry(name).or_insert_with(|| why.clone().into());
+                refusals.entry(name).or_insert_with(|| why.clone());
             }
         }
         let progress = self.progress(devices);
@@ -279,7 +279,7 @@ impl ClusterRoutes {
         pending.map(|it| &it.route).collect()
     }
 
-    fn save(&mut self, state_dir: &Path) -> Result<(), String> {
+    fn save(&mut self, state_dir: &Path) -> Result<(), Refusal> {
         static FAILED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
         if self.current == self.on_disk {
             return Ok(());
@@ -289,10 +289,10 @@ impl ClusterRoutes {
                 tracing::error!(%error, left_out,
                     "routes of the cluster not saved; a start without the KMS uses former ones");
             }
-            return Err(format!(
+            return Err(Refusal::new(format!(
                 "it works now, but is not saved ({error}), so a start without the KMS loses it; \
                  free space on the gateway's disk, or repair it"
-            ));
+            )));
         }
         self.on_disk = self.current.clone();
         Ok(())

@@ -43,8 +43,11 @@ fn versions_certificates_and_failed_handshakes_are_reported() {
         (&edge, "device", &device_files, "CN=ct.hospital"),
         (&core, "server", &server_files, "CN=pacs.hospital"),
     ] {
-        let seen = collector.until(usage, |it| {
-            it.certificates().find(|it| it.usage == usage).cloned()
+        let seen = collector.until(usage, |reported| {
+            reported
+                .certificates()
+                .find(|it| it.usage == usage)
+                .cloned()
         });
         let sha256 = hex::encode(digest(&SHA256, &certificates(&files.chain).unwrap()[0]));
         assert_eq!([&*seen.subject, &seen.sha256], [subject, &sha256]);

@@ -118,8 +118,8 @@ impl Collector {
         &self,
         is_it: impl Fn(&v1::ConversationSeen) -> bool,
     ) -> v1::ConversationSeen {
-        self.until("a conversation", |it| {
-            it.conversations().find(|it| is_it(it)).cloned()
+        self.until("a conversation", |reported| {
+            reported.conversations().find(|it| is_it(it)).cloned()
         })
     }
 

@@ -105,25 +105,25 @@ fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
         }
     }
     collector.set(Mode::LoseAnswer);
-    let _edge = clock.start_edge(&site);
-    collector.until("records are sent again", |it| {
-        (it.repeated > 0).then_some(())
+    let _edge = clock.start_edge(&house);
+    collector.until("records are sent again", |reported| {
+        (reported.repeated > 0).then_some(())
     });
     collector.set(Mode::Answer);
     site.until_it_answers("edge");
     site.reporting(|it| it.backlog == 0 && it.answered_s.is_some());
     collector.until_counted([1, hl7("DAY-0").len(), ACK.len()].map(|it| it * hours.len()));
-    collector.until("the week", |it| {
+    collector.until("the week", |reported| {
         assert_eq!(
-            it.counters().map(|it| it.hour_ms).collect::<Vec<_>>(),
+            reported.counters().map(|it| it.hour_ms).collect::<Vec<_>>(),
             hours
         );
-        assert_eq!(it.facts(fact::HL7_APPLICATION).len(), 7);
+        assert_eq!(reported.facts(fact::HL7_APPLICATION).len(), 7);
         assert_eq!(
-            it.starts(),
+            reported.starts(),
             [false, true, true, true, true, true, true, true]
         );
-        assert_eq!((it.check_logs(), it.losses().count()), (1, 0));
+        assert_eq!((reported.check_logs(), reported.losses().count()), (1, 0));
         Some(())
     });
 }
@@ -169,12 +169,12 @@ fn what_does_not_fit_into_the_log_is_named_and_facts_are_repeated() {
         "{status:?}"
     );
     collector.set(Mode::Answer);
-    collector.until("the name is repeated", |it| {
-        it.facts(fact::HL7_APPLICATION).first().map(drop)
+    collector.until("the name is repeated", |reported| {
+        reported.facts(fact::HL7_APPLICATION).first().map(drop)
     });
-    let lost = collector.until("the loss", |it| {
-        assert_eq!(it.check_logs(), 1);
-        it.losses().next().cloned()
+    let lost = collector.until("the loss", |reported| {
+        assert_eq!(reported.check_logs(), 1);
+        reported.losses().next().cloned()
     });
     assert_eq!((&*lost.reason, lost.first_sequence), ("log-full", 1));
     site.reporting(|it| it.lost == lost.count);
@@ -193,15 +193,16 @@ fn a_torn_tail_is_named_and_the_numbers_continue() {
     bytes.extend_from_within(..30);
     std::fs::write(&segments(&site)[0], bytes).unwrap();
     collector.set(Mode::Answer);
-    let _edge = site.start_edge();
-    site.exchange(&hl7("AFTER"));
-    collector.until("both names", |it| {
-        it.facts(fact::HL7_APPLICATION)
+    let _edge = house.start_edge();
+    house.exchange(&hl7("AFTER"));
+    collector.until("both names", |reported| {
+        reported
+            .facts(fact::HL7_APPLICATION)
             .starts_with(&["BEFORE", "AFTER"])
             .then(|| {
-                let reasons: Vec<_> = it.losses().map(|lost| &lost.reason).collect();
+                let reasons: Vec<_> = reported.losses().map(|lost| &lost.reason).collect();
                 assert_eq!(
-                    (it.check_logs(), reasons),
+                    (reported.check_logs(), reasons),
                     (1, vec![&"log-damaged".to_owned()])
                 );
             })
@@ -216,9 +217,10 @@ fn without_a_disk_events_are_sent_from_memory_until_it_is_back() {
     std::fs::write(&events, "no folder can be made here").unwrap();
     let _both = site.start_both();
     let exchange = |name: &str| {
-        site.exchange(&hl7(name));
-        collector.until(name, |it| {
-            it.facts(fact::HL7_APPLICATION)
+        house.exchange(&hl7(name));
+        collector.until(name, |reported| {
+            reported
+                .facts(fact::HL7_APPLICATION)
                 .contains(&name)
                 .then_some(())
         });
@@ -260,8 +262,8 @@ fn a_collector_that_hangs_or_has_another_identity_hinders_nothing() {
     site.edit("edge", &wrong, &right);
     let _edge = site.start_edge();
     collector.until_counted([2, 2 * hl7("MON").len(), 2 * ACK.len()]);
-    collector.until("three starts", |it| {
-        (it.starts() == [false; 3]).then_some(())
+    collector.until("three starts", |reported| {
+        (reported.starts() == [false; 3]).then_some(())
     });
 }
 
@@ -283,8 +285,11 @@ fn a_successor_sends_what_its_predecessor_has_left() {
     );
     collector.set(Mode::Answer);
     collector.until_counted([2, 2 * hl7("OLD").len(), 2 * ACK.len()]);
-    collector.until("both logs", |it| {
-        assert_eq!((it.check_logs(), it.starts()), (2, vec![false; 2]));
-        (it.facts(fact::HL7_APPLICATION).len() == 2).then_some(())
+    collector.until("both logs", |reported| {
+        assert_eq!(
+            (reported.check_logs(), reported.starts()),
+            (2, vec![false; 2])
+        );
+        (reported.facts(fact::HL7_APPLICATION).len() == 2).then_some(())
     });
 }

@@ -44,23 +44,23 @@ fn both_gateways_report_their_side_of_a_conversation() {
     assert!(!edge.until("its answers", |it| is_closed(&it.activity)));
     drop((device, server));
     edge.until("its end", |it| is_closed(&it.activity)?.then_some(()));
-    edge.until("activity", |it| {
-        assert_eq!(it.facts(fact::HL7_APPLICATION), ["MINDRAY"]);
-        assert_eq!(it.facts(fact::HL7_EUI64), ["00A037009B077696"]);
-        assert_eq!(it.facts(fact::ADDRESS), ["127.0.0.1"]);
-        let tunnel = it.certificates().next().unwrap();
+    edge.until("activity", |reported| {
+        assert_eq!(reported.facts(fact::HL7_APPLICATION), ["MINDRAY"]);
+        assert_eq!(reported.facts(fact::HL7_EUI64), ["00A037009B077696"]);
+        assert_eq!(reported.facts(fact::ADDRESS), ["127.0.0.1"]);
+        let tunnel = reported.certificates().next().unwrap();
         assert_eq!(
             [&tunnel.usage, &tunnel.subject],
             ["tunnel", "spiffe://ward.test/device/mon-1"]
         );
-        assert_eq!((it.check_logs(), it.starts()), (1, vec![false]));
-        (it.activity.first()?.conversation.as_ref() == Some(&id)).then_some(())
+        assert_eq!((reported.check_logs(), reported.starts()), (1, vec![false]));
+        (reported.activity.first()?.conversation.as_ref() == Some(&id)).then_some(())
     });
     let upstream = site.server.local_addr().unwrap().to_string();
     assert_eq!(core.conversation(|_| true).address, upstream);
     stop(core_process);
-    core.until("its end", |it| {
-        (it.traffic() == [0; 3] && it.facts(fact::ADDRESS).is_empty()).then_some(())
+    core.until("its end", |reported| {
+        (reported.traffic() == [0; 3] && reported.facts(fact::ADDRESS).is_empty()).then_some(())
     });
     site.reporting(|it| it.backlog == 0 && it.answered_s.is_some() && it.error.is_none());
     let metrics = get(site.edge_ops, "/metrics").unwrap();
@@ -79,8 +79,8 @@ fn a_name_is_reported_when_it_is_new_or_has_changed_back() {
     for name in ["A", "A", "<b>\x1b", "A", "A", &"X".repeat(4096), "LAST"] {
         site.exchange(&hl7(name));
     }
-    collector.until("the last name", |it| {
-        let names = it.facts(fact::HL7_APPLICATION);
+    collector.until("the last name", |reported| {
+        let names = reported.facts(fact::HL7_APPLICATION);
         names
             .contains(&"LAST")
             .then(|| assert_eq!(names, ["A", r"<b>\x1B", "A", "LAST"]))
@@ -115,12 +115,19 @@ fn a_storm_of_reconnects_loses_no_fact_and_no_byte() {
         }
     });
     collector.until_counted([1, message(0).len(), ACK.len()].map(|it| it * CONNECTIONS));
-    collector.until("every name", |it| {
-        let mut names = it.facts(fact::HL7_APPLICATION);
+    collector.until("every name", |reported| {
+        let mut names = reported.facts(fact::HL7_APPLICATION);
         names.sort_unstable();
         names.dedup();
-        assert_eq!((names.len(), it.losses().count()), (CONNECTIONS / 20, 0));
-        assert!(it.records.len() < CONNECTIONS / 10, "{}", it.records.len());
+        assert_eq!(
+            (names.len(), reported.losses().count()),
+            (CONNECTIONS / 20, 0)
+        );
+        assert!(
+            reported.records.len() < CONNECTIONS / 10,
+            "{}",
+            reported.records.len()
+        );
         Some(())
     });
 }
@@ -185,8 +192,8 @@ fn a_flow_in_plain_text_is_reported_as_such() {
             .plaintext_fallback
     );
     collector.until_counted([1, hl7("MON").len(), ACK.len()]);
-    collector.until("no refusal", |it| {
-        it.refusals().next().is_none().then_some(())
+    collector.until("no refusal", |reported| {
+        reported.refusals().next().is_none().then_some(())
     });
 }
 
@@ -223,8 +230,11 @@ fn gaps_of_the_archive_are_reported() {
         dir.join("running").exists().then_some(())
     });
     drop(core);
-    let _core = start(&site.config("core"), &[]);
-    collector.until("the crash", |it| {
-        it.gaps().find(|gap| gap.reason == "unclean-stop").cloned()
+    let _core = start(&house.config("core"), &[]);
+    collector.until("the crash", |reported| {
+        reported
+            .gaps()
+            .find(|gap| gap.reason == "unclean-stop")
+            .cloned()
     });
 }

@@ -33,9 +33,12 @@ fn a_source_that_is_not_permitted_is_reported_with_the_networks_and_counted() {
         ["mon-1", "127.0.3.88", "lab"]
     );
     assert_eq!(refused.permitted, ["127.0.3.80/29", "127.0.0.9"]);
-    assert_eq!(refused.listen, site.route.to_string());
-    collector.until("all of them", |it| {
-        let counts: Vec<_> = it.refusals().map(|(_, refused)| refused.count).collect();
+    assert_eq!(refused.listen, house.route.to_string());
+    collector.until("all of them", |reported| {
+        let counts: Vec<_> = reported
+            .refusals()
+            .map(|(_, refused)| refused.count)
+            .collect();
         (counts.iter().sum::<u64>() == 100).then(|| assert!(counts.len() < 10))
     });
     // With two devices behind the listener it is neither's.
@@ -105,10 +108,13 @@ fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
         assert_eq!(edge.refusal(|it| it.is(reason)).1.detail, "refused by core");
     }
     stop(edge_process);
-    edge.until("its end", |it| {
-        assert_eq!((it.conversations().count(), it.traffic()), (0, [0; 3]));
-        assert_eq!(it.facts(fact::ADDRESS), ["127.0.0.1"]);
-        it.activity.is_empty().then_some(())
+    edge.until("its end", |reported| {
+        assert_eq!(
+            (reported.conversations().count(), reported.traffic()),
+            (0, [0; 3])
+        );
+        assert_eq!(reported.facts(fact::ADDRESS), ["127.0.0.1"]);
+        reported.activity.is_empty().then_some(())
     });
 }
 

@@ -86,8 +86,8 @@ impl FileStamp {
     pub(super) fn of(path: &Path) -> io::Result<Option<Self>> {
         match std::fs::metadata(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            metadata => metadata.map(|it| {
-                let (inode, modified) = (it.ino(), (it.mtime(), it.mtime_nsec()));
+            metadata => metadata.map(|file| {
+                let (inode, modified) = (file.ino(), (file.mtime(), file.mtime_nsec()));
                 Some(Self { inode, modified })
             }),
         }

@@ -33,11 +33,11 @@ fn expired_segments_are_deleted_and_recorded() {
     assert_eq!(devices(&rig), ["x-1", "mon-9"], "without a rule for ever");
     let records = Deletions::open(&rig.path()).unwrap().map(Result::unwrap);
     let records: Vec<_> = records
-        .map(|it| {
+        .map(|deleted| {
             (
-                it.sequence,
-                it.summary.devices[0].device.clone(),
-                it.summary.devices[0].objects,
+                deleted.sequence,
+                deleted.summary.devices[0].device.clone(),
+                deleted.summary.devices[0].objects,
             )
         })
         .collect();

@@ -33,8 +33,8 @@ fn a_power_cut_at_any_point_loses_no_data_key() {
         rig.restart();
         rig.flush();
         let left = std::fs::read_dir(rig.path()).unwrap();
-        let unfinished = left.filter(|it| {
-            let name = it.as_ref().unwrap().file_name();
+        let unfinished = left.filter(|entry| {
+            let name = entry.as_ref().unwrap().file_name();
             name.to_str().unwrap().starts_with('.')
         });
         assert_eq!(unfinished.count(), 0, "{point:?}: the start has removed it");
