@@ -1,26 +1,16 @@
-//! Times as people type them, and as they are shown: in the local zone.
+//! Times as people type them: in the local zone.
 
 use std::ops::Range;
 use std::str::FromStr;
-use std::sync::LazyLock;
 
-use common::time::{timestamp, to_ms};
+use common::local_time::{LOCAL_ZONE, SHOWN, formatted_in, zoned};
+pub(crate) use common::local_time::{formatted, local};
+use common::time::to_ms;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{SignedDuration, Span, Zoned};
 
 use crate::error::{Failure, Reason};
-
-/// Milliseconds since 1970-01-01 UTC in the local zone: `2026-12-24 14:03:05 CET`. It can be typed
-/// as it is shown.
-pub(crate) fn local(ms: u64) -> String {
-    formatted(ms, SHOWN)
-}
-
-/// The same in a format of `strftime`.
-pub(crate) fn formatted(ms: u64, format: &str) -> String {
-    formatted_in(&LOCAL_ZONE, ms, format)
-}
 
 /// A time on the command line: a day, a time of day, or both, with or without a zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -268,22 +258,9 @@ fn parse_zone(text: &str) -> Option<TypedZone> {
     Offset::from_seconds(seconds).ok().map(TypedZone::Offset)
 }
 
-fn zoned(zone: &TimeZone, ms: u64) -> Option<Zoned> {
-    Some(timestamp(ms)?.to_zoned(zone.clone()))
-}
-
-fn formatted_in(zone: &TimeZone, ms: u64, format: &str) -> String {
-    zoned(zone, ms).map_or_else(|| "unknown".into(), |it| it.strftime(format).to_string())
-}
-
 fn out_of_range() -> String {
     "the time is too far away: check its year".to_owned()
 }
-
-static LOCAL_ZONE: LazyLock<TimeZone> =
-    LazyLock::new(|| TimeZone::try_system().unwrap_or(TimeZone::UTC));
-
-const SHOWN: &str = "%Y-%m-%d %H:%M:%S %Z";
 
 /// From 22:00 to 06:00 is a night; from 14:10 to 14:00 is a mistake, not nearly a day.
 const NIGHT_MAX: SignedDuration = SignedDuration::from_hours(12);

@@ -227,7 +227,7 @@ fn is_local(ip: IpAddr) -> bool {
     !bound.is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }
 
-fn each<T, E: ToString>(
+fn each<T>(
     setting: &str,
     written: &[String],
     parse: fn(&str) -> Result<T, Error>,

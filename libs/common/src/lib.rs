@@ -17,6 +17,7 @@ pub mod document;
 pub mod error;
 pub mod generation;
 pub mod ids;
+pub mod local_time;
 pub mod networks;
 #[warn(missing_docs)]
 pub mod operator_role;

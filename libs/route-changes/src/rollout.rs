@@ -290,7 +290,7 @@ pub fn problem(gateway: &str, message: &str) -> String {
 fn during(outcome: &str, error: &Error) -> Error {
     Error::new(
         error.reason(),
-        format!("{outcome}: {}", sys::talk::chain(error)),
+        format!("{outcome}: {}", sys::terminal::chain(error)),
     )
 }
 

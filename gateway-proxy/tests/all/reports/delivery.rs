@@ -105,7 +105,7 @@ fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
         }
     }
     collector.set(Mode::LoseAnswer);
-    let _edge = clock.start_edge(&house);
+    let _edge = clock.start_edge(&site);
     collector.until("records are sent again", |reported| {
         (reported.repeated > 0).then_some(())
     });
@@ -193,8 +193,8 @@ fn a_torn_tail_is_named_and_the_numbers_continue() {
     bytes.extend_from_within(..30);
     std::fs::write(&segments(&site)[0], bytes).unwrap();
     collector.set(Mode::Answer);
-    let _edge = house.start_edge();
-    house.exchange(&hl7("AFTER"));
+    let _edge = site.start_edge();
+    site.exchange(&hl7("AFTER"));
     collector.until("both names", |reported| {
         reported
             .facts(fact::HL7_APPLICATION)
@@ -217,7 +217,7 @@ fn without_a_disk_events_are_sent_from_memory_until_it_is_back() {
     std::fs::write(&events, "no folder can be made here").unwrap();
     let _both = site.start_both();
     let exchange = |name: &str| {
-        house.exchange(&hl7(name));
+        site.exchange(&hl7(name));
         collector.until(name, |reported| {
             reported
                 .facts(fact::HL7_APPLICATION)

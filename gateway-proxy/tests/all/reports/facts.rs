@@ -230,7 +230,7 @@ fn gaps_of_the_archive_are_reported() {
         dir.join("running").exists().then_some(())
     });
     drop(core);
-    let _core = start(&house.config("core"), &[]);
+    let _core = start(&site.config("core"), &[]);
     collector.until("the crash", |reported| {
         reported
             .gaps()

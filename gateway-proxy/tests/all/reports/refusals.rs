@@ -33,7 +33,7 @@ fn a_source_that_is_not_permitted_is_reported_with_the_networks_and_counted() {
         ["mon-1", "127.0.3.88", "lab"]
     );
     assert_eq!(refused.permitted, ["127.0.3.80/29", "127.0.0.9"]);
-    assert_eq!(refused.listen, house.route.to_string());
+    assert_eq!(refused.listen, site.route.to_string());
     collector.until("all of them", |reported| {
         let counts: Vec<_> = reported
             .refusals()

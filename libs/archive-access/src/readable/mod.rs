@@ -15,12 +15,12 @@ use std::path::PathBuf;
 
 use archive::reader::{Archive, ObjectInfo};
 use common::error::Error;
-use common::time::formatted;
+use common::local_time::formatted;
 use envelope::id::FlowId;
 use protocols::dicom::dimse::DimseMessage;
 use protocols::mqtt::packet::Version;
 use spreadsheet::write::{BYTE_ORDER_MARK, table};
-use sys::talk::{chain, visible_value};
+use sys::terminal::{chain, visible_value};
 
 pub use self::folder::NewFolder;
 use crate::associations::{Associations, is_image};

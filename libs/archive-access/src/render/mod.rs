@@ -8,8 +8,8 @@ mod tests;
 use std::iter::once;
 
 use archive::reader::ObjectInfo;
+use common::local_time::local;
 use common::text::counted;
-use common::time::local;
 use protocols::hl7::message::decoded_segments;
 use protocols::mqtt::packet::{Packet, Version};
 use protocols::protocol::Protocol;

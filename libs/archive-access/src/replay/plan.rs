@@ -34,7 +34,7 @@ impl Plan {
     /// Plans the replay of what a [`query`](Self::query) has selected.
     pub fn new(archive: &Archive, selection: Selection, options: Options) -> Result<Self, Error> {
         if let Some(damage) = selection.damage.first() {
-            let cause = sys::talk::chain(damage);
+            let cause = sys::terminal::chain(damage);
             let sentence = format!("nothing was sent, since messages may be missing: {cause}");
             return Err(Error::new(damage.reason(), sentence));
         }

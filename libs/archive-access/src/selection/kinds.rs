@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use archive::reader::{ObjectInfo, Query};
 use common::error::Error;
 use common::text::counted;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 /// Selects objects by their kind, and counts the others.
 pub struct KindFilter {

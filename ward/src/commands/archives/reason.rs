@@ -21,7 +21,7 @@ impl ReasonArgument {
 
 fn parse_reason(text: &str) -> Result<String, Error> {
     let reason = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    if reason.len() > REASON_BYTES_MAX || reason.contains(sys::talk::is_obeyed) {
+    if reason.len() > REASON_BYTES_MAX || reason.contains(sys::terminal::is_obeyed) {
         return Err(Error::invalid(format!(
             "write at most {REASON_BYTES_MAX} bytes, without control characters"
         )));

@@ -7,7 +7,7 @@ use kms_client::Client;
 use kms_client::model::RouteList;
 use route_changes::contained::{self, Stage};
 use route_changes::rollout::{Change, Rollout, RolloutError, Wait, has_profiles, listed, problem};
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::commands::backup_wait;
 use crate::commands::gateways::health::firewall_warnings;

@@ -1,10 +1,11 @@
 //! What `ward archive replay` shows of its plan before it sends.
 
 use archive_access::replay::{Counts, Omission, Summary};
+use common::local_time::local;
 use common::text::{counted, grouped};
-use common::time::{local, parse_rfc3339};
+use common::time::parse_rfc3339;
 use serde::Serialize;
-use sys::talk::visible_value;
+use sys::terminal::visible_value;
 
 use crate::output::Output;
 
