@@ -213,7 +213,7 @@ impl ClusterRoutes {
         for name in added.into_iter().chain(in_force.differing_from(planned)) {
             refusals.insert(
                 name,
-                format!("the gateway has changed nothing: {why}").into(),
+                Refusal::new(format!("the gateway has changed nothing: {why}")),
             );
         }
         self.set_refusals(refusals);

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use common::error::Error;
+use common::text::counted;
 use kms_client::Client;
 use route_changes::contained::{self, Stage};
 use route_changes::import::{Plan, check, table};
