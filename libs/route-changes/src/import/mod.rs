@@ -14,12 +14,12 @@ pub use self::plan::{Comparison, Plan, PlannedRow};
 
 /// Finds the table of routes in a file.
 pub fn table(bytes: &[u8], options: &Options) -> Result<(Columns, Sheet), Error> {
-    let sheet =
-        Sheet::read(bytes, options, Origin::Ward, &Columns::is_known).map_err(Error::invalid)?;
+    let invalid = |error: spreadsheet::Error| Error::invalid(error.to_string());
+    let sheet = Sheet::read(bytes, options, Origin::Ward, &Columns::is_known).map_err(invalid)?;
     let mut sheet =
         sheet.ok_or_else(|| Error::invalid(format!("no line names the columns: {HEADER}")))?;
     let columns = Columns::of(&sheet.header)?;
-    sheet.check_not_empty().map_err(Error::invalid)?;
+    sheet.check_not_empty().map_err(invalid)?;
     sheet.skip(inventory::import::disposal);
     if sheet.rows.is_empty() {
         return Err(Error::invalid(
