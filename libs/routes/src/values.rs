@@ -25,6 +25,14 @@ pub fn device(text: &str) -> Result<String, Error> {
     }
 }
 
+/// The id of a device that has a route. A program may have stored one that begins with a mark.
+pub fn stored_device(text: &str) -> Result<String, Error> {
+    if is_id(text, ID_BYTES_MAX) {
+        return Ok(text.to_owned());
+    }
+    device(text)
+}
+
 /// A typed id names a key, a SPIFFE identity and a directory, and must mean nothing else in any of
 /// them.
 pub fn check_device_id(text: &str) -> Result<(), Error> {
@@ -273,6 +281,13 @@ mod tests {
             let problem = problem.unwrap().to_string();
             assert!(problem.contains(expected), "{expected}: {problem}");
         }
+    }
+
+    #[test]
+    fn a_stored_route_can_be_named_although_its_device_could_not_be_added() {
+        device("_mon").unwrap_err();
+        assert_eq!(stored_device("_mon").unwrap(), "_mon");
+        stored_device("Mon 1").unwrap_err();
     }
 
     #[test]

@@ -47,7 +47,10 @@ impl FromStr for Route {
             return Err("LISTEN and UPSTREAM are the same address: the route would loop".into());
         }
         Ok(Self {
-            device: parts.device.parse()?,
+            device: parts
+                .device
+                .parse::<DeviceName>()
+                .map_err(|error| error.to_string())?,
             protocol: protocol(parts.protocol)?,
             listen,
             upstream,

@@ -2,6 +2,7 @@
 
 use archive::reader::GapInfo;
 use archive_access::selection::cause_name;
+use common::time::rfc3339_or_unknown;
 use envelope::segment::{Range, UNKNOWN_OFFSET};
 use serde::Serialize;
 

@@ -4,8 +4,6 @@ use archive::reader::{Direction, Query};
 use archive_access::selection::kinds::KindFilter;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
-use common::text::grouped;
-use common::time::parse_rfc3339;
 use protocols::protocol::Protocol;
 
 use crate::error::Failure;

@@ -279,7 +279,7 @@ impl Output for ReadersView {
     }
 }
 
-fn parse_device(text: &str) -> Result<DeviceName, String> {
+fn parse_device(text: &str) -> common::error::Result<DeviceName> {
     let id = ["device/", "device:"]
         .iter()
         .find_map(|it| text.strip_prefix(it));

@@ -43,7 +43,7 @@ pub(super) async fn run<T>(
     let ids: Vec<_> = ids.iter().filter(|id| seen.insert(*id)).collect();
     let order = async |id: &String| match id.parse::<DeviceName>() {
         Ok(name) => order(name.as_str()).await,
-        Err(problem) => Err(known::no_id(problem)),
+        Err(problem) => Err(known::no_id(problem.to_string())),
     };
     let follow = async |id: &String, given| {
         let outcome = match given {

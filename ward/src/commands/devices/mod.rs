@@ -287,7 +287,7 @@ impl DevicesArguments {
     fn conflict(&self) -> Option<String> {
         let problems = self.ids.iter().map(|id| id.parse::<DeviceName>().err());
         let problems: Option<Vec<_>> = problems.collect();
-        problems?.into_iter().next()
+        problems?.first().map(ToString::to_string)
     }
 }
 

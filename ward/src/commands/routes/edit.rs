@@ -67,7 +67,7 @@ struct RouteOptions {
 #[derive(Args, Debug)]
 pub(crate) struct RouteName {
     /// The device's id.
-    #[arg(value_name = "DEVICE", value_parser = values::device)]
+    #[arg(value_name = "DEVICE", value_parser = values::stored_device)]
     pub(super) device: String,
     /// Which of its routes, if it has several.
     #[arg(long, value_name = "SERVICE", value_parser = values::name)]

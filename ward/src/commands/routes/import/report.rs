@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use common::text::{counted, grouped};
 use route_changes::import::{Comparison, Plan, PlannedRow};
 use route_changes::rollout::Rollout;
 use routes::Service;
