@@ -129,8 +129,8 @@ fn set(field: Field, route: &mut Route, text: &str) -> Result<(), Error> {
             converted.unwrap_or_else(|| problem.to_string())
         }),
     };
-    problem.map_or(Ok(()), |it| {
-        Err(Error::invalid(format!("{field} `{text}`: {it}")))
+    problem.map_or(Ok(()), |problem| {
+        Err(Error::invalid(format!("{field} `{text}`: {problem}")))
     })
 }
 
