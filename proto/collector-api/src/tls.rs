@@ -4,10 +4,8 @@ use strum::{Display, EnumIter, EnumString, IntoStaticStr};
 
 use crate::v1::{CertificateSeen, Conversation};
 
-/// The version that a connection has negotiated, the weakest first.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Display, EnumIter, EnumString, IntoStaticStr,
-)]
+/// The version that a connection has negotiated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumIter, EnumString, IntoStaticStr)]
 pub enum TlsVersion {
     #[strum(serialize = "none")]
     Plaintext,

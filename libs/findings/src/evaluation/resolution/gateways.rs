@@ -29,7 +29,8 @@ pub(super) fn rejected(case: &Case<'_>, row: &Row) -> Status {
 
 pub(super) fn weak_tls(case: &Case<'_>, row: &Row) -> Status {
     by_conversation(case, row, "used TLS 1.2 or 1.3", |_, latest| {
-        latest.tls_versions().any(|it| it >= TlsVersion::Tls12)
+        let mut sides = latest.tls_versions();
+        sides.any(|it| matches!(it, TlsVersion::Tls12 | TlsVersion::Tls13))
     })
 }
 
