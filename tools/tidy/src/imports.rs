@@ -81,6 +81,11 @@ const RESERVED: &[Reserved] = &[
         why: "SQL stays in the collector's store",
     },
     Reserved {
+        names: &["csv::Writer", "csv::WriterBuilder"],
+        homes: &[],
+        why: "`spreadsheet::write::table` writes CSV, so that no cell is a formula",
+    },
+    Reserved {
         names: &["pdf_writer"],
         homes: &["libs/reports/src/document/"],
         why: "a report makes a `Document`, which has the writers",

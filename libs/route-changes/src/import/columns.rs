@@ -7,11 +7,11 @@ use common::text::nearest;
 use inventory::import::is_status_column;
 use routes::fields::Field;
 use routes::{Route, Service, values};
-use spreadsheet::{Row, cell, conversions};
+use spreadsheet::{DoubledColumn, Row, cell, conversions};
 
 /// Where each field is in a row.
 pub struct Columns {
-    fields: Vec<(Field, usize)>,
+    fields: spreadsheet::Columns<Field>,
     upstream: Option<usize>,
     /// The names of the columns that are not read.
     pub ignored: Vec<String>,
@@ -34,41 +34,35 @@ impl Columns {
     pub(super) fn of(header: &Row) -> Result<Self, Error> {
         let names: Vec<_> = header.cells.iter().map(|it| column_name(it)).collect();
         let line = header.line;
-        let position = |name: &str| {
-            let mut found = (0..names.len()).filter(|index| names[*index] == name);
-            match (found.next(), found.next()) {
-                (first, None) => Ok(first),
-                (_, Some(_)) => Err(Error::invalid(format!(
-                    "line {line} has two columns for {name}: remove one"
-                ))),
-            }
+        let doubled = |DoubledColumn { name }| {
+            Error::invalid(format!(
+                "line {line} has two columns for {name}: remove one"
+            ))
         };
-        let (mut fields, mut missing) = (Vec::new(), Vec::new());
-        for field in Field::all() {
-            match position(&field.to_string())? {
-                Some(index) => fields.push((field, index)),
-                None if REQUIRED.contains(&field) => missing.push(field.to_string()),
-                None => {}
-            }
-        }
+        let accepted = Field::all().map(|field| (field, field.to_string()));
+        let fields = spreadsheet::Columns::find(&names, accepted).map_err(doubled)?;
+        let missing = Field::all().filter(|it| REQUIRED.contains(it) && !fields.has(*it));
+        let missing: Vec<_> = missing.map(|field| field.to_string()).collect();
         if !missing.is_empty() {
             let missing = missing.join(", ");
             return Err(Error::invalid(format!(
                 "line {line} has no column {missing}: {HEADER}"
             )));
         }
+        let upstream =
+            spreadsheet::Columns::find(&names, [(UPSTREAM, UPSTREAM)]).map_err(doubled)?;
         let named = header.cells.iter().filter(|cell| !cell.is_empty());
         let unknown = named.filter(|cell| Self::field(cell).is_none());
         Ok(Self {
             fields,
-            upstream: position(UPSTREAM)?,
+            upstream: upstream.position(UPSTREAM),
             ignored: unknown.map(|cell| with_suggestion(cell)).collect(),
         })
     }
 
     /// Whether the file has a column for this field.
     pub(super) fn has(&self, field: Field) -> bool {
-        self.fields.iter().any(|(known, _)| *known == field)
+        self.fields.has(field)
     }
 
     /// As what a column with this name is read.
@@ -83,12 +77,12 @@ impl Columns {
     pub(super) fn parse(&self, row: &Row) -> ParsedRow {
         let cell = |index: usize| row.cell(index);
         let (mut route, mut errors) = (empty_route(), Vec::from_iter(row.problem.clone()));
-        for (field, index) in &self.fields {
-            errors.extend(
-                set(*field, &mut route, cell(*index))
-                    .err()
-                    .map(|error| error.to_string()),
-            );
+        for field in Field::all() {
+            if let Some(text) = self.fields.cell(row, field)
+                && let Err(error) = set(field, &mut route, text)
+            {
+                errors.push(error.to_string());
+            }
         }
         let upstream = self.upstream.map(cell).filter(|text| !text.is_empty());
         let upstream = upstream.and_then(|text| {
