@@ -6,7 +6,7 @@
 //! its own writes whichever node answers.
 //!
 //! An application uses the keys below `app/`, its id and `/`. An operator makes them:
-//! `ward key create app/billing/invoices`.
+//! `ward key add app/billing/invoices`.
 //!
 //! ```no_run
 //! use kms_client::{Client, EncryptionContext};
@@ -47,7 +47,7 @@
 //! match client.describe_key("app/billing/invoices").await {
 //!     Ok(key) => println!("{} has {} versions", key.name, key.versions.len()),
 //!     Err(error) if error.reason() == Reason::KeyNotFound => {
-//!         println!("ask an operator for `ward key create app/billing/invoices`");
+//!         println!("ask an operator for `ward key add app/billing/invoices`");
 //!     }
 //!     Err(error) => return Err(error),
 //! }

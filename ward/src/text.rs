@@ -35,6 +35,20 @@ impl Table {
 
 const BLANKS_BETWEEN: u16 = 2;
 
+/// The lines of a text that is broken at blanks. A longer word has a line of its own.
+pub(crate) fn wrapped(text: &str, columns_max: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + word.chars().count() < columns_max => {
+                line.extend([" ", word]);
+            }
+            Some(_) | None => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
 /// An identity as it is typed, `operator:alice`, from its SPIFFE URI.
 pub(crate) fn identity(uri: &str) -> String {
     match *uri.splitn(5, '/').collect::<Vec<_>>() {

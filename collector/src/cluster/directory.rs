@@ -51,7 +51,7 @@ impl Latest {
         Status::bad(
             format!("the collector cannot reach the cluster: {status}"),
             "check the nodes and the collector's log; if they have new addresses, run `ward \
-             endpoints set HOST:PORT --config collector.toml`",
+             endpoints edit HOST:PORT --config collector.toml`",
         )
     }
 }

@@ -30,7 +30,7 @@ pub async fn run(config: Config, stop: impl Future<Output = ()>) -> Result<(), E
     if client.id().role() != Role::App {
         let message = format!(
             "{} is no application: give the collector an identity of its own with `ward token \
-             create --role app --id collector`",
+             add --role app --id collector`",
             client.id()
         );
         return Err(Error::new(Reason::InvalidArgument, message));

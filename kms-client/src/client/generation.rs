@@ -88,7 +88,7 @@ impl SeenGeneration {
         }
         let mut status = Status::unavailable(format!(
             "a node of generation {answered} answered, but the cluster was restored as generation \
-             {newest}; stop the former nodes, and name the new ones with `ward endpoints set`"
+             {newest}; stop the former nodes, and name the new ones with `ward endpoints edit`"
         ));
         let reason = MetadataValue::from_static(Reason::Unavailable.as_str());
         status.metadata_mut().insert(REASON_METADATA, reason);

@@ -220,7 +220,7 @@ fn check_generation(headers: &HeaderMap, own: Generation) -> Result<(), ApiError
         Some(seen) => {
             let message = format!(
                 "this node is of generation {own}, and the cluster was restored as generation \
-                 {seen}; stop the former nodes, and use `ward endpoints set`"
+                 {seen}; stop the former nodes, and use `ward endpoints edit`"
             );
             Err(ApiError::new(Reason::Unavailable, message))
         }

@@ -91,4 +91,4 @@ impl NodeChecks {
 }
 
 const FORMER: &str = "this is a former cluster";
-const STOP: &str = "stop these nodes, and point clients at the new ones with `ward endpoints set`";
+const STOP: &str = "stop these nodes, and point clients at the new ones with `ward endpoints edit`";

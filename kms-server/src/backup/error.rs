@@ -54,7 +54,7 @@ pub enum BackupError {
         increment: PathBuf,
     },
     /// The seal is none of the backup's, or cannot be read.
-    #[error("the backup does not open with this seal; `ward backup inspect` lists its seals")]
+    #[error("the backup does not open with this seal; `ward backup show` lists its seals")]
     Seal(#[source] SealError),
     /// The node has not caught up with a rotation.
     #[error("the key ring is being rotated; try again")]

@@ -23,12 +23,52 @@ pub(crate) struct BoardReportArguments {
     /// The hospital's name, for the title.
     #[arg(long, value_name = "NAME")]
     organization: Option<String>,
-    /// Write it as one HTML file; replaces the file.
+    /// Write it to this file, which is replaced and which only you can read. Without it only the
+    /// conclusion is printed; --output json has all figures and acceptances.
     #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// The format of the file [default: html if its name ends in .html or .htm, otherwise pdf].
+    #[arg(long, value_enum, requires = "out")]
+    format: Option<FileFormat>,
+    /// The released spelling of `--out FILE --format html`.
+    #[arg(long, value_name = "FILE", hide = true)]
     html: Option<PathBuf>,
-    /// Write it as PDF; replaces the file.
-    #[arg(long, value_name = "FILE")]
+    /// The released spelling of `--out FILE --format pdf`.
+    #[arg(long, value_name = "FILE", hide = true)]
     pdf: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum FileFormat {
+    Pdf,
+    Html,
+}
+
+impl BoardReportArguments {
+    /// The files to write.
+    fn files(&self) -> Vec<(PathBuf, FileFormat)> {
+        let files = [
+            (&self.out, self.format),
+            (&self.html, Some(FileFormat::Html)),
+            (&self.pdf, Some(FileFormat::Pdf)),
+        ];
+        let given = files.into_iter().filter_map(|(path, format)| {
+            let path = path.as_ref()?;
+            Some((path.clone(), format.unwrap_or_else(|| FileFormat::of(path))))
+        });
+        given.collect()
+    }
+}
+
+impl FileFormat {
+    fn of(path: &Path) -> Self {
+        let extension = path.extension().unwrap_or_default().to_ascii_lowercase();
+        if extension == "html" || extension == "htm" {
+            Self::Html
+        } else {
+            Self::Pdf
+        }
+    }
 }
 
 /// Writes the files, and prints the conclusion or the figures.
@@ -36,7 +76,7 @@ pub(super) async fn run(
     global: &GlobalOptions,
     arguments: BoardReportArguments,
 ) -> Result<(), Failure> {
-    let client = client(global)?;
+    let (client, files) = (client(global)?, arguments.files());
     let collector = Findings::connect(&client).await?.collector;
     let snapshot = Box::pin(Snapshot::load(&client)).await?;
     print_notices(&snapshot.notices, Format::Text);
@@ -48,15 +88,15 @@ pub(super) async fn run(
     let organization = arguments.organization.unwrap_or_default();
     let report = Report::new(&Box::pin(sources).await?, &organization);
     let document = report.document();
-    if let Some(path) = &arguments.html {
-        write(path, document.html().as_bytes())?;
-    }
-    if let Some(path) = &arguments.pdf {
-        write(path, &document.pdf())?;
+    for (path, format) in &files {
+        match format {
+            FileFormat::Html => write(path, document.html().as_bytes())?,
+            FileFormat::Pdf => write(path, &document.pdf())?,
+        }
     }
     print(global.format(), &Figures(report))?;
-    if arguments.html.is_none() && arguments.pdf.is_none() && global.format() == Format::Text {
-        print_note("--pdf FILE or --html FILE writes the whole report.");
+    if files.is_empty() && global.format() == Format::Text {
+        print_note("--out FILE.pdf or --out FILE.html writes the whole report.");
     }
     Ok(())
 }
@@ -72,5 +112,16 @@ struct Figures(Report);
 impl Output for Figures {
     fn text(&self) -> String {
         format!("{}\n", self.0.document().summary())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_a_file_gives_its_format() {
+        assert_eq!(FileFormat::of(Path::new("board.HTML")), FileFormat::Html);
+        assert_eq!(FileFormat::of(Path::new("html.pdf")), FileFormat::Pdf);
     }
 }

@@ -25,9 +25,11 @@ pub(crate) enum ClassVerb {
     /// Name all devices with one fingerprint, also those that come later.
     ///
     /// Only the options that are given change. What is declared of a device itself comes first.
-    Set(SetArguments),
+    #[command(alias = "set")]
+    Edit(SetArguments),
     /// Remove the name of a fingerprint.
-    Delete(ClassName),
+    #[command(alias = "delete")]
+    Remove(ClassName),
 }
 
 /// Which class.
@@ -70,11 +72,11 @@ pub(super) async fn run(global: &GlobalOptions, verb: ClassVerb) -> Result<(), F
             classes.sort_by_key(|class| std::cmp::Reverse(class.devices.len()));
             print(format, &ClassList(classes))
         }
-        ClassVerb::Set(arguments) => {
+        ClassVerb::Edit(arguments) => {
             let class = find(&mut classes, &snapshot, &arguments.class.class)?;
             print(format, &set(client, class, arguments).await?)
         }
-        ClassVerb::Delete(name) => {
+        ClassVerb::Remove(name) => {
             let member = snapshot.row(&name.class).filter(|row| row.class.is_some());
             let typed = member.map_or(&name.class, |row| &row.class_fingerprint);
             let mut view = find(&mut classes, &snapshot, typed)?;
@@ -122,7 +124,7 @@ async fn set<'a>(
     }
     if !view.warning.is_empty() {
         print_note(format_args!(
-            "warning: {} To name one device: ward device update DEVICE --model MODEL",
+            "warning: {} To name one device: ward device edit DEVICE --model MODEL",
             view.warning
         ));
     }
@@ -184,7 +186,7 @@ fn find<'a>(
     let sentence = match (device, nearest(typed, ids.chain(classes.keys().copied()))) {
         (Some(Row { id, .. }), _) => format!(
             "{id} has no fingerprint: it has not been seen to name itself; say what it is with \
-             `ward device update {id} --model MODEL`"
+             `ward device edit {id} --model MODEL`"
         ),
         (None, Some(meant)) => format!("no such device or fingerprint; did you mean {meant}?"),
         (None, None) => "no such device or fingerprint; see `ward class list`".to_owned(),

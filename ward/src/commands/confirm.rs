@@ -40,7 +40,7 @@ pub(super) async fn confirm_retirement(
     describe_devices(global, client, ids).await;
     print_note(
         "After this their routes are removed and they are cut off. Their archive and history stay, \
-         and `ward device enroll ID --anew` can use their ids again.",
+         and `ward device add ID --anew` can use their ids again.",
     );
     confirm("retire", &ids.join(" "))
 }

@@ -1,4 +1,4 @@
-//! `ward endpoints set`: points an identity at other nodes, as after a restore.
+//! `ward endpoints edit`: points an identity at other nodes, as after a restore.
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -22,7 +22,8 @@ pub(crate) enum EndpointsVerb {
     ///
     /// A running gateway or application reads the new list when its former nodes do not answer, and
     /// learns the other members from the first node that does.
-    Set(SetArguments),
+    #[command(alias = "set")]
+    Edit(SetArguments),
 }
 
 /// Which nodes, for whom.

@@ -6,7 +6,7 @@ use clap::{Args, CommandFactory};
 use clap_complete::Shell;
 
 use crate::commands::Cli;
-use crate::commands::help::examples;
+use crate::commands::help;
 use crate::error::{Failure, Reason};
 use crate::output::{line, print_note};
 
@@ -18,7 +18,6 @@ pub(crate) struct CompletionsArguments {
     pub(crate) shell: clap_complete::Shell,
 }
 
-/// Where to.
 #[derive(Args, Debug)]
 pub(crate) struct ManArguments {
     /// The folder for the pages, created if it is missing, such as /usr/local/share/man/man1.
@@ -43,7 +42,7 @@ pub(super) fn man(arguments: &ManArguments) -> Result<(), Failure> {
     let out = &arguments.out;
     // Manuals are for everyone.
     sys::file::create_dirs(out, 0o755)
-        .and_then(|()| clap_mangen::generate_to(examples::in_manual(Cli::command()), out))
+        .and_then(|()| clap_mangen::generate_to(help::for_manual(Cli::command()), out))
         .map_err(|error| Failure::io(format!("cannot write pages to {}", out.display()), &error))?;
     let page = out.join("ward.1");
     print_note(format_args!("Try: man {}", page.display()));
@@ -63,7 +62,7 @@ mod tests {
             "ward.1",
             "ward-up.1",
             "ward-device-contain.1",
-            "ward-policy-put.1",
+            "ward-policy-add.1",
         ] {
             let text = std::fs::read_to_string(out.join(page)).unwrap();
             assert!(text.contains("ward"), "{page}");

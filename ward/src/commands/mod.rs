@@ -83,7 +83,7 @@ use self::console::ConsoleArguments;
 use self::discovery::DiscoveryVerb;
 use self::endpoints::EndpointsVerb;
 use self::findings::FindingVerb;
-use self::help::{examples, hints};
+use self::help::hints;
 use self::identities::IdentityVerb;
 use self::patches::PatchVerb;
 use self::routes::RouteVerb;
@@ -98,7 +98,8 @@ use crate::output::Format;
 use crate::stack::UpArguments;
 use crate::{runtime, stack};
 
-/// Encryption for legacy medical devices that have none.
+/// Ward secures a hospital's legacy medical devices: its gateways encrypt and archive their
+/// traffic, and it shows which devices there are and what puts them at risk.
 #[derive(Debug, Parser)]
 #[command(name = "ward", version, propagate_version = true, max_term_width = 100)]
 pub(crate) struct Cli {
@@ -111,58 +112,72 @@ pub(crate) struct Cli {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Show what Ward does, on this machine and in less than a minute; changes no cluster of yours.
+    /// See what Ward does in a minute; changes no cluster of yours.
     ///
     /// At a terminal it then goes on as a small hospital, with the console, until Ctrl-C. With
     /// --data-dir DIR, a new folder, the data of the demo stays there.
     #[cfg(feature = "demo")]
     Demo(demo::DemoArguments),
-    /// Run the whole stack on this machine until Ctrl-C: KMS nodes, gateways, collector.
+    /// Run all of Ward on this machine until Ctrl-C.
+    ///
+    /// It starts KMS nodes, gateways and the collector.
     Up(UpArguments),
     /// Run one KMS node, or remove one from the cluster.
     Node(ServeOrManage<NodeVerb>),
     /// Run one gateway, or manage one that runs.
     Gateway(ServeOrManage<GatewayVerb, ServeGatewayArguments>),
-    /// Run the collector, which stores what gateways observe; or show its status and events.
+    /// Show what gateways have observed; run the collector of that.
     Collector(ServeOrManage<CollectorVerb>),
     /// Find hosts whose traffic does not pass Ward.
     #[command(subcommand)]
     Discovery(DiscoveryVerb),
-    /// Add security advisories, and see which devices they concern.
+    /// Load security advisories, and see which devices they concern.
     #[command(subcommand)]
     Advisory(AdvisoryVerb),
-    /// Check that this host can run Ward; exits with 1 when a check fails.
+    /// Check that this host can run Ward; exits with 1 if it cannot.
     Doctor(DoctorArguments),
-    /// Create a new cluster and its first node on this host, or restore one from a backup.
+    /// Create a cluster with its first node, or restore one.
     Init(InitArguments),
     /// Invite hosts, applications and people into the cluster.
     #[command(subcommand)]
     Token(TokenVerb),
-    /// Join a cluster with a token: makes a key here and gets its certificate.
+    /// Join a cluster from this host, with a token.
+    ///
+    /// Makes a key here and gets its certificate. `ward token add` prints this command with its
+    /// values. Devices do not join: see `ward device add`.
     Enroll(EnrollArguments),
-    /// List people, applications and gateways, set roles, revoke.
+    /// See who has access, set roles, revoke access.
     #[command(subcommand)]
     Identity(IdentityVerb),
-    /// Create, show and change keys.
+    /// Manage the keys that the cluster holds.
     #[command(subcommand)]
     Key(KeyVerb),
     /// Encrypt standard input to standard output.
     Encrypt(EncryptArguments),
     /// Decrypt standard input to standard output.
     Decrypt(DecryptArguments),
-    /// Sign standard input with a key of type ed25519 or ecdsa-p256.
+    /// Sign standard input.
+    ///
+    /// Signs exactly its bytes, at most 4096, with a key of type ed25519 or ecdsa-p256. Prints
+    /// vN:BASE64, where N is the key's version.
     #[command(disable_version_flag = true)]
     Sign(SignArguments),
-    /// Verify a signature of standard input; exits with 1 when it is wrong.
+    /// Verify a signature of standard input.
+    ///
+    /// A wrong signature exits with 1 and VERIFY_FAILED.
     Verify(VerifySignedArguments),
-    /// Make a message authentication code of standard input, with a key of type hmac-sha-256.
+    /// Make a message authentication code of standard input.
+    ///
+    /// The key has the type hmac-sha-256.
     #[command(disable_version_flag = true)]
     Mac(SignArguments),
-    /// Verify such a code of standard input; exits with 1 when it is wrong.
+    /// Verify a message authentication code of standard input.
+    ///
+    /// A wrong code exits with 1 and VERIFY_FAILED.
     VerifyMac(VerifySignedArguments),
     /// Show random bytes of the cluster, in base64.
     Random(RandomArguments),
-    /// Store, generate and read passwords of devices, and other secrets.
+    /// Keep passwords of devices, and other secrets.
     #[command(subcommand)]
     Secret(SecretVerb),
     /// Name the servers that devices send to.
@@ -171,26 +186,28 @@ pub(crate) enum Verb {
     /// Connect devices to services: one, or many from a CSV file.
     #[command(subcommand)]
     Route(RouteVerb),
-    /// List, diagnose, import, update, retire and contain devices.
+    /// Keep the inventory, find faults, cut off or retire devices.
     #[command(subcommand)]
     Device(DeviceVerb),
-    /// See every device in a browser: what it is, whom it talks to, what needs attention.
+    /// Open devices and findings in a browser.
     Console(Box<ConsoleArguments>),
     /// Write the monthly report for the board, as PDF or HTML.
+    ///
+    /// For the signed report of changes to the inventory, see `ward device reconcile`.
     Report(BoardReportArguments),
-    /// Name a kind of device once: all devices with its fingerprint get the name.
+    /// Name a kind of device once, for all with its fingerprint.
     #[command(subcommand)]
     Class(ClassVerb),
-    /// See what is wrong with devices, the worst first, and decide about it.
+    /// See what is wrong with devices, and decide about it.
     #[command(subcommand)]
     Finding(FindingVerb),
-    /// Record which fixes are planned, forbidden or installed; exchange a work list as CSV.
+    /// Record which fixes are planned, forbidden or installed.
     #[command(subcommand)]
     Patch(PatchVerb),
-    /// Permit and forbid what operators, gateways and applications may do.
+    /// Permit and forbid what people, gateways and programs may do.
     #[command(subcommand)]
     Policy(PolicyVerb),
-    /// Approve, as a second operator, a request that nobody may make alone.
+    /// Approve a request, as the second operator.
     Approve(ApproveArguments),
     /// Show and reject requests that wait for a second operator.
     #[command(subcommand)]
@@ -198,26 +215,28 @@ pub(crate) enum Verb {
     /// Limit how much applications and operators may use keys.
     #[command(subcommand)]
     Quota(QuotaVerb),
-    /// Show the cluster, change its leader, revoke gateways.
+    /// Show the health of nodes and gateways, and repair the cluster.
     #[command(subcommand)]
     Cluster(ClusterVerb),
     /// Save, check, list and restore backups of the cluster.
     #[command(subcommand)]
     Backup(BackupVerb),
-    /// Manage the seals of the root key. Without a command: stop all use of keys at once.
+    /// Manage the seals of the root key; alone: stop all use of keys.
     ///
     /// `ward seal` alone is for emergencies. It stops all use of keys on all nodes, also across
     /// restarts, until `ward unseal`. Gateways follow their fail mode meanwhile.
     Seal(SealArguments),
-    /// Undo `ward seal`; or with --shares, enter a share for nodes that started sealed.
+    /// Undo `ward seal`, or enter a share for sealed nodes.
     Unseal(UnsealArguments),
-    /// Point an identity or a gateway at other nodes, as after a restore.
+    /// Point an identity or a gateway at other nodes.
+    ///
+    /// That is needed after a restore.
     #[command(subcommand)]
     Endpoints(EndpointsVerb),
-    /// Read what the gateways archived.
+    /// Find, read and resend the messages that devices have sent.
     #[command(subcommand)]
     Archive(ArchiveVerb),
-    /// Read, check and export the nodes' audit logs.
+    /// See who did what; check and export the audit logs.
     #[command(subcommand)]
     Audit(AuditVerb),
     /// Write a shell's completion script to standard output.
@@ -229,12 +248,13 @@ pub(crate) enum Verb {
 impl Cli {
     /// All commands, with their examples.
     fn definition() -> Command {
-        examples::in_help(Self::command())
+        help::for_terminal(Self::command())
     }
 
     /// Parses a command line, and refuses combinations that clap cannot check.
     pub(crate) fn read(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
-        let args: Vec<OsString> = args.into_iter().collect();
+        let mut args: Vec<OsString> = args.into_iter().collect();
+        help::spellings::modernize(&mut args);
         let matches = Self::definition().try_get_matches_from(&args);
         let refused =
             |error| redact::redact(hints::with_hint(error, Self::command(), &args), &args);
@@ -269,6 +289,7 @@ impl Cli {
             Verb::Up(arguments) => arguments.conflict(),
             Verb::Device(verb) => verb.conflict(),
             Verb::Key(verb) => verb.conflict(),
+            Verb::Archive(verb) => verb.conflict(),
             Verb::Seal(arguments) => arguments.conflict(),
             Verb::Encrypt(EncryptArguments { context, .. })
             | Verb::Decrypt(DecryptArguments { context }) => gather(context).err(),
@@ -305,7 +326,6 @@ impl Cli {
             | Verb::Backup(_)
             | Verb::Unseal(_)
             | Verb::Endpoints(_)
-            | Verb::Archive(_)
             | Verb::Audit(_)
             | Verb::Completions(_)
             | Verb::Man(_) => None,
@@ -348,7 +368,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             checks::doctor::report(&arguments, warnings).finish(global.format())
         }
         Verb::Init(arguments) => run_init(&global, arguments),
-        Verb::Token(TokenVerb::Create(arguments)) => {
+        Verb::Token(TokenVerb::Add(arguments)) => {
             call_kms(&global, join::token::create(&global, arguments))
         }
         Verb::Enroll(arguments) => runtime::block_on(join::enroll::run(&global, arguments)),
@@ -381,7 +401,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             Some(config) => seals::unseal::with_share(&global, config, arguments.at),
             None => call_kms(&global, seals::unseal::by_hand(&global)),
         },
-        Verb::Endpoints(EndpointsVerb::Set(arguments)) => {
+        Verb::Endpoints(EndpointsVerb::Edit(arguments)) => {
             runtime::block_on(endpoints::set(&global, arguments))
         }
         Verb::Archive(verb) => archives::run(&global, verb),
@@ -441,9 +461,9 @@ fn run_backup(global: &GlobalOptions, verb: BackupVerb) -> Result<(), Failure> {
     match verb {
         BackupVerb::Save(arguments) => call_kms(global, backups::save::run(global, arguments)),
         BackupVerb::List => call_kms(global, backups::list::run(global)),
-        BackupVerb::Delete(arguments) => call_kms(global, backups::delete::run(global, arguments)),
+        BackupVerb::Remove(arguments) => call_kms(global, backups::delete::run(global, arguments)),
         // These work without a cluster.
-        BackupVerb::Inspect { file } => backups::inspect::run(global, &file),
+        BackupVerb::Show { file } => backups::inspect::run(global, &file),
         BackupVerb::Verify(arguments) => backups::verify::run(global, arguments),
         BackupVerb::Download(arguments) => backups::download::run(global, arguments),
         BackupVerb::Restore(arguments) => {

@@ -23,14 +23,16 @@ pub(crate) enum QuotaVerb {
     ///
     /// All limits apply together and replace the earlier ones; earlier uses count.
     ///
-    /// ward quota put app:portal --limit opens=100/s --limit opens=10000/1d
+    /// ward quota add app:portal --limit opens=100/s --limit opens=10000/1d
     ///
-    /// ward quota put app --limit uses=1000/s         # every application without its own
-    Put(PutQuotaArguments),
+    /// ward quota add app --limit uses=1000/s         # every application without its own
+    #[command(alias = "put")]
+    Add(PutQuotaArguments),
     /// List the quotas.
     List,
-    /// Delete a quota.
-    Delete(QuotaArguments),
+    /// Remove a quota.
+    #[command(alias = "delete")]
+    Remove(QuotaArguments),
 }
 
 /// Whose, and how much.
@@ -114,7 +116,7 @@ const LONGEST: Duration = Duration::from_hours(24);
 pub(super) async fn run(global: &GlobalOptions, verb: QuotaVerb) -> Result<(), Failure> {
     let client = client(global)?;
     match verb {
-        QuotaVerb::Put(arguments) => {
+        QuotaVerb::Add(arguments) => {
             let QuotaSubject { role, id } = arguments.whose.whose;
             let limits: Vec<_> = arguments.limit.into_iter().map(|limit| limit.0).collect();
             let put = client.put_quota_with_warnings(role, id.as_deref(), &limits);
@@ -123,7 +125,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: QuotaVerb) -> Result<(), F
             print(global.format(), &quota)
         }
         QuotaVerb::List => print(global.format(), &client.list_quotas().await?),
-        QuotaVerb::Delete(arguments) => {
+        QuotaVerb::Remove(arguments) => {
             let QuotaSubject { role, id } = arguments.whose;
             client.delete_quota(role, id.as_deref()).await?;
             let whose = id.map_or_else(|| role.to_string(), |id| format!("{role}:{id}"));
@@ -231,10 +233,10 @@ mod tests {
     #[test]
     fn wrong_usage_exits_with_2() {
         for line in [
-            "ward quota put app:portal",
-            "ward quota put gateway:edge --limit opens=1/s",
-            "ward quota put app --limit opens",
-            "ward quota delete",
+            "ward quota add app:portal",
+            "ward quota add gateway:edge --limit opens=1/s",
+            "ward quota add app --limit opens",
+            "ward quota remove",
         ] {
             let args = line.split_whitespace().map(std::ffi::OsString::from);
             let refused = crate::commands::Cli::read(args).unwrap_err();

@@ -58,7 +58,7 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
 
 /// Whether somebody might pass a value to this command of `ward secret`.
 fn takes_value(args: &[String]) -> bool {
-    args.iter().any(|arg| arg == "put" || arg == "rotate")
+    args.iter().any(|arg| ["add", "put", "rotate"].contains(&arg.as_str()))
 }
 
 /// Whether an argument has the beginning of a share, with its first group or alone.
@@ -97,7 +97,7 @@ fn verb(args: &[String]) -> Option<&str> {
 }
 
 const VALUE_IS_NO_ARGUMENT: &str = "unexpected argument. The value of a secret is never an \
-    argument: `ward secret put NAME` asks for it, or reads standard input or --file. If you have \
+    argument: `ward secret add NAME` asks for it, or reads standard input or --file. If you have \
     typed one, remove it from the history of your shell";
 
 /// The verbs that read data on standard input.
@@ -142,6 +142,8 @@ mod tests {
             "ward --output=json mac --key k SECRET",
             "ward SECRET encrypt --key k",
             "ward key import lab SECRET --from file",
+            "ward secret add name SECRET",
+            "ward secret add name --SECRET",
             "ward secret put name SECRET",
             "ward secret put name --SECRET",
             "ward secret put name --value SECRET",

@@ -70,7 +70,7 @@ fn edge() -> String {
 # tls = \"imaging\"                    # or `plain`, `accept_proxy`, `transparent`
 
 # Routes may also be written here, one [[route]] for each port that a device connects to. Enrol the
-# device first (`ward device enroll mon-1 --gateway ID_OF_THIS_GATEWAY`).
+# device first (`ward device add mon-1 --gateway ID_OF_THIS_GATEWAY`).
 # PROTOCOL: {protocols}.
 #
 # [[route]]

@@ -1,4 +1,4 @@
-//! `ward backup …`, `ward init --restore` and `ward endpoints set`.
+//! `ward backup …`, `ward init --restore` and `ward endpoints edit`.
 
 use std::path::{Path, PathBuf};
 
@@ -241,7 +241,7 @@ fn a_cluster_is_restored_by_shares_and_its_identities_continue() {
     let restored = with_lines(&nodes, &restore, &[&two, &one]);
     assert_prints(
         restored,
-        &["generation 2", "node-101", "ward endpoints set"],
+        &["generation 2", "node-101", "ward endpoints edit"],
     );
     assert_refused(&nodes.ward(&restore), "ALREADY_INITIALISED", "a new --out");
     nodes.start(101, Path::new(WARD));

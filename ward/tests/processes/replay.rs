@@ -119,7 +119,7 @@ fn a_replay_asks_leaves_orders_out_and_stops_at_an_error() {
         assert!(question.contains(expected), "{expected} in {question}");
     }
     decline_at_a_terminal(&stack, &receiver.replay("--reason test"));
-    assert!(failure(&stack, &format!("{REPLAY} --to 14:10")).contains("--until"));
+    assert!(failure(&stack, &format!("{REPLAY} --receiver 14:10")).contains("ends with --to"));
     assert_eq!(
         (receiver.take().len(), readings(&stack, "dev-1").len()),
         (0, 0)

@@ -75,7 +75,7 @@ pub struct Controls {
     pub archived: usize,
     /// Whether what was encrypted was decrypted by the client and by the tool.
     pub decrypted: (bool, bool),
-    /// Whether `ward device describe` shows the inventory.
+    /// Whether `ward device show` shows the inventory.
     pub inventory: bool,
     /// By name, files made to hold a secret, and those in which the search found it.
     pub secret_files: BTreeMap<&'static str, (usize, usize)>,

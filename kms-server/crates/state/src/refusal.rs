@@ -165,7 +165,7 @@ pub enum Refusal {
     #[error("no such backup; `ward backup list` shows them")]
     BackupNotFound,
     /// The list has as many backups as it may.
-    #[error("the list has 4 096 backups; remove old ones with `ward backup delete`")]
+    #[error("the list has 4 096 backups; remove old ones with `ward backup remove`")]
     BackupsFull,
     /// As many seals or unfinished rotations as there may be.
     #[error("a cluster has at most 8 seals and 64 unfinished rotations; remove a seal, or wait")]

@@ -298,7 +298,7 @@ impl Checker<'_> {
         let planned = match self.index.device(id) {
             Some(device) if device.state == DeviceState::Revoked => {
                 return Err(Error::invalid(format!(
-                    "{id} is retired or revoked; to use its id again: `ward device enroll {id} --anew`"
+                    "{id} is retired or revoked; to use its id again: `ward device add {id} --anew`"
                 )));
             }
             Some(device) if device.gateway == *edge => return Ok(()),

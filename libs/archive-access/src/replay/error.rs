@@ -25,7 +25,7 @@ pub enum ReplayError {
     /// The object cannot be read or decrypted.
     #[error(transparent)]
     Unreadable(#[from] common::error::Error),
-    #[error("cannot connect to {address}: {error}; check --to")]
+    #[error("cannot connect to {address}: {error}; check --receiver")]
     Connect { address: HostPort, error: io::Error },
     #[error(
         "no TLS with the receiver: {0}; name its authority with --ca, and the name in its \

@@ -197,7 +197,7 @@ impl<'a> Planner<'a> {
                 .and_then(|()| version_change::check_form(known, version));
             checked.map_err(|problem| {
                 Error::invalid(format!(
-                    "{problem}: correct it, or record it with `ward patch set`"
+                    "{problem}: correct it, or record it with `ward patch edit`"
                 ))
             })?;
         }

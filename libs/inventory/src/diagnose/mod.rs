@@ -120,7 +120,7 @@ impl Diagnoser<'_> {
         order.with_note(
             &note,
             &format!(
-                "See whether it is complete (ward device describe {}).",
+                "See whether it is complete (ward device show {}).",
                 row.id
             ),
         )
@@ -279,7 +279,7 @@ impl Diagnoser<'_> {
         let core = &core.id;
         let mut advice = format!("Check what {core} says (ward gateway status, on its host)");
         if fault == NO_DATA_KEY {
-            advice += &format!(", and that the key is enabled (ward key describe device/{id})");
+            advice += &format!(", and that the key is enabled (ward key show device/{id})");
         }
         advice += ".";
         if is_affected {
@@ -392,7 +392,7 @@ fn not_in_service(row: &Row, now_ms: u64) -> Option<Diagnosis> {
         Cause::Revoked,
         format!("{state} since {since}: no gateway carries its traffic."),
         format!(
-            "To use its id again, enrol it anew (ward device enroll {} --anew).",
+            "To use its id again, enrol it anew (ward device add {} --anew).",
             row.id
         ),
     ))

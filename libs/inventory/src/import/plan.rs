@@ -290,7 +290,7 @@ impl<'a> Devices<'a> {
             Ok(())
         } else {
             Err(Error::invalid(format!(
-                "{0} is {1}: remove the row, or use its id again (ward device enroll {0} --anew)",
+                "{0} is {1}: remove the row, or use its id again (ward device add {0} --anew)",
                 device.id,
                 device.state.label()
             )))

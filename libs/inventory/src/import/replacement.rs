@@ -40,7 +40,7 @@ impl Overwrite {
         if field == Field::SoftwareVersion && conversions::is_shortened(before, after) {
             return Some(format!(
                 "the version stays {before}, which a spreadsheet turns into {after}; \
-                 `ward device update` changes it"
+                 `ward device edit` changes it"
             ));
         }
         let rank = criticality_rank(after);

@@ -17,8 +17,8 @@ use crate::output::{self, Format, Output};
 #[derive(Args, Debug)]
 pub(crate) struct CheckArguments {
     /// A folder or a file with CSAF or OSV advisories, or KEV; may be repeated.
-    #[arg(long, value_name = "PATH", required = true)]
-    from: Vec<PathBuf>,
+    #[arg(long, alias = "from", value_name = "PATH", required = true)]
+    file: Vec<PathBuf>,
     /// The product's manufacturer, also by a former name.
     #[arg(long, requires = "model")]
     vendor: Option<String>,
@@ -59,7 +59,7 @@ struct Entry {
 }
 
 pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failure> {
-    let (catalog, refused) = read(&arguments.from)?;
+    let (catalog, refused) = read(&arguments.file)?;
     let count = catalog.advisories().len();
     let noun = if count == 1 { "advisory" } else { "advisories" };
     let files = format!("{count} {noun} read, {refused} refused");
@@ -71,7 +71,7 @@ pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failu
         model,
         version: arguments.software_version.unwrap_or_default(),
     };
-    let is_all = arguments.all || !arguments.from.iter().any(|path| path.is_dir());
+    let is_all = arguments.all || !arguments.file.iter().any(|path| path.is_dir());
     let mut assessments = catalog.check(&product, if is_all { Scope::All } else { Scope::Vendor });
     let order = [Verdict::Affected, Verdict::Ask, Verdict::NotAffected];
     assessments.sort_by_key(|it| order.iter().position(|verdict| *verdict == it.verdict));

@@ -173,7 +173,7 @@ impl Output for Summary {
         let unmatched = self.totals.as_ref().map(|it| it.unmatched_devices);
         lines.extend(unmatched.filter(|it| *it > 0).map(|count| {
             let devices = counted(count, "device");
-            format!("{devices} cannot be matched without vendor and model: `ward device update`")
+            format!("{devices} cannot be matched without vendor and model: `ward device edit`")
         }));
         lines.extend(self.updates());
         lines.extend(self.warnings.iter().map(|it| format!("warning: {it}")));

@@ -47,7 +47,7 @@ pub(crate) enum ArchiveVerb {
     Gaps,
     /// Show the archive's size per device, what was deleted, and what is held.
     Stats,
-    /// Copy objects into a folder: decrypted with --readable, still encrypted with --out.
+    /// Copy objects into a folder: still encrypted, or decrypted with --format readable.
     Export(ExportArchiveArguments),
     /// Send a device's archived HL7 messages or DICOM images to a receiver again.
     Replay(Box<ReplayArguments>),
@@ -93,12 +93,15 @@ pub(crate) struct VerifyArchiveArguments {
 #[derive(Args, Debug)]
 #[command(group(ArgGroup::new("folder").args(["out", "readable"]).required(true)))]
 pub(crate) struct ExportArchiveArguments {
-    /// The folder to create, with decrypted files named by time and an index as CSV.
-    #[arg(long, value_name = "DIR")]
-    pub(crate) readable: Option<PathBuf>,
-    /// The folder to create, still encrypted; it is an archive itself, for --archive-dir.
+    /// The folder to create.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+    /// What the folder holds.
+    #[arg(long, value_enum, default_value = "encrypted")]
+    pub(crate) format: ExportFormat,
+    /// The released spelling of `--out DIR --format readable`.
+    #[arg(long, value_name = "DIR", hide = true, conflicts_with = "format")]
+    pub(crate) readable: Option<PathBuf>,
     #[command(flatten)]
     selection: SelectionArguments,
     /// Have the KMS unwrap the data keys and write them to this file: anyone who has it can read
@@ -107,6 +110,28 @@ pub(crate) struct ExportArchiveArguments {
     pub(crate) data_keys: Option<PathBuf>,
     #[command(flatten)]
     reason: ReasonArgument,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum ExportFormat {
+    /// An archive itself, for --archive-dir. Of a copy that is selected by more than the device,
+    /// `verify` checks each object, but not that the objects of a connection join.
+    Encrypted,
+    /// Decrypted files named by time, with an index as CSV; data/ has the original bytes. Only you
+    /// can read the folder, which is DIR.partial until it is complete. Damaged objects make the
+    /// exit status 1.
+    Readable,
+}
+
+impl ArchiveVerb {
+    /// What one argument alone does not show to be wrong.
+    pub(super) fn conflict(&self) -> Option<String> {
+        let Self::Export(export) = self else {
+            return None;
+        };
+        (export.format == ExportFormat::Readable && export.data_keys.is_some())
+            .then(|| "--data-keys goes with --format encrypted alone".to_owned())
+    }
 }
 
 /// Whose objects, and why.
@@ -135,6 +160,9 @@ pub(crate) fn run(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failu
         ArchiveVerb::Stats => stats::run(global),
         ArchiveVerb::Export(arguments) => match (&arguments.readable, &arguments.out) {
             (Some(dir), _) => call_kms(global, readable::run(global, &arguments, dir)),
+            (None, Some(dir)) if arguments.format == ExportFormat::Readable => {
+                call_kms(global, readable::run(global, &arguments, dir))
+            }
             // Needs a KMS only for data keys that are asked for.
             (None, Some(dir)) => runtime::block_on(export::run(global, &arguments, dir)),
             (None, None) => unreachable!("clap demands one of the group"),

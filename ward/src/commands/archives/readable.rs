@@ -1,4 +1,4 @@
-//! `ward archive export --readable`: decrypted files named by time, and their index.
+//! `ward archive export --format readable`: decrypted files named by time, and their index.
 
 use std::path::Path;
 

@@ -36,8 +36,8 @@ pub(crate) struct TailArguments {
     #[arg(long)]
     pub(crate) follow: bool,
     /// How many records of each node.
-    #[arg(long, value_name = "N", default_value_t = 20)]
-    pub(crate) lines: usize,
+    #[arg(long, alias = "lines", value_name = "N", default_value_t = 20)]
+    pub(crate) limit: usize,
 }
 
 /// Which logs.
@@ -60,7 +60,6 @@ pub(crate) struct VerifyArguments {
     pub(crate) ca_sha256: Option<Sha256>,
 }
 
-/// Where to.
 #[derive(Args, Debug)]
 pub(crate) struct ExportArguments {
     /// The file to write, or `-` for standard output.

@@ -24,7 +24,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Res
     let mut missing = Ok(());
     for node in members(global).await? {
         let number = names.number_of(node).unwrap_or(node);
-        let opened = async { Tail::open(bound_to(global, node)?, number, arguments.lines).await };
+        let opened = async { Tail::open(bound_to(global, node)?, number, arguments.limit).await };
         match opened.await {
             Ok((tail, lines)) => {
                 shown.extend(lines.into_iter().map(|line| Shown::new(number, &line)));

@@ -1,4 +1,4 @@
-//! `ward backup delete`.
+//! `ward backup remove`.
 
 use std::path::{Path, PathBuf};
 
@@ -65,7 +65,7 @@ pub(crate) async fn delete(client: &Client, backup: &Backup) -> Result<(), Failu
     let Some(path) = path_of(location).filter(is_this_backup) else {
         let sentence = format!(
             "backup {id} was saved by hand to {location}, and this host does not have it there: \
-             delete the file and all copies, then run `ward backup delete {id} --forget`"
+             delete the file and all copies, then run `ward backup remove {id} --forget`"
         );
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     };

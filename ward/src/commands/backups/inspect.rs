@@ -1,4 +1,4 @@
-//! `ward backup inspect`, and what all commands show of a backup's file.
+//! `ward backup show`, and what all commands show of a backup's file.
 
 use std::path::{Path, PathBuf};
 

@@ -29,7 +29,8 @@ pub(crate) enum BackupVerb {
     /// are not included.
     Save(SaveArguments),
     /// Show what a backup contains and check its signature; needs no seal and no cluster.
-    Inspect {
+    #[command(alias = "inspect")]
+    Show {
         /// The backup, NAME.wbk.
         #[arg(value_name = "FILE")]
         file: PathBuf,
@@ -39,7 +40,8 @@ pub(crate) enum BackupVerb {
     /// List the backups that the cluster has made and that may still exist.
     List,
     /// Delete a backup with its increments, and remove it from the list.
-    Delete(DeleteArguments),
+    #[command(alias = "delete")]
+    Remove(DeleteArguments),
     /// Copy the scheduled backups from their target to a folder, such as for a restore from S3.
     Download(DownloadArguments),
     /// Restore a cluster and its first node on this host; the same as `ward init --restore`.

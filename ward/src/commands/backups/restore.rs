@@ -200,9 +200,9 @@ impl Output for RestoredView {
             "\n{}\
              Make a backup:    ward --data-dir {operator} backup save FILE\n\
              Schedule backups: [backup] in node.toml, which a restore does not write\n\
-             On each gateway:  ward endpoints set {address} --config gateway.toml\n\
-             On the collector: ward endpoints set {address} --config collector.toml\n\
-             Other identities: ward endpoints set {address} --data-dir DIR\n",
+             On each gateway:  ward endpoints edit {address} --config gateway.toml\n\
+             On the collector: ward endpoints edit {address} --config collector.toml\n\
+             Other identities: ward endpoints edit {address} --data-dir DIR\n",
             self.node.first_steps()
         )
     }

@@ -116,7 +116,7 @@ async fn forget(client: &Client, beginning: &[u8]) {
     if let Err(error) = forgotten.await {
         print_note(format_args!(
             "warning: the cluster still lists this backup ({error}); find it with `ward backup \
-             list`, and run `ward backup delete ID --forget`"
+             list`, and run `ward backup remove ID --forget`"
         ));
     }
 }

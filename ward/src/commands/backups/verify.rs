@@ -121,7 +121,7 @@ pub(super) fn secret_of_shares(backup: &Backup) -> Result<SealSecret, Failure> {
     let seals = header.seals.iter().filter(|seal| seal.shares.is_some());
     let seals: Vec<_> = seals.map(|seal| seal.name.as_str()).collect();
     if seals.is_empty() {
-        let sentence = "no shares open this backup: `ward backup inspect` lists its seals";
+        let sentence = "no shares open this backup: `ward backup show` lists its seals";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
     Ok(shares::read_set(header.cluster()?, &seals, None)?.combine()?)

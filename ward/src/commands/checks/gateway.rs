@@ -184,7 +184,7 @@ fn device(report: &mut Report, written: &ConfigFile, subject: &str, device: &str
     }
     let finding = format!("{device} has no certificate here yet");
     let remedy =
-        format!("enrol it with `ward device enroll {device}`; the edge then gets one from the KMS");
+        format!("enrol it with `ward device add {device}`; the edge then gets one from the KMS");
     report.warn(subject, finding, remedy);
 }
 

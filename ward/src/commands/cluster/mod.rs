@@ -39,6 +39,6 @@ pub(crate) enum ClusterVerb {
 #[derive(Args, Debug)]
 pub(crate) struct TransferArguments {
     /// The N of node-N in `ward cluster status` [default: the most suitable node].
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) to: Option<u64>,
+    #[arg(long, alias = "to", value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) new_leader: Option<u64>,
 }

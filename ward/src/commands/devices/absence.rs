@@ -27,7 +27,7 @@ pub(crate) struct AbsenceArguments {
     #[arg(long = "for", value_name = "TIME", group = "period", value_parser = duration::span)]
     lasts: Option<Duration>,
     /// Until when it is away, such as 2027-01-15, which includes that day.
-    #[arg(long, visible_alias = "until", value_name = "TIME", group = "period")]
+    #[arg(long, alias = "until", value_name = "TIME", group = "period")]
     to: Option<TypedTime>,
     /// When it leaves [default: now].
     #[arg(long, value_name = "TIME", requires = "period")]

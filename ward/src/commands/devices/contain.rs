@@ -1,4 +1,4 @@
-//! `ward device contain`, `release`, `revoke`, `retire`, and an order's progress in `describe`.
+//! `ward device contain`, `release`, `revoke`, `retire`, and an order's progress in `show`.
 
 mod route_checks;
 
@@ -142,7 +142,7 @@ pub(super) async fn retire(
     each::run(global, client, ids, order_one, follow).await?;
     print_note(
         "The routes in the cluster are removed. What was archived stays for its retention period; \
-         `ward device enroll ID --anew` uses the id again.",
+         `ward device add ID --anew` uses the id again.",
     );
     Ok(())
 }
@@ -164,7 +164,7 @@ pub(super) async fn release(
     each::run(global, client, ids, order_one, follow).await
 }
 
-/// What `describe` shows of a device's containment.
+/// What `show` shows of a device's containment.
 #[derive(Serialize)]
 pub(super) struct ContainmentView {
     #[serde(flatten)]
@@ -272,7 +272,7 @@ fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
     }
     let sentence = format!(
         "the order is recorded, and after {seconds} s {gateways} had not enforced it; check with \
-         `ward device describe {id}`. For a host that is lost or was replaced, see \
+         `ward device show {id}`. For a host that is lost or was replaced, see \
          `ward cluster confirm-gateway-off --help`"
     );
     Failure::new(Reason::DEADLINE, sentence)

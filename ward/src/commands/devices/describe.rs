@@ -1,4 +1,4 @@
-//! `ward device describe` and `diagnose`.
+//! `ward device show` and `diagnose`.
 
 use common::text::{counted, first_of, size};
 use common::time::age;

@@ -41,10 +41,12 @@ use crate::route::DeviceName;
 /// What to do with devices.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeviceVerb {
-    /// Enrol a device and make its key `device/ID`.
-    Enroll(Box<EnrollArguments>),
+    /// Enrol a device and make its key `device/ID`; `ward route add` also connects it.
+    #[command(alias = "enroll")]
+    Add(Box<EnrollArguments>),
     /// Correct a device's inventory; only the fields that are given change, and '' empties one.
-    Update(Box<UpdateArguments>),
+    #[command(alias = "update")]
+    Edit(Box<UpdateArguments>),
     /// Assign a device to another edge gateway, with its routes.
     ///
     /// Key, archive and containment stay as they are. The certificate that the former gateway has
@@ -52,14 +54,14 @@ pub(crate) enum DeviceVerb {
     Move(MoveArguments),
     /// Take devices out of service: their routes are removed and their connections end.
     ///
-    /// Their archive and history stay, and `enroll --anew` can use their ids again. Asks for
+    /// Their archive and history stay, and `add --anew` can use their ids again. Asks for
     /// confirmation at a terminal.
     Retire(RetireArguments),
     /// List devices and unknown hosts: what each is, when it was last seen, whom it talks to.
     List(ListArguments),
     /// Show one device: what was declared, what was observed, the progress of its containment.
-    #[command(visible_alias = "show")]
-    Describe(DeviceArguments),
+    #[command(alias = "describe")]
+    Show(DeviceArguments),
     /// Say why a device does not get through, and what to do.
     Diagnose(DeviceArguments),
     /// Plan, show or end the absence of a device, in which it is not reported as silent.
@@ -78,8 +80,9 @@ pub(crate) enum DeviceVerb {
     /// It names the routes and policies in force, the evidence, and what stays in clear. A device
     /// that no advisory concerns has no document.
     Vex(VexArguments),
-    /// Show what is missing, unknown or changed since the last signed report, and sign that.
-    Report(ReportArguments),
+    /// Report which devices are missing, unknown or changed since the last signed report; sign it.
+    #[command(alias = "report")]
+    Reconcile(ReportArguments),
     /// Contain devices; the order replaces the one in force.
     ///
     /// At a terminal it first says what stops and whom to call, and asks if a device is life

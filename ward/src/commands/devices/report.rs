@@ -1,4 +1,4 @@
-//! `ward device report`.
+//! `ward device reconcile`.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -28,7 +28,7 @@ use crate::text::Table;
 #[command(mut_group("ReadArguments", |group| group.requires("against")))]
 pub(crate) struct ReportArguments {
     /// Also compare with the list of a maintenance system, as `import` reads it.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "file", alias = "against", value_name = "FILE")]
     against: Option<PathBuf>,
     #[command(flatten)]
     map: MapArguments,
@@ -38,20 +38,29 @@ pub(crate) struct ReportArguments {
     #[arg(long)]
     sign: bool,
     /// A remark that is signed with it.
-    #[arg(long, value_name = "TEXT", requires = "sign")]
+    #[arg(long = "reason", alias = "comment", value_name = "TEXT", requires = "sign")]
     comment: Option<String>,
     /// Sign without a question.
     #[arg(long, requires = "sign")]
     yes: bool,
-    /// Write it as a page of HTML to print.
-    #[arg(long)]
+    /// The format: html is a page to print.
+    #[arg(long, value_enum, default_value = "text")]
+    format: ReportFormat,
+    /// The released spelling of `--format html`.
+    #[arg(long, hide = true, conflicts_with = "format")]
     html: bool,
     /// List the signed reports, and verify each.
-    #[arg(long, conflicts_with_all = ["against", "sign", "html", "show"])]
+    #[arg(long, conflicts_with_all = ["against", "sign", "format", "html", "show"])]
     list: bool,
     /// Verify and show a signed report: its name, or `latest`.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["against", "sign"])]
     show: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum ReportFormat {
+    Text,
+    Html,
 }
 
 /// The kept reports by name, the oldest first.
@@ -68,7 +77,7 @@ pub(super) async fn run(
         return list(format, &stored);
     }
     let show = |report: &Report, signed: Option<&SignedReport>, account: Option<Account>| {
-        if arguments.html {
+        if arguments.html || arguments.format == ReportFormat::Html {
             return output::stored(&report.document(signed).html());
         }
         print(
@@ -167,7 +176,7 @@ fn find(mut stored: StoredReports, name: &str) -> Result<SignedReport, Failure> 
         "latest" => stored.pop_last().map(|(_, report)| report),
         _ => stored.remove(name),
     };
-    let sentence = "there is no such report; `ward device report --list` shows the signed ones";
+    let sentence = "there is no such report; `ward device reconcile --list` shows the signed ones";
     Ok(found.ok_or_else(|| Failure::new(Reason::INVALID_ARGUMENT, sentence))??)
 }
 
@@ -196,7 +205,7 @@ fn list(format: Format, stored: &StoredReports) -> Result<(), Failure> {
     match entries.0.iter().find(|entry| !entry.valid) {
         Some(entry) => Err(Failure::new(Reason::CHECK_FAILED, &entry.problem).of(entry.name)),
         None if stored.is_empty() && format == Format::Text => {
-            print_plain("no report was signed yet: `ward device report --sign`");
+            print_plain("no report was signed yet: `ward device reconcile --sign`");
             Ok(())
         }
         None => Ok(()),

@@ -1,4 +1,4 @@
-//! The inventory's options of `ward device enroll`, and `ward device update`.
+//! The inventory's options of `ward device add`, and `ward device edit`.
 
 use clap::{Arg, ArgGroup, ArgMatches, Args, Command, FromArgMatches};
 use inventory::edit::{self, Changes};

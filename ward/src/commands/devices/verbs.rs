@@ -24,7 +24,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
     let (client, format) = (&client, global.format());
     match verb {
         DeviceVerb::List(arguments) => list::run(client, format, &arguments).await,
-        DeviceVerb::Describe(device) => describe::run(client, format, device.id.as_str()).await,
+        DeviceVerb::Show(device) => describe::run(client, format, device.id.as_str()).await,
         DeviceVerb::Diagnose(device) => {
             describe::diagnose(client, format, device.id.as_str()).await
         }
@@ -32,13 +32,13 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
         DeviceVerb::Import(arguments) => import::run(client, format, &arguments).await,
         DeviceVerb::Export(arguments) => export::run(client, &arguments).await,
         DeviceVerb::Vex(arguments) => vex::run(client, format, &arguments).await,
-        DeviceVerb::Report(arguments) => report::run(client, format, &arguments).await,
+        DeviceVerb::Reconcile(arguments) => report::run(client, format, &arguments).await,
         DeviceVerb::Contain(arguments) => contain::contain(global, client, arguments).await,
         DeviceVerb::Revoke(arguments) => contain::revoke(global, client, arguments).await,
         DeviceVerb::Retire(arguments) => contain::retire(global, client, arguments).await,
         DeviceVerb::Release(devices) => contain::release(global, client, &devices.ids).await,
         DeviceVerb::Move(arguments) => relocate::run(client, format, &arguments).await,
-        DeviceVerb::Enroll(device) => print(format, &enroll(client, *device).await?),
+        DeviceVerb::Add(device) => print(format, &enroll(client, *device).await?),
         DeviceVerb::AllowPlaintext(arguments) => {
             let id = arguments.device.id.as_str();
             print(
@@ -46,7 +46,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
                 &known(client, id, plaintext::run(client, &arguments)).await?,
             )
         }
-        DeviceVerb::Update(arguments) => {
+        DeviceVerb::Edit(arguments) => {
             let id = arguments.device.id.as_str();
             print(
                 format,

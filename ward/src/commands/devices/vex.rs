@@ -21,11 +21,11 @@ pub(crate) struct VexArguments {
     #[arg(group = "devices")]
     id: Option<DeviceName>,
     /// Every device that an advisory concerns.
-    #[arg(long, group = "devices", requires = "to")]
+    #[arg(long, group = "devices", requires = "out")]
     all: bool,
     /// Write a file for each device into this folder, in place of earlier ones.
-    #[arg(long, value_name = "DIR")]
-    to: Option<PathBuf>,
+    #[arg(long, alias = "to", value_name = "DIR")]
+    out: Option<PathBuf>,
     /// The hospital's name [default: made from the cluster's].
     #[arg(long, value_name = "NAME")]
     publisher: Option<String>,
@@ -66,7 +66,7 @@ pub(super) async fn run(
         .subjects
         .iter()
         .find_map(|it| Vex::new(it, &publisher));
-    match (id, first, &arguments.to) {
+    match (id, first, &arguments.out) {
         (Some(id), None, _) => Err(no_document(id, &loaded)),
         (_, _, Some(folder)) => print(format, &write(folder, &loaded, &publisher, arguments.all)?),
         (_, first, None) => first.map_or(Ok(()), |it| match format {

@@ -167,7 +167,7 @@ impl FindingList {
         } else if totals.unmatched_devices > 0 {
             let count = counted(totals.unmatched_devices, "device");
             notes += &format!(
-                "Advisories may miss {count} without a model: ward device update ID --vendor … \
+                "Advisories may miss {count} without a model: ward device edit ID --vendor … \
                  --model …\n"
             );
         }

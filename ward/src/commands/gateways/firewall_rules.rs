@@ -14,7 +14,7 @@ use crate::output::{Format, Output, line, print};
 
 pub(crate) fn run(arguments: &RulesArguments, format: Format) -> Result<(), Failure> {
     let file = load(&arguments.config)?.meant;
-    let mut loader = Loader::new(&file, arguments.save.clone());
+    let mut loader = Loader::new(&file, arguments.out.clone());
     if arguments.follow {
         return follow(arguments, file, loader);
     }

@@ -100,8 +100,8 @@ pub(crate) struct RulesArguments {
     #[arg(long, group = "load")]
     pub(crate) prune: bool,
     /// With --follow or --prune: save the loaded rules as this script, for the next boot.
-    #[arg(long, value_name = "FILE", requires = "load")]
-    pub(crate) save: Option<PathBuf>,
+    #[arg(long, alias = "save", value_name = "FILE", requires = "load")]
+    pub(crate) out: Option<PathBuf>,
 }
 
 fn drain_time(text: &str) -> Result<Duration, String> {

@@ -1,18 +1,10 @@
-//! The examples with which every `--help` begins. They are in `examples.txt`: a line `[COMMAND]`,
+//! The examples with which every `--help` ends. They are in `examples.txt`: a line `[COMMAND]`,
 //! then its command lines and `#` comments. A command that only groups others and has no section
 //! shows the first example of its first three.
 
 use clap::Command;
 
-/// Puts the examples at the top of the help of every command.
-pub(crate) fn in_help(root: Command) -> Command {
-    attach(root, "", &|command, text| command.before_help(text))
-}
-
-/// Puts them into the last section of every manual page, which has no place at its top.
-pub(crate) fn in_manual(root: Command) -> Command {
-    attach(root, "", &|command, text| command.after_help(text))
-}
+use super::overview::COLUMNS_MAX;
 
 /// The lines of a command's own section; `path` is `route add`, or empty for the tool.
 pub(super) fn section(path: &str) -> impl Iterator<Item = &'static str> + use<> {
@@ -26,16 +18,17 @@ pub(super) fn path_below(path: &str, name: &str) -> String {
     format!("{path} {name}").trim_start().to_owned()
 }
 
-fn attach(command: Command, path: &str, put: &dyn Fn(Command, String) -> Command) -> Command {
+/// Puts the examples at the end of the help of a command, and of those below it.
+pub(super) fn attach(command: Command, path: &str) -> Command {
     let lines: Vec<_> = lines(&command, path).into_iter().map(wrapped).collect();
     let heading = if lines.len() == 1 {
         "Example"
     } else {
         "Examples"
     };
-    put(command, format!("{heading}:\n{}", lines.join("\n"))).mut_subcommands(|below| {
+    command.after_help(format!("{heading}:\n{}", lines.join("\n"))).mut_subcommands(|below| {
         let path = path_below(path, below.get_name());
-        attach(below, &path, put)
+        attach(below, &path)
     })
 }
 
@@ -55,7 +48,8 @@ fn lines(command: &Command, path: &str) -> Vec<&'static str> {
         .collect()
 }
 
-/// Indents a line, and continues it with `\` before the option that would not fit.
+/// Indents a line, and continues it with `\` before the option that would not fit. clap would
+/// break it without the `\`.
 fn wrapped(line: &str) -> String {
     let mut options = line.split(" --");
     let mut text = format!("  {}", options.next().unwrap_or_default());
@@ -70,8 +64,5 @@ fn wrapped(line: &str) -> String {
     }
     text
 }
-
-/// clap would break longer lines on a narrow terminal, without the `\`.
-const COLUMNS_MAX: usize = 80;
 
 pub(super) const EXAMPLES: &str = include_str!("examples.txt");

@@ -1,7 +1,7 @@
 //! What people guess, and what it is called in Ward. Names are separated by blanks.
 
 /// The command below which a name is guessed, the names, and the answer.
-pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
+pub(super) const COMMANDS: [(&str, &str, &str); 34] = [
     (
         "",
         "user users operator operators people role roles app apps whoami",
@@ -28,7 +28,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
     ),
     ("", "start run", "`ward up` runs everything on this machine"),
     ("", "invite", INVITE),
-    ("device", "add create new register connect", CONNECT),
+    ("device", "create new register connect", CONNECT),
     (
         "device",
         "remove delete rm del decommission unenroll deregister",
@@ -42,7 +42,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
     (
         "device",
         "enable unblock",
-        "`ward device describe ID` shows the order that contains it",
+        "`ward device show ID` shows the order that contains it",
     ),
     ("device", "log logs history messages", SEARCH),
     (
@@ -64,6 +64,13 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
         "edit update grant set-role role",
         "use `ward identity set-roles`",
     ),
+    ("approval", "approve accept", "`ward approve ID` shows the request, and asks first"),
+    ("secret", "edit update", "`ward secret add` stores a new value, `ward secret set-owner` changes the owner"),
+    ("policy", "edit update", "`ward policy add FILE` also replaces the policy of that id"),
+    ("quota", "edit update set", "`ward quota add` also replaces the earlier limits"),
+    ("key", "edit update", "use `ward key label` or `ward key set-rotation`"),
+    ("class", "add create name", "`ward class edit` names the devices of a fingerprint"),
+    ("backup", "add create new", "use `ward backup save FILE`"),
     ("archive", "search find grep query", SEARCH),
     ("archive", "readers who", LOGS),
     (
@@ -93,19 +100,19 @@ pub(super) const OPTIONS: [(&str, &str, &str); 9] = [
     (
         "route add",
         "location vendor model serial",
-        "that is set by `ward device update ID`",
+        "that is set by `ward device edit ID`",
     ),
     (
-        "device update",
+        "device edit",
         "gateway edge",
         "use `ward device move ID --gateway EDGE`",
     ),
     (
-        "device update",
+        "device edit",
         "listen from service protocol",
         "that is set by `ward route edit DEVICE`",
     ),
-    ("device enroll", "listen from service protocol", CONNECT),
+    ("device add", "listen from service protocol", CONNECT),
 ];
 
 /// Names of commands that mean the same: the first that exists is suggested.
@@ -117,7 +124,7 @@ pub(super) const SIMILAR_COMMANDS: [&str; 5] = [
     "import load upload",
 ];
 
-pub(super) const SIMILAR_OPTIONS: [&str; 15] = [
+pub(super) const SIMILAR_OPTIONS: [&str; 18] = [
     "from last since after start begin",
     "to until before end",
     "from source src ip device-ip",
@@ -127,7 +134,10 @@ pub(super) const SIMILAR_OPTIONS: [&str; 15] = [
     "message type kind",
     "state status",
     "dry-run dryrun check test simulate preview",
-    "reason why case purpose",
+    "reason why note comment purpose case",
+    "out dest destination output-file output-dir",
+    "limit lines count number max",
+    "by user person who actor",
     "older-than age older max-age",
     "software-version firmware software",
     "location room ward",
@@ -143,7 +153,7 @@ pub(super) const DANGEROUS: &str = "revoke revoke-gateway retire contain isolate
 
 const IDENTITIES: &str = "`ward identity list` shows people, applications and gateways, with \
     their roles and certificates";
-const INVITE: &str = "`ward token create --role operator --id ID --as ROLE` invites a person";
+const INVITE: &str = "`ward token add --role operator --id ID --as ROLE` invites a person";
 const REVOKE: &str = "`ward identity set-roles` gives a person fewer rights; `ward identity \
     revoke` ends all access permanently, and asks first";
 const SEARCH: &str = "`ward archive list --device ID --from TIME --to TIME` finds messages, and \
@@ -151,7 +161,7 @@ const SEARCH: &str = "`ward archive list --device ID --from TIME --to TIME` find
 const LOGS: &str = "`ward audit readers device/ID` shows who read a device's messages, `ward audit \
     tail` the latest records";
 const CONNECT: &str = "`ward route add` connects a device and enrols it, `ward route import` \
-    connects many; `ward device enroll` only enrols one";
+    connects many; `ward device add` only enrols one";
 const RETIRE: &str = "`ward device retire ID` takes a device out of service: it asks first, and \
     the archive stays; `ward route remove ID` removes only its route";
 const CONTAIN: &str = "`ward device contain --help` shows how to observe or cut off a device until \

@@ -41,17 +41,60 @@ fn tips(line: &str) -> String {
 }
 
 #[test]
-fn the_help_of_every_command_begins_with_its_example() {
+fn the_help_of_every_command_ends_with_its_example() {
     for (path, _) in commands(&Cli::definition(), "") {
         let help = parse(&format!("ward {path} --help"))
             .unwrap_err()
             .to_string();
-        let (examples, _) = help.split_once("\n\n").unwrap();
+        let (_, examples) = help.rsplit_once("\n\n").unwrap();
         let is_example = examples.contains(&format!("\n  ward {path}"));
         let remedy = format!("add [{path}] to examples.txt");
         assert!(examples.starts_with("Example") && is_example, "{remedy}");
         assert!(examples.lines().all(|it| it.len() <= 80), "{examples}");
     }
+}
+
+#[test]
+fn the_first_page_says_what_ward_is_and_has_every_command_in_a_group() {
+    let help = parse("ward --help").unwrap_err().to_string();
+    assert!(help.starts_with("Ward secures"), "{help}");
+    let (_, groups) = help.split_once("Get started:").unwrap();
+    let (groups, _) = groups.split_once("Options:").unwrap();
+    assert!(groups.lines().all(|line| line.len() <= 80), "{groups}");
+    for command in Cli::definition().get_subcommands() {
+        let entry = format!("\n  {} ", command.get_name());
+        assert_eq!(groups.matches(&entry).count(), 1, "add{entry}to GROUPS");
+    }
+    assert!(groups.contains("list, show, add, edit, remove, import"));
+}
+
+#[test]
+fn an_action_has_one_verb_and_one_option() {
+    for (path, command) in commands(&Cli::definition(), "") {
+        let others = ["describe", "inspect", "create", "put", "update", "set", "delete"];
+        assert!(!others.contains(&command.get_name()), "{path}");
+        for option in command.get_arguments().filter(|it| !it.is_hide_set()) {
+            let name = option.get_long().unwrap_or_default();
+            let others = ["note", "comment", "lines", "html", "pdf", "save"];
+            assert!(!others.contains(&name), "{path} --{name}");
+            let is_time = option.get_value_names().is_some_and(|it| it[0] == "TIME");
+            assert!(name != "to" || is_time, "{path} --to");
+        }
+    }
+}
+
+#[test]
+fn former_spellings_are_accepted() {
+    for line in [
+        "ward archive replay --device d --from 14:00 --until 15:00 --to engine:2575",
+        "ward archive export --readable d",
+        "ward report --html h --pdf p",
+        "ward device report --against f --sign --comment c --html",
+        "ward patch set F-1 forbidden --all --note n",
+    ] {
+        assert!(parse(line).is_ok(), "{line}");
+    }
+    assert!(parse("ward archive export --out d --format readable --data-keys f").is_err());
 }
 
 #[test]
@@ -71,10 +114,10 @@ fn a_wrong_guess_is_answered_with_the_right_command() {
             "ward --data-dir route device delete x",
             "`ward device retire",
         ),
-        ("ward device add mon-1", "`ward route add`"),
+        ("ward device create mon-1", "`ward route add`"),
         ("ward device connect mon-1", "`ward route add`"),
         ("ward device info mon-1", "`ward device show`"),
-        ("ward device edit mon-1", "`ward device update`"),
+        ("ward device change mon-1", "`ward device edit`"),
         ("ward device update mon-1 --gateway e", "`ward device move"),
         ("ward route delete mon-1", "`ward route remove"),
         ("ward route update mon-1", "`ward route edit`"),

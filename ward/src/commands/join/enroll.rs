@@ -59,7 +59,7 @@ fn check_authority(token: &JoinToken, arguments: &EnrollArguments) -> Result<(),
         return Ok(());
     }
     let sentence = "the token is for a cluster with another authority than --ca-sha256 says: copy \
-                    both from one `ward token create`, and ask who gave you the token";
+                    both from one `ward token add`, and ask who gave you the token";
     Err(Failure::new(Reason::CERTIFICATE_FOREIGN, sentence))
 }
 

@@ -185,7 +185,7 @@ impl FirstNodeView {
         let (config, operator) = (self.config.display(), self.operator.display());
         format!(
             "Start the node:   ward node --config {config}\n\
-             Then invite:      ward --data-dir {operator} token create --role node\n"
+             Then invite:      ward --data-dir {operator} token add --role node\n"
         )
     }
 }

@@ -111,7 +111,8 @@ pub(crate) struct FirstNodeArguments {
 #[derive(Debug, Subcommand)]
 pub(crate) enum TokenVerb {
     /// Invite one node, gateway, application or operator, and print its enrolment command.
-    Create(TokenArguments),
+    #[command(alias = "create")]
+    Add(TokenArguments),
 }
 
 /// Whom to invite.
@@ -181,7 +182,7 @@ pub(crate) struct EnrollArguments {
     /// The join listener of any node, HOST:PORT.
     #[arg(long, value_name = "HOST:PORT", value_parser = endpoint)]
     pub(crate) endpoint: String,
-    /// SHA-256 of the cluster's authority, as `ward token create` shows it.
+    /// SHA-256 of the cluster's authority, as `ward token add` shows it.
     #[arg(long, value_name = "HEX")]
     pub(crate) ca_sha256: Sha256,
     /// The token, or - to read it from standard input.

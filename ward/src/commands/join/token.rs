@@ -1,4 +1,4 @@
-//! `ward token create`: an invitation, and the command that whoever is invited types.
+//! `ward token add`: an invitation, and the command that whoever is invited types.
 
 use common::time::rfc3339_or_unknown;
 use kms_client::Client;

@@ -63,11 +63,13 @@ pub(crate) struct LabelArguments {
 #[derive(Debug, Subcommand)]
 pub(crate) enum AliasVerb {
     /// Give a key another name.
-    Create(AliasArguments),
+    #[command(alias = "create")]
+    Add(AliasArguments),
     /// Move an alias to another key; in effect when the command returns.
     Move(MoveArguments),
-    /// Delete an alias; the key stays.
-    Delete(DeleteArguments),
+    /// Remove an alias; the key stays.
+    #[command(alias = "delete")]
+    Remove(DeleteArguments),
     /// List all aliases by name.
     List,
 }
@@ -110,7 +112,7 @@ pub(super) async fn run(client: &Client, format: Format, verb: AliasVerb) -> Res
         AliasVerb::List => {
             return print(format, &client.list_aliases("").await?);
         }
-        AliasVerb::Create(arguments) => {
+        AliasVerb::Add(arguments) => {
             client.create_alias(&arguments.alias, arguments.key).await?
         }
         AliasVerb::Move(arguments) => {
@@ -118,7 +120,7 @@ pub(super) async fn run(client: &Client, format: Format, verb: AliasVerb) -> Res
             let revision = revision(client, &alias, arguments.revision).await?;
             client.move_alias(&alias, key, revision).await?
         }
-        AliasVerb::Delete(which) => {
+        AliasVerb::Remove(which) => {
             let revision = revision(client, &which.alias, which.revision).await?;
             client.delete_alias(&which.alias, revision).await?;
             let deleted = which.alias;

@@ -29,8 +29,8 @@ pub(crate) struct ImportArguments {
     pub(crate) key: ImportedKey,
     /// The file that holds the material: 32 bytes, or a private key as PKCS#8, DER or PEM. It is
     /// sealed here and is never sent in clear.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) from: PathBuf,
+    #[arg(long, alias = "from", value_name = "FILE")]
+    pub(crate) file: PathBuf,
 }
 
 /// A key whose material another program seals.
@@ -61,8 +61,8 @@ pub(crate) struct WrappedArguments {
     #[arg(value_name = "ID")]
     pub(crate) import: ImportIdArgument,
     /// The file that holds the sealed material.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) from: PathBuf,
+    #[arg(long, alias = "from", value_name = "FILE")]
+    pub(crate) file: PathBuf,
 }
 
 /// The id of an import, as it is typed.
@@ -84,8 +84,8 @@ impl FromStr for ImportIdArgument {
 /// Seals the material here, and imports it.
 pub(super) async fn import(client: &Client, arguments: ImportArguments) -> Result<Key, Failure> {
     let ImportedKey { name, key_type } = arguments.key;
-    let material = der(read(&arguments.from)?)?;
-    sys::private_file::warn_if_public(&arguments.from);
+    let material = der(read(&arguments.file)?)?;
+    sys::private_file::warn_if_public(&arguments.file);
     check_bytes(&material, key_type.0)?;
     let parameters = client.get_import_parameters(&name, key_type.0, None);
     let parameters = parameters.await?;
@@ -108,7 +108,7 @@ pub(super) async fn parameters(
 
 /// Imports what another program has sealed.
 pub(super) async fn wrapped(client: &Client, arguments: WrappedArguments) -> Result<Key, Failure> {
-    let wrapped = read(&arguments.from)?.expose().to_vec();
+    let wrapped = read(&arguments.file)?.expose().to_vec();
     Ok(client.import_key(&arguments.import.0, wrapped).await?)
 }
 

@@ -37,7 +37,8 @@ use crate::time::local;
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyVerb {
     /// Create a key with its first version.
-    Create(CreateKeyArguments),
+    #[command(alias = "create")]
+    Add(CreateKeyArguments),
     /// Create a key from existing material, which is sealed on this machine.
     Import(ImportArguments),
     /// Get the parameters with which another program seals material.
@@ -47,7 +48,8 @@ pub(crate) enum KeyVerb {
     /// List keys by name, with the age of their primary version.
     List(ListKeysArguments),
     /// Show one key with its versions.
-    Describe(KeyArguments),
+    #[command(alias = "describe")]
+    Show(KeyArguments),
     /// Show the public key of a signing key's version, as PEM.
     #[command(disable_version_flag = true)]
     PublicKey(PublicKeyArguments),
@@ -87,10 +89,10 @@ impl KeyVerb {
     /// What one argument alone does not show.
     pub(crate) fn conflict(&self) -> Option<String> {
         let labels = match self {
-            Self::Create(arguments) => &arguments.label,
+            Self::Add(arguments) => &arguments.label,
             Self::List(arguments) => &arguments.label,
             Self::Label(arguments) => &arguments.set,
-            Self::Describe(_)
+            Self::Show(_)
             | Self::PublicKey(_)
             | Self::Rotate(_)
             | Self::Disable(_)
@@ -115,7 +117,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
     let client = client(global)?;
     let is_new = matches!(
         verb,
-        KeyVerb::Create(_) | KeyVerb::Import(_) | KeyVerb::ImportWrapped(_)
+        KeyVerb::Add(_) | KeyVerb::Import(_) | KeyVerb::ImportWrapped(_)
     );
     let key = match verb {
         KeyVerb::List(filter) => return list::run(&client, global.format(), &filter).await,
@@ -137,7 +139,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         }
         KeyVerb::Destroy(what) => return destruction::destroy(global, &client, what).await,
         KeyVerb::Destruction(key) => return destruction::describe(global, &client, key).await,
-        KeyVerb::Create(key) => {
+        KeyVerb::Add(key) => {
             let every = key.rotate_every;
             rotation::create(&client, new_key(key)?, every).await?
         }
@@ -146,7 +148,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         KeyVerb::ImportParameters(arguments) => {
             return import::parameters(&client, global.format(), arguments).await;
         }
-        KeyVerb::Describe(key) => client.describe_key(key.name).await?,
+        KeyVerb::Show(key) => client.describe_key(key.name).await?,
         KeyVerb::Rotate(key) => {
             if let Some(age) = key.older_than {
                 return old_keys::rotate(&client, global.format(), age, &key).await;
@@ -343,11 +345,11 @@ mod tests {
     #[test]
     fn wrong_usage_of_keys_exits_with_2() {
         for line in [
-            "ward key create k --type rsa",
+            "ward key add k --type rsa",
             "ward key public-key",
             "ward key disable k --version 0",
             "ward key set-minimum-version k",
-            "ward key create k --rotate-every 59m",
+            "ward key add k --rotate-every 59m",
             "ward key set-rotation k",
             "ward key import k",
             "ward key import --from f",
@@ -360,8 +362,8 @@ mod tests {
             "ward key rewrap k --rate 100001",
             "ward key rewrap k --status --rate 5",
             "ward key rewrap k --cancel --watch",
-            "ward key create k --label site",
-            "ward key create k --label a=1 --label a=2",
+            "ward key add k --label site",
+            "ward key add k --label a=1 --label a=2",
             "ward key list --label =x",
             "ward key destroy k",
             "ward key destroy k --in 30",
@@ -370,7 +372,7 @@ mod tests {
             "ward key label k",
             "ward key label k --set a=1 --set a=2",
             "ward key alias",
-            "ward key alias create alias/a",
+            "ward key alias add alias/a",
             "ward key alias move alias/a",
             "ward key set-minimum-version k --decrypt 0",
             "ward key rotate k --expected-primary 0",

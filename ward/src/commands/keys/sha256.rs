@@ -11,7 +11,7 @@ impl FromStr for Sha256 {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let mut bytes = [0; 32];
         hex::decode_to_slice(text, &mut bytes)
-            .map_err(|_| "write 64 hexadecimal digits, as `ward token create` shows them")?;
+            .map_err(|_| "write 64 hexadecimal digits, as `ward token add` shows them")?;
         Ok(Self(bytes))
     }
 }

@@ -1,4 +1,4 @@
-//! `ward patch set` and `import`.
+//! `ward patch edit` and `import`.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -37,8 +37,9 @@ pub(crate) struct SetArguments {
     /// Its number in the maintenance system; '' empties it.
     #[arg(long, value_name = "NUMBER")]
     work_order: Option<String>,
-    /// Such as the vendor's letter, or the measure that was taken; '' empties it.
-    #[arg(long, value_name = "TEXT")]
+    /// Such as the vendor's letter, or the measure that was taken; '' empties it. It is the column
+    /// `note` of the work list.
+    #[arg(long = "reason", alias = "note", value_name = "TEXT")]
     note: Option<String>,
     /// With `installed`: it becomes the device's declared version.
     #[arg(long, value_name = "VERSION", required_if_eq("state", "installed"))]

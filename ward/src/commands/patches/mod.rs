@@ -21,7 +21,8 @@ pub(crate) enum PatchVerb {
     /// List each advisory on each affected device with the state of its fix, the worst first.
     List(Filter),
     /// Record the state of a fix; it applies until the device has another version.
-    Set(SetArguments),
+    #[command(alias = "set")]
+    Edit(SetArguments),
     /// Write the same list to standard output as CSV, for the maintenance system.
     Export {
         #[command(flatten)]
@@ -43,7 +44,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: PatchVerb) -> Result<(), F
         PatchVerb::Export { filter, write } => {
             list::export(format, load(&client).await?, &filter, &write)
         }
-        PatchVerb::Set(arguments) => {
+        PatchVerb::Edit(arguments) => {
             answers::set(&client, format, &load(&client).await?, &arguments).await
         }
         PatchVerb::Import(arguments) => {

@@ -25,13 +25,15 @@ use crate::text::Table;
 /// What to do with policies.
 #[derive(Debug, Subcommand)]
 pub(crate) enum PolicyVerb {
-    /// Create or replace a policy; it is in force when the command returns.
+    /// Add or replace a policy; it is in force when the command returns.
     ///
     /// It is added to the built-in ones: what no policy permits is denied, and a `forbid` wins. A
     /// file without policies withdraws what the replaced one permitted.
-    Put(PutArguments),
-    /// Delete a policy.
-    Delete(PolicyArguments),
+    #[command(alias = "put")]
+    Add(PutArguments),
+    /// Remove a policy.
+    #[command(alias = "delete")]
+    Remove(PolicyArguments),
     /// Permit something for a time, by a policy that expires.
     ///
     /// ward policy grant app:portal --action UnwrapDataKey --key device/mon-1 --for 8h
@@ -225,11 +227,11 @@ fn pair(text: &str) -> Result<(String, String), String> {
 /// Does what was typed after `ward policy`.
 pub(super) async fn run(global: &GlobalOptions, verb: PolicyVerb) -> Result<(), Failure> {
     match verb {
-        PolicyVerb::Put(arguments) => print(
+        PolicyVerb::Add(arguments) => print(
             global.format(),
             &put(global, &client(global)?, arguments).await?,
         ),
-        PolicyVerb::Delete(which) => {
+        PolicyVerb::Remove(which) => {
             client(global)?.delete_policy(&which.id).await?;
             print(global.format(), &DeletedView { id: which.id })
         }
@@ -389,7 +391,7 @@ impl Output for Vec<Policy> {
 }
 
 impl Output for PolicyView<'_> {
-    /// The text alone, so that `ward policy show ID > FILE` is what `put` takes.
+    /// The text alone, so that `ward policy show ID > FILE` is what `add` takes.
     fn text(&self) -> String {
         let end = if self.text.ends_with('\n') { "" } else { "\n" };
         format!("{}{end}", self.text)

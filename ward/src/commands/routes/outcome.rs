@@ -187,7 +187,7 @@ impl Output for EditView {
         let mut text = format!("{} is {result}: {}\n", edit.name(), visible_value(&detail));
         if let (Entry::Route(Route { device, .. }), 1..) = (&edit.entry, rollout.enrolled) {
             text += &format!(
-                "{device} is enrolled; `ward device update {device} --vendor … --model …` \
+                "{device} is enrolled; `ward device edit {device} --vendor … --model …` \
                  describes it\n"
             );
         }

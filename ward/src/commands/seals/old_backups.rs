@@ -88,7 +88,7 @@ impl OldBackups {
         }
         if !self.old_backups.is_empty() {
             text += &self.list();
-            text += "Delete each with: ward backup delete ID\n";
+            text += "Delete each with: ward backup remove ID\n";
         }
         if self.are_the_only_ones {
             text += if self.old_backups.iter().any(|it| it.scheduled) {

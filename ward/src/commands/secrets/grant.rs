@@ -27,7 +27,7 @@ pub(crate) struct GrantArguments {
     #[arg(long = "for", value_name = "TIME", value_parser = ttl)]
     #[arg(required_unless_present = "permanent")]
     duration: Option<Duration>,
-    /// Until `ward policy delete` ends it.
+    /// Until `ward policy remove` ends it.
     #[arg(long, conflicts_with = "duration")]
     permanent: bool,
 }

@@ -1,4 +1,4 @@
-//! Reads the value of `ward secret put`: from a person, from standard input or from a file.
+//! Reads the value of `ward secret add`: from a person, from standard input or from a file.
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};

@@ -31,7 +31,8 @@ pub(crate) enum SecretVerb {
     ///
     /// The line break that ends a typed value is no part of it. Standard input and a file are
     /// stored to the byte, with a line break at their end unless --strip-newline is given.
-    Put(PutArguments),
+    #[command(alias = "put")]
+    Add(PutArguments),
     /// Show a value. It needs a grant, and the audit log has the reason.
     ///
     /// A pipe or a file gets exactly the bytes that were stored. A terminal gets a line break after
@@ -71,8 +72,8 @@ pub(crate) enum SecretVerb {
         owner: String,
     },
     /// Delete a secret with all its versions.
-    #[command(disable_version_flag = true)]
-    Delete {
+    #[command(disable_version_flag = true, alias = "delete")]
+    Remove {
         #[command(flatten)]
         secret: NameArgument,
         /// Only this version, which is not the one in use.
@@ -131,7 +132,7 @@ pub(crate) struct ListArguments {
 pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), Failure> {
     let (client, format) = (client(global)?, global.format());
     match verb {
-        SecretVerb::Put(arguments) => {
+        SecretVerb::Add(arguments) => {
             let written = put(&client, arguments).await?;
             backup_wait::wait_or_warn(&client).await;
             print(format, &WrittenView::of(written))
@@ -156,7 +157,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
             let updated = client.update_secret(&secret.name, None, Some(&owner));
             print(format, &SecretView::of(updated.await?))
         }
-        SecretVerb::Delete { secret, version } => {
+        SecretVerb::Remove { secret, version } => {
             let name = secret.name;
             check_name(&name)?;
             confirm_secret(&name, version)?;

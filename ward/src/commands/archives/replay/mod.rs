@@ -41,10 +41,10 @@ pub(crate) struct ReplayArguments {
     #[arg(long, value_name = "TIME")]
     from: TypedTime,
     /// Before this time; a date alone includes that day [default: now].
-    #[arg(long, value_name = "TIME")]
+    #[arg(long = "to", alias = "until", value_name = "TIME")]
     until: Option<TypedTime>,
     /// The receiver.
-    #[arg(long, value_name = "HOST:PORT", value_parser = parse_receiver)]
+    #[arg(long = "receiver", value_name = "HOST:PORT", value_parser = parse_receiver)]
     to: HostPort,
     /// Only this kind of message: ORU^R01, ORU. May be repeated.
     #[arg(long, value_name = "KIND", value_delimiter = ',')]
@@ -92,7 +92,7 @@ pub(crate) struct ReplayArguments {
     /// The receiver's authority, or its self-signed certificate, as PEM [default: the system's].
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
-    /// The name in the receiver's certificate [default: the host of --to].
+    /// The name in the receiver's certificate [default: the host of --receiver].
     #[arg(long, value_name = "NAME")]
     server_name: Option<String>,
     /// A client certificate with its issuers, as PEM.
@@ -194,7 +194,7 @@ fn confirm() -> Result<(), Failure> {
 fn parse_receiver(text: &str) -> Result<HostPort, Error> {
     if text.parse::<TypedTime>().is_ok() {
         return Err(Error::invalid(
-            "that is a time: the period ends with --until, and --to is the receiver",
+            "that is a time: the period ends with --to, and --receiver is HOST:PORT",
         ));
     }
     let address = net::typed_address::parse(text.trim())?;

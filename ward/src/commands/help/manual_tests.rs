@@ -1,0 +1,116 @@
+//! The manual names only commands and options that the help shows.
+
+use std::path::{Path, PathBuf};
+
+use clap::Command;
+
+use crate::commands::Cli;
+
+#[test]
+fn the_manual_names_only_visible_commands_and_options() {
+    let root = definition();
+    let mut problems = String::new();
+    for page in pages() {
+        for line in code(&std::fs::read_to_string(&page).unwrap()) {
+            if let Some(word) = unknown_word(&root, &line) {
+                problems += &format!("{}: `{word}` in `{line}`\n", page.display());
+            }
+        }
+    }
+    assert!(problems.is_empty(), "not in the help:\n{problems}");
+}
+
+#[test]
+fn hidden_and_mistyped_names_are_found() {
+    for (page, expected) in [
+        ("Use `ward device\ndescribe ID`.", Some("describe")),
+        ("```sh\nsudo -u ward ward report \\\n  --pdf f\n```", Some("--pdf")),
+        ("`ward --data-dir d audit tail --lines=5`", Some("--lines")),
+        ("`ward devise list`", Some("devise")),
+        ("```sh\nward key list | head --lines 1 # ward foo\n```", None),
+        ("`ward device edit a --owner 'x --y'`, `ward device …`", None),
+        ("```text\nward was here\n```", None),
+    ] {
+        let root = definition();
+        let found = code(page).iter().find_map(|it| unknown_word(&root, it));
+        assert_eq!(found.as_deref(), expected, "{page}");
+    }
+}
+
+fn definition() -> Command {
+    let mut root = Cli::definition();
+    root.build();
+    root
+}
+
+fn pages() -> Vec<PathBuf> {
+    let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let mut pages = vec![top.join("README.md")];
+    for folder in ["start", "devices", "keys", "operate", "reference"] {
+        let entries = std::fs::read_dir(top.join("docs").join(folder)).unwrap();
+        pages.extend(entries.map(|entry| entry.unwrap().path()));
+    }
+    pages.retain(|page| page.extension().is_some_and(|it| it == "md"));
+    pages
+}
+
+/// The lines of `sh` blocks, and the inline code.
+fn code(page: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    for (index, part) in page.split("```").enumerate() {
+        if index % 2 == 0 {
+            let spans = part.split('`').skip(1).step_by(2);
+            found.extend(spans.map(|span| span.replace('\n', " ")));
+        } else if let Some(block) = part.strip_prefix("sh\n") {
+            found.extend(block.replace("\\\n", " ").lines().map(str::to_owned));
+        }
+    }
+    found
+}
+
+/// The first command or option after `ward` in a line of a shell that the help does not show.
+fn unknown_word(root: &Command, line: &str) -> Option<String> {
+    let unquoted: Vec<_> = line.split(['\'', '"']).step_by(2).collect();
+    let line = format!(" {}", unquoted.join("QUOTED"));
+    let line = line.split(" #").next()?;
+    line.split(['|', ';', '&', '(', ')']).find_map(|command| {
+        let words: Vec<_> = command.split_whitespace().collect();
+        let at = words.iter().position(|word| !is_before_program(word))?;
+        let at = at + usize::from(words[at..].starts_with(&["ward", "ward"]));
+        let is_ward = words[at] == "ward" || words[at].ends_with("/ward");
+        is_ward.then(|| unknown_argument(root, &words[at + 1..]))?
+    })
+}
+
+fn is_before_program(word: &str) -> bool {
+    ["$", "sudo", "-u", "do", "time"].contains(&word) || word.contains('=')
+}
+
+fn unknown_argument(root: &Command, words: &[&str]) -> Option<String> {
+    let mut command = root;
+    let mut words = words.iter().map(|word| word.trim_matches(['[', ']', ',']));
+    while let Some(word) = words.next() {
+        if let Some(option) = word.strip_prefix("--") {
+            let name = option.split(['=', '[']).next()?;
+            let mut visible = command.get_arguments().filter(|it| !it.is_hide_set());
+            let found = visible.find(|argument| {
+                let names = argument.get_long_and_visible_aliases();
+                names.is_some_and(|names| names.contains(&name))
+            });
+            let Some(found) = found else {
+                return Some(format!("--{name}"));
+            };
+            if found.get_action().takes_values() && command.has_subcommands() && name == option {
+                words.next();
+            }
+        } else if command.has_subcommands() {
+            match command.get_subcommands().find(|it| it.get_name() == word) {
+                Some(below) => command = below,
+                None if word == "demo" && !cfg!(feature = "demo") => return None,
+                // Anything else is a placeholder.
+                None => return word.starts_with(char::is_lowercase).then(|| word.to_owned()),
+            }
+        }
+    }
+    None
+}
