@@ -6,6 +6,7 @@ use clap::Args;
 use clap::builder::TypedValueParser;
 
 use crate::output::Format;
+use crate::screen;
 
 /// Where the cluster is, which node to call, how to print.
 #[derive(Args, Debug)]
@@ -31,7 +32,7 @@ pub(crate) struct GlobalOptions {
     /// Call this node only (the N of node-N); it serves or forwards.
     #[arg(long, global = true, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) node: Option<u64>,
-    /// The output format [default: text; `archive list` and `archive gaps`: json].
+    /// The output format [default: text; `archive list` and `archive gaps` into a pipe: json].
     #[arg(long, global = true, value_name = "FORMAT", value_enum)]
     pub(crate) output: Option<Format>,
 }
@@ -49,8 +50,9 @@ impl GlobalOptions {
         self.output.unwrap_or(Format::Text)
     }
 
-    /// The format for commands whose output is mainly for programs.
+    /// The format for commands whose output is mainly for programs, unless it goes to a screen.
     pub(crate) fn format_of_lists(&self) -> Format {
-        self.output.unwrap_or(Format::Json)
+        let default = screen::choose(Format::Text, Format::Json);
+        self.output.unwrap_or(default)
     }
 }

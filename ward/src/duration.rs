@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use common::time::rounded;
+
+use crate::screen;
+
 /// Reads a whole number and one of `units`, from one second to `longest`.
 pub(super) fn read(text: &str, units: &str, longest: Duration) -> Option<Duration> {
     let unit = text.chars().last().filter(|unit| units.contains(*unit))?;
@@ -22,13 +26,23 @@ pub(crate) fn written(duration: Duration, units: &str) -> String {
     }
 }
 
-/// Writes a duration in days, hours, minutes or seconds, rounded down to at least 2 of the unit.
+/// Writes a duration in days, hours, minutes or seconds, rounded down to at least 2 of the unit:
+/// `2 min` on a screen, as the console does, and `2m` in a pipe.
 pub(crate) fn approximate(duration: Duration) -> String {
     let seconds = duration.as_secs();
-    match UNITS[1..].iter().find(|(_, unit_s)| seconds >= 2 * unit_s) {
+    let in_pipe = match UNITS[1..].iter().find(|(_, unit_s)| seconds >= 2 * unit_s) {
         Some((unit, unit_s)) => format!("{}{unit}", seconds / unit_s),
         None => format!("{seconds}s"),
-    }
+    };
+    screen::choose(rounded(duration), in_pipe)
+}
+
+/// The same for an age that a pipe gets in seconds: `120 s`.
+pub(crate) fn age(seconds: u64) -> String {
+    screen::choose(
+        rounded(Duration::from_secs(seconds)),
+        format!("{seconds} s"),
+    )
 }
 
 /// A year is 365 days.

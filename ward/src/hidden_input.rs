@@ -10,12 +10,14 @@ use rustix::termios::{self, LocalModes, OptionalActions, SpecialCodeIndex, Termi
 use zeroize::Zeroizing;
 
 use crate::error::{Failure, Reason};
+use crate::progress::{self, Pause};
 
 /// Standard input; without echo if it is a terminal, until this is dropped.
 pub(crate) struct HiddenInput {
     /// The terminal's settings before; `None` without a terminal.
     original: Option<Termios>,
     on_alternate_screen: bool,
+    _pause: Pause,
 }
 
 impl HiddenInput {
@@ -24,6 +26,7 @@ impl HiddenInput {
         let mut console = Self {
             original: None,
             on_alternate_screen: false,
+            _pause: progress::pause(),
         };
         if !stdin.is_terminal() {
             return Ok(console);

@@ -21,12 +21,15 @@ mod listing;
 mod node_names;
 mod output;
 pub(crate) mod ports;
+mod progress;
 mod report;
 mod route;
 mod runtime;
+mod screen;
 mod shares;
 mod stack;
 mod table_file;
+mod table_layout;
 mod terminal;
 mod text;
 mod time;
@@ -46,7 +49,15 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(refusal) => return output::print_usage_error(&refusal),
     };
-    match commands::run(cli, &warnings) {
+    if cli.global.format() == output::Format::Text {
+        screen::detect();
+    }
+    let done = if cli.verb.serves() {
+        commands::run(cli, &warnings)
+    } else {
+        progress::around(|| commands::run(cli, &warnings))
+    };
+    match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             output::print_failure(&failure);

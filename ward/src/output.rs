@@ -3,7 +3,7 @@
 //! When the reader of a list has closed standard output (`ward key list | head -1`), the command
 //! ends without an error. For a stream, which must arrive whole, it is one (`Stdout`).
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -12,7 +12,10 @@ use serde::Serialize;
 use sys::terminal::{is_obeyed, visible};
 
 use crate::error::{Failure, Reason};
+use crate::progress;
+use crate::screen;
 use crate::terminal::Terminal;
+use crate::text::Table;
 
 /// How data is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -32,8 +35,20 @@ pub(crate) trait Output: Serialize {
 /// Prints a result in the requested format.
 pub(crate) fn print(format: Format, answer: &impl Output) -> Result<(), Failure> {
     match format {
-        Format::Text => write_data(visible(&answer.text()).as_bytes()),
+        Format::Text => write_data(screen::coloured(&visible(&answer.text())).as_bytes()),
         Format::Json => write_data(&json_line(answer)?),
+    }
+}
+
+/// Prints the answer to a change: on a screen what has changed, otherwise the whole result.
+pub(crate) fn print_change(
+    format: Format,
+    result: &impl Output,
+    change: impl std::fmt::Display,
+) -> Result<(), Failure> {
+    match screen::get() {
+        Some(_) => line(change),
+        None => print(format, result),
     }
 }
 
@@ -54,8 +69,33 @@ pub(crate) fn text_lines(
     lines(texts.map(|line| Ok(format!("{}\n", visible(line?.trim_end())).into_bytes())))
 }
 
+/// Writes a table of the rows as they come, a page at a time, so that few are held in memory.
+pub(crate) fn table_pages<const N: usize>(
+    heading: [&str; N],
+    rows: impl Iterator<Item = Result<[String; N], Failure>>,
+) -> Result<(), Failure> {
+    let write = |table: Table| write_data(screen::coloured(&table.text()).as_bytes());
+    let (mut table, mut count, mut missing) = (Table::new(&heading), 0, Ok(()));
+    for row in rows {
+        match row {
+            Ok(cells) => {
+                if count > 0 && count % PAGE_ROWS == 0 {
+                    write(std::mem::replace(&mut table, Table::new(&heading)))?;
+                }
+                table.row(cells);
+                count += 1;
+            }
+            Err(failure) => missing = missing.and(Err(failure)),
+        }
+    }
+    write(table).and(missing)
+}
+
+const PAGE_ROWS: usize = 1_000;
+
 /// Writes one line at once; answers whether standard output is still open.
 pub(crate) fn line_at_once(line: &str) -> Result<bool, Failure> {
+    progress::stop();
     let mut out = io::stdout().lock();
     match writeln!(out, "{line}").and_then(|()| out.flush()) {
         Ok(()) => Ok(true),
@@ -73,8 +113,9 @@ pub(crate) enum Stdout {
 
 impl Stdout {
     pub(crate) fn lock() -> Self {
+        progress::before_stream();
         let out = io::stdout().lock();
-        if out.is_terminal() {
+        if screen::is_terminal() {
             Self::Shown(Terminal::new(out))
         } else {
             Self::Bytes(out)
@@ -93,7 +134,7 @@ impl Stdout {
 
 /// Writes a stored text to the byte, so that its output can be stored again.
 pub(crate) fn stored(text: &str) -> Result<(), Failure> {
-    if io::stdout().is_terminal() {
+    if screen::is_terminal() {
         write_data(visible(text).as_bytes())
     } else {
         write_data(text.as_bytes())
@@ -107,12 +148,14 @@ pub(crate) fn line(line: impl std::fmt::Display) -> Result<(), Failure> {
 
 /// Prints a message to standard error.
 pub(crate) fn print_note(line: impl std::fmt::Display) {
+    let _pause = progress::pause();
     sys::terminal::print(line);
 }
 
 /// Asks a question on standard error, and answers what was typed.
 pub(crate) fn prompt(question: &str) -> Result<String, Failure> {
     let failed = |error| Failure::io("cannot ask for confirmation", &error);
+    let _pause = progress::pause();
     let mut out = io::stderr();
     write!(out, "{question}").map_err(failed)?;
     out.flush().map_err(failed)?;
@@ -143,6 +186,7 @@ pub(crate) fn print_usage_error(refusal: &clap::Error) -> ExitCode {
 fn lines(lines: impl Iterator<Item = Result<Vec<u8>, Failure>>) -> Result<(), Failure> {
     let mut out = io::BufWriter::new(io::stdout().lock());
     let mut missing = Ok(());
+    progress::before_stream();
     for line in lines {
         let written = match line {
             Ok(line) => out.write_all(&line),
@@ -163,6 +207,10 @@ fn lines(lines: impl Iterator<Item = Result<Vec<u8>, Failure>>) -> Result<(), Fa
 }
 
 fn write_data(bytes: &[u8]) -> Result<(), Failure> {
+    let _pause = progress::pause();
+    if !screen::is_terminal() {
+        progress::before_stream();
+    }
     let mut out = io::stdout().lock();
     match out.write_all(bytes).and_then(|()| out.flush()) {
         Err(error) if is_closed(&error) => Ok(()),

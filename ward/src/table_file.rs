@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::Read;
-use std::os::fd::AsFd;
 use std::path::Path;
 
 use clap::{Args, ValueEnum};
@@ -12,6 +11,7 @@ use sys::terminal::visible_value;
 
 use crate::error::Failure;
 use crate::output;
+use crate::progress;
 
 /// How a table is read.
 #[derive(Args, Debug)]
@@ -67,14 +67,13 @@ impl WriteArguments {
 }
 
 fn is_output_an_empty_file() -> bool {
-    let descriptor = std::io::stdout().as_fd().try_clone_to_owned();
-    let metadata = descriptor.and_then(|descriptor| File::from(descriptor).metadata());
-    metadata.is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0)
+    progress::stdout_metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0)
 }
 
 /// Reads a file, or standard input for `-`, up to one byte beyond what a table may have.
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     let failed = |error| Failure::io(format!("cannot read {}", path.display()), &error);
+    let _pause = progress::pause();
     let source: Box<dyn Read> = if path == Path::new("-") {
         Box::new(std::io::stdin())
     } else {

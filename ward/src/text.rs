@@ -3,50 +3,53 @@
 use comfy_table::presets::NOTHING;
 use sys::terminal::visible_value;
 
-/// A table with a heading; columns are as wide as their content.
-pub(crate) struct Table(comfy_table::Table);
+use crate::screen;
+use crate::table_layout;
+
+/// A table with a heading. Columns are as wide as their content, unless a screen is narrower.
+pub(crate) struct Table {
+    heading: Vec<String>,
+    rows: Vec<Vec<String>>,
+}
 
 impl Table {
     pub(crate) fn new(heading: &[&str]) -> Self {
-        let mut table = comfy_table::Table::new();
-        // Otherwise it asks the terminal about every cell.
-        table.force_no_tty();
-        table.load_preset(NOTHING).set_header(heading);
-        Self(table)
+        Self {
+            heading: heading.iter().map(ToString::to_string).collect(),
+            rows: Vec::new(),
+        }
     }
 
     pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = String>) {
-        let cells = cells.into_iter();
-        self.0
-            .add_row(cells.map(|cell| visible_value(&cell).into_owned()));
+        let cells = cells.into_iter().map(|it| visible_value(&it).into_owned());
+        self.rows.push(cells.collect());
     }
 
-    /// The table, a line a row, without blanks at the ends.
-    pub(crate) fn text(mut self) -> String {
-        for column in self.0.column_iter_mut() {
-            column.set_padding((0, BLANKS_BETWEEN));
-        }
-        self.0
-            .lines()
-            .map(|line| format!("{}\n", line.trim_end()))
-            .collect()
+    /// The table, without blanks at the ends of lines.
+    pub(crate) fn text(self) -> String {
+        self.text_within(screen::get().map_or(usize::MAX, |screen| screen.columns))
     }
-}
 
-const BLANKS_BETWEEN: u16 = 2;
-
-/// The lines of a text that is broken at blanks. A longer word has a line of its own.
-pub(crate) fn wrapped(text: &str, columns_max: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
-        match lines.last_mut() {
-            Some(line) if line.chars().count() + word.chars().count() < columns_max => {
-                line.extend([" ", word]);
+    fn text_within(mut self, columns: usize) -> String {
+        let Some(widths) = table_layout::widths(&self.heading, &self.rows, columns) else {
+            return table_layout::paragraphs(&self.heading, &self.rows, columns);
+        };
+        for row in &mut self.rows {
+            for (cell, width) in row.iter_mut().zip(&widths) {
+                *cell = table_layout::broken(cell, *width);
             }
-            Some(_) | None => lines.push(word.to_owned()),
         }
+        let mut table = comfy_table::Table::new();
+        // Otherwise it asks the terminal about every cell.
+        table.force_no_tty();
+        table.load_preset(NOTHING).set_header(self.heading);
+        table.add_rows(self.rows);
+        for column in table.column_iter_mut() {
+            column.set_padding((0, table_layout::GAP));
+        }
+        let lines = table.lines();
+        lines.map(|line| format!("{}\n", line.trim_end())).collect()
     }
-    lines
 }
 
 /// An identity as it is typed, `operator:alice`, from its SPIFFE URI.
@@ -68,6 +71,21 @@ mod tests {
         let text = table.text();
         assert_eq!(text.lines().count(), 2, "{text}");
         assert!(!text.contains('\r'), "{text}");
+    }
+
+    #[test]
+    fn a_table_fits_a_terminal_and_no_word_is_cut() {
+        let text = |columns| {
+            let mut table = Table::new(&["ID", "WHY"]);
+            table.row(["monitor-17".into(), "it has no route".into()]);
+            table.text_within(columns)
+        };
+        assert_eq!(text(27), "ID          WHY\nmonitor-17  it has no route\n");
+        assert_eq!(
+            text(21),
+            "ID          WHY\nmonitor-17  it has no\n            route\n"
+        );
+        assert_eq!(text(16), "id   monitor-17\nwhy  it has no\n     route\n\n");
     }
 
     #[test]

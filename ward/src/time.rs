@@ -1,16 +1,35 @@
-//! Times as people type them: in the local zone.
+//! Times as people type and read them: in the local zone.
 
 use std::ops::Range;
 use std::str::FromStr;
 
 use common::local_time::{LOCAL_ZONE, SHOWN, formatted_in, zoned};
 pub(crate) use common::local_time::{formatted, local};
-use common::time::to_ms;
+use common::time::{parse_rfc3339, rfc3339_or_unknown, to_ms};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{SignedDuration, Span, Zoned};
 
 use crate::error::{Failure, Reason};
+use crate::screen;
+
+/// A time in text: as [`local`] on a screen, and as `in_pipe` otherwise.
+pub(crate) fn local_or(ms: u64, in_pipe: String) -> String {
+    screen::choose(local(ms), in_pipe)
+}
+
+/// The same for a time that a pipe gets as RFC 3339.
+pub(crate) fn shown(ms: u64) -> String {
+    local_or(ms, rfc3339_or_unknown(ms))
+}
+
+/// The same for a time that is RFC 3339 already.
+pub(crate) fn shown_again(rfc3339: &str) -> String {
+    match parse_rfc3339(rfc3339) {
+        Some(ms) => local_or(ms, rfc3339.to_owned()),
+        None => rfc3339.to_owned(),
+    }
+}
 
 /// A time on the command line: a day, a time of day, or both, with or without a zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -270,8 +289,6 @@ const USAGE: &str = "write a time as 14:00, \"yesterday 14:00\", 2026-12-01, \"2
 
 #[cfg(test)]
 mod tests {
-    use common::time::parse_rfc3339;
-
     use super::*;
 
     /// The period in UTC, as typed in Berlin on 2026-12-24 at 15:00; an empty text is left out.

@@ -6,12 +6,14 @@ use std::str::FromStr;
 use clap::{Args, Subcommand};
 use kms_client::Client;
 use kms_client::model::{Approval, ApprovalRequest};
+use routes::flow_policy::PLAIN_ORDER_PREFIX;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print, prompt};
+use crate::screen;
 use crate::text::Table;
 use crate::time::local;
 
@@ -180,7 +182,10 @@ impl Output for Vec<Approval> {
             table.row([
                 id.get(..8).unwrap_or(&id).to_owned(),
                 approval.proposer.clone(),
-                approval.request_name().to_owned(),
+                screen::choose(
+                    in_words(approval.request_name(), &approval.resource),
+                    approval.request_name().to_owned(),
+                ),
                 approval.resource.clone(),
                 approval.approver.clone().unwrap_or_else(|| "-".to_owned()),
                 local(approval.expires_ms),
@@ -188,6 +193,33 @@ impl Output for Vec<Approval> {
         }
         table.text()
     }
+}
+
+/// What a request would do, for the person who is to approve it.
+fn in_words(request: &str, resource: &str) -> String {
+    let kind = resource
+        .strip_prefix("document/")
+        .and_then(|rest| rest.split('/').next());
+    let words = match (request, kind) {
+        ("PutDocument", Some("decision")) => "decide about a finding",
+        ("PutDocument", Some(kind)) => return format!("store a record of the kind {kind}"),
+        ("PutPolicy", _) if resource.starts_with(PLAIN_ORDER_PREFIX) => {
+            "allow plain text for a device"
+        }
+        ("PutPolicy", _) => "add or replace a policy",
+        ("ChangeRoutes", _) => "change routes or services",
+        ("CreateJoinToken", _) => "invite into the cluster",
+        ("SetOperatorRoles", _) => "change the roles of a person",
+        ("ScheduleDestruction", _) => "destroy a key",
+        _ => {
+            let words = request.chars().flat_map(|letter| {
+                let blank = letter.is_uppercase().then_some(' ');
+                blank.into_iter().chain(letter.to_lowercase())
+            });
+            return words.collect::<String>().trim_start().to_owned();
+        }
+    };
+    words.to_owned()
 }
 
 impl Output for RequestView {
@@ -232,5 +264,19 @@ impl Output for Approved {
 impl Output for RejectedView {
     fn text(&self) -> String {
         format!("{} is rejected\n", self.id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_is_named_in_words() {
+        assert_eq!(
+            in_words("PutDocument", "document/decision/95"),
+            "decide about a finding"
+        );
+        assert_eq!(in_words("RotateKeyRing", "cluster"), "rotate key ring");
     }
 }

@@ -1,6 +1,6 @@
 //! `ward encrypt`, `decrypt`, `sign`, `verify`, `mac`, `verify-mac` and `random`.
 
-use std::io::Read;
+use std::io::{IsTerminal, Read};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -17,6 +17,7 @@ use crate::client::client;
 use crate::context::{ContextPair, gather};
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
+use crate::progress;
 use crate::versioned::Versioned;
 
 /// How to encrypt.
@@ -76,7 +77,7 @@ pub(crate) async fn encrypt(
     let context = gather(&arguments.context)
         .map_err(|problem| Failure::new(Reason::INVALID_ARGUMENT, problem))?;
     let client = client(global)?;
-    let (input, output) = (tokio::io::stdin(), tokio::io::stdout());
+    let (input, output) = streams();
     seal_stream(&client, arguments.key, &context, input, output).await?;
     Ok(())
 }
@@ -90,7 +91,7 @@ pub(crate) async fn decrypt(
     let context = gather(&arguments.context)
         .map_err(|problem| Failure::new(Reason::INVALID_ARGUMENT, problem))?;
     let client = client(global)?;
-    let (input, output) = (tokio::io::stdin(), tokio::io::stdout());
+    let (input, output) = streams();
     let opened = open_stream(&client, &context, input, output).await;
     opened.map_err(|error| {
         if error.reason() != KmsReason::OpenFailed {
@@ -168,8 +169,18 @@ pub(crate) async fn random(
     print(global.format(), &RandomView { base64: &base64 })
 }
 
+/// Standard input and output. Progress is shown only where it cannot mix with either.
+fn streams() -> (tokio::io::Stdin, tokio::io::Stdout) {
+    if std::io::stdin().is_terminal() {
+        progress::stop();
+    }
+    progress::before_stream();
+    (tokio::io::stdin(), tokio::io::stdout())
+}
+
 /// Standard input, to its end: exactly these bytes, a line's end included.
 fn message() -> Result<Vec<u8>, Failure> {
+    let _pause = progress::pause();
     let mut message = Vec::new();
     std::io::stdin()
         .lock()

@@ -333,6 +333,26 @@ impl Cli {
     }
 }
 
+impl Verb {
+    /// Whether it runs until it is stopped and writes a log, which progress would garble.
+    pub(crate) fn serves(&self) -> bool {
+        #[cfg(feature = "demo")]
+        if matches!(self, Self::Demo(_)) {
+            return true;
+        }
+        matches!(
+            self,
+            Self::Up(_)
+                | Self::Console(_)
+                | Self::Node(ServeOrManage::Serve(_))
+                | Self::Gateway(ServeOrManage::Serve(_))
+                | Self::Collector(
+                    ServeOrManage::Serve(_) | ServeOrManage::Verb(CollectorVerb::Run(_))
+                )
+        )
+    }
+}
+
 /// The definition of the command that was typed: an error shows its usage.
 fn verb_of(mut matches: &ArgMatches) -> Command {
     let mut command = Cli::command();

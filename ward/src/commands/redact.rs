@@ -58,7 +58,8 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
 
 /// Whether somebody might pass a value to this command of `ward secret`.
 fn takes_value(args: &[String]) -> bool {
-    args.iter().any(|arg| ["add", "put", "rotate"].contains(&arg.as_str()))
+    args.iter()
+        .any(|arg| ["add", "put", "rotate"].contains(&arg.as_str()))
 }
 
 /// Whether an argument has the beginning of a share, with its first group or alone.

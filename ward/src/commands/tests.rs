@@ -93,7 +93,7 @@ fn wrong_usage_exits_with_2() {
         "ward encrypt --key k --context ward:dk=x",
         "ward encrypt --key k --context a=1 --context a=2",
         "ward decrypt --context a=1 --context a=1",
-        "ward device describe UPPER",
+        "ward device edit UPPER --model m",
         "ward device contain mon-1",
         "ward device contain mon-1 --level none",
         "ward device contain mon-1 --level restrict",

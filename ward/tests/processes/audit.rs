@@ -108,9 +108,11 @@ fn shows_records(stack: &Stack) {
         of_two.lines().all(|line| line.contains(" node-2 ")),
         "{of_two}"
     );
+    assert!(!of_two.contains("ReadAudit"), "{of_two}");
+    let readings = lines(&["audit", "tail", "--node", "2", "--action", "ReadAudit"]);
     assert!(
-        of_two.contains("ReadAudit"),
-        "reading is recorded: {of_two}"
+        readings.contains("ReadAudit"),
+        "reading is recorded: {readings}"
     );
 }
 

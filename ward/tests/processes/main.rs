@@ -67,6 +67,7 @@ mod servers;
 mod sign;
 mod store;
 mod talk;
+mod terminal;
 mod three_nodes;
 mod typing;
 mod up_routes;

@@ -119,10 +119,7 @@ impl Diagnoser<'_> {
         let note = format!("But {} may not know the order: {why}", row.gateway);
         order.with_note(
             &note,
-            &format!(
-                "See whether it is complete (ward device show {}).",
-                row.id
-            ),
+            &format!("See whether it is complete (ward device show {}).", row.id),
         )
     }
 

@@ -13,6 +13,7 @@ use serde::Serialize;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
 use crate::output::{Format, Output, print, print_note};
+use crate::screen;
 use crate::text::Table;
 
 /// Which advisories.
@@ -127,7 +128,8 @@ impl Output for Listed {
         if self.all == 0 {
             return "There is no advisory; `ward advisory add` adds some.\n".to_owned();
         }
-        let mut table = Table::new(&["ADVISORY", "UPDATED", "CVSS", "AFFECTED", "ASK", "TITLE"]);
+        let question = screen::choose("QUESTION", "ASK");
+        let mut table = Table::new(&["ADVISORY", "UPDATED", "CVSS", "AFFECTED", question, "TITLE"]);
         for view in &self.shown {
             let advisory = &view.advisory;
             let mark = if advisory.withdrawn {
@@ -188,7 +190,11 @@ fn describe(view: &AdvisoryView) -> String {
     for finding in &view.findings {
         for on in &finding.occurrences {
             let is_question = finding.rule == QUESTION && on.is(FindingState::Open);
-            let state = if is_question { "ask" } else { &on.state };
+            let state = if is_question {
+                screen::choose("question", "ask")
+            } else {
+                &on.state
+            };
             let cells = [&*on.device_id, &on.version, &finding.id(), state, &on.why];
             table.row(cells.map(str::to_owned));
         }
@@ -198,7 +204,11 @@ fn describe(view: &AdvisoryView) -> String {
 
 fn score(cvss: Option<f64>, is_exploited: bool) -> String {
     let cvss = cvss.map_or(UNRATED.to_owned(), |it| format!("{it:.1}"));
-    cvss + if is_exploited { " KEV" } else { "" }
+    cvss + if is_exploited {
+        screen::choose(" exploited", " KEV")
+    } else {
+        ""
+    }
 }
 
 const TITLE_CHARS_MAX: usize = 70;

@@ -9,13 +9,18 @@ use serde::Serialize;
 use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
-use crate::output::{Format, json_lines, text_lines};
+use crate::output::{Format, json_lines, table_pages, text_lines};
+use crate::screen;
+use crate::time::shown_again;
 
 /// Lists the gaps, in the order they were recorded.
 pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
     let gaps = archive(global)?.gaps()?.map(|gap| Ok(GapView::from(gap?)));
     match global.format_of_lists() {
         Format::Json => json_lines(gaps),
+        Format::Text if screen::get().is_some() => {
+            table_pages(COLUMNS, gaps.map(|gap| Ok(gap?.cells())))
+        }
         Format::Text => text_lines(HEADING, gaps.map(|gap| Ok(gap?.line()))),
     }
 }
@@ -66,7 +71,13 @@ fn range(range: Range) -> Option<RangeView> {
 }
 
 impl GapView {
-    /// One line for people; written as it comes, so the widths are guessed.
+    fn cells(self) -> [String; 5] {
+        let flow = self.flow.unwrap_or_else(|| "whole flows".to_owned());
+        let (from, to) = (shown_again(&self.from), shown_again(&self.to));
+        [from, to, self.device, self.cause.to_owned(), flow]
+    }
+
+    /// One line for a pipe; written as it comes, so the widths are guessed.
     fn line(&self) -> String {
         let flow = self.flow.as_deref().unwrap_or("whole flows");
         format!(
@@ -75,6 +86,8 @@ impl GapView {
         )
     }
 }
+
+const COLUMNS: [&str; 5] = ["FROM", "TO", "DEVICE", "CAUSE", "FLOW"];
 
 const HEADING: &str = "FROM                      TO                        DEVICE           \
                        CAUSE        FLOW";

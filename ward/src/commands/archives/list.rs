@@ -16,8 +16,10 @@ use super::open::archive;
 use super::selection::{SelectionArguments, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
-use crate::output::{Format, json_lines, text_lines};
-use crate::time::formatted;
+use crate::output::{Format, json_lines, line, table_pages, text_lines};
+use crate::progress;
+use crate::screen;
+use crate::time::{formatted, local};
 
 /// Which objects, and in which order.
 #[derive(Args, Debug)]
@@ -54,10 +56,15 @@ pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(
     let objects = sorted(Box::new(objects), arguments).map(|object| {
         let view = ObjectView::from(object?);
         count.set(count.get() + 1);
+        progress::report(counted(count.get(), "object"));
         Ok(view)
     });
     match global.format_of_lists() {
         Format::Json => json_lines(objects)?,
+        Format::Text if screen::get().is_some() => {
+            let listed = table_pages(COLUMNS, objects.map(|object| Ok(object?.cells())));
+            line(counted(count.get(), "object") + &period.suffix()).and(listed)?;
+        }
         Format::Text => {
             let total = || Ok(counted(count.get(), "object") + &period.suffix());
             let lines = objects.map(|object| Ok(object?.line()));
@@ -134,7 +141,24 @@ impl From<ObjectInfo> for ObjectView {
 }
 
 impl ObjectView {
-    /// One line for people; written as it comes, so the widths are guessed.
+    fn cells(&self) -> [String; 6] {
+        let label = ["message", "status"]
+            .iter()
+            .filter_map(|name| self.label.get(name));
+        let mut message: Vec<_> = label.map(String::as_str).collect();
+        message.insert(0, &self.protocol);
+        message.extend((!self.complete).then_some("(part)"));
+        [
+            self.object_id.clone(),
+            local(self.time_ms),
+            self.device.clone(),
+            self.direction.to_owned(),
+            self.bytes.to_string(),
+            message.join(" "),
+        ]
+    }
+
+    /// One line for a pipe; written as it comes, so the widths are guessed.
     fn line(&self) -> String {
         let whole = if self.complete { "whole" } else { "part" };
         let label_value = |name| self.label.get(name).map_or("", String::as_str);
@@ -147,6 +171,15 @@ impl ObjectView {
         visible_value(line.trim_end()).into_owned()
     }
 }
+
+const COLUMNS: [&str; 6] = [
+    "OBJECT ID",
+    "TIME",
+    "DEVICE",
+    "DIRECTION",
+    "BYTES",
+    "MESSAGE",
+];
 
 const HEADING: &str = "OBJECT ID                         TIME                           \
                        DEVICE           PROTO DIRECTION      BYTES  STORED MESSAGE";

@@ -11,6 +11,7 @@ use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print};
 use crate::text::Table;
+use crate::time::shown_again;
 
 /// Counts by the indexes of the segments.
 pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
@@ -96,10 +97,10 @@ impl Output for StatsView {
             self.objects,
             self.segments,
             self.bytes,
-            self.from.clone().unwrap_or_else(none),
-            self.to.clone().unwrap_or_else(none),
+            self.from.as_deref().map_or_else(none, shown_again),
+            self.to.as_deref().map_or_else(none, shown_again),
         );
-        if let Some(up_to) = &self.deleted.up_to {
+        if let Some(up_to) = self.deleted.up_to.as_deref().map(shown_again) {
             let CountsView {
                 segments, objects, ..
             } = self.deleted;

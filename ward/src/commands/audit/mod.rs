@@ -1,6 +1,7 @@
 //! `ward audit …`.
 
 pub(crate) mod export;
+mod filter;
 mod readers;
 pub(crate) mod tail;
 pub(crate) mod verify;
@@ -10,6 +11,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 
 use self::readers::ReadersArguments;
+use self::tail::TailArguments;
 use super::keys::sha256::Sha256;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
@@ -19,7 +21,9 @@ use crate::runtime;
 /// What to do with the audit logs.
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuditVerb {
-    /// Show the newest records of every node, or of --node.
+    /// Show the newest records of every node, or of --node: all, or by device, person and action.
+    ///
+    /// Text leaves out your own readings of the log; `--action ReadAudit` and JSON have them.
     Tail(TailArguments),
     /// Show who read a device's archive, when, and why; also with `ward up` stopped.
     Readers(ReadersArguments),
@@ -27,17 +31,6 @@ pub(crate) enum AuditVerb {
     Verify(VerifyArguments),
     /// Write everything that an auditor needs into one file.
     Export(ExportArguments),
-}
-
-/// How much.
-#[derive(Args, Debug)]
-pub(crate) struct TailArguments {
-    /// Keep printing new records, until Ctrl-C.
-    #[arg(long)]
-    pub(crate) follow: bool,
-    /// How many records of each node.
-    #[arg(long, alias = "lines", value_name = "N", default_value_t = 20)]
-    pub(crate) limit: usize,
 }
 
 /// Which logs.

@@ -18,7 +18,7 @@ use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
 use crate::route::DeviceName;
-use crate::time::{Period, TypedTime, formatted, local};
+use crate::time::{Period, TypedTime, formatted, local, local_or};
 
 /// Whose archive, and when it was read.
 #[derive(Args, Debug)]
@@ -235,9 +235,10 @@ struct ReadingView {
 
 impl ReadingView {
     fn line(&self) -> String {
-        let mut when = formatted(self.first_ms, "%A %Y-%m-%d %H:%M %Z");
+        let time = |ms| local_or(ms, formatted(ms, "%A %Y-%m-%d %H:%M %Z"));
+        let mut when = time(self.first_ms);
         if self.last_ms - self.first_ms >= 60_000 {
-            when += &formatted(self.last_ms, " to %A %Y-%m-%d %H:%M %Z");
+            when += &format!(" to {}", time(self.last_ms));
         }
         let mark = match (self.outcome.as_str(), self.error.as_deref()) {
             ("allowed", _) => String::new(),

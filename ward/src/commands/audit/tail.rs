@@ -1,42 +1,81 @@
 //! `ward audit tail`: the newest records of running nodes, and those that follow.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
+use clap::Args;
 use common::archive_read::ArchiveRead;
+use common::text::{counted, size};
 use kms_client::Client;
 use kms_client::model::AuditFile;
 use serde::Deserialize;
 use serde_json::Value;
 use sys::terminal::visible_value;
 
-use super::TailArguments;
+use super::filter::{Filter, FilterArguments};
 use super::readers::describe;
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::{bound_to, members};
+use crate::client::client;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Format, json, line_at_once, print_note};
+use crate::text::identity;
+use crate::time::shown_again;
+use crate::{progress, screen};
+
+#[derive(Args, Debug)]
+pub(crate) struct TailArguments {
+    #[command(flatten)]
+    filter: FilterArguments,
+    /// How many of the selected records of each node.
+    #[arg(long, alias = "lines", value_name = "N", default_value_t = 20)]
+    limit: usize,
+    /// Keep printing new records, until Ctrl-C.
+    #[arg(long)]
+    follow: bool,
+}
 
 /// Shows existing records, then new ones.
 pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;
-    let (mut tails, mut shown) = (Vec::new(), Vec::new());
+    let reader = client(global)?.id().to_string();
+    let reader = (global.format() == Format::Text).then_some(reader);
+    let mut filter = Filter::new(arguments.filter, reader);
+    let (mut tails, mut shown, mut extents) = (Vec::new(), Vec::new(), Vec::new());
     let mut missing = Ok(());
     for node in members(global).await? {
         let number = names.number_of(node).unwrap_or(node);
-        let opened = async { Tail::open(bound_to(global, node)?, number, arguments.limit).await };
+        let opened = async {
+            Tail::open(
+                bound_to(global, node)?,
+                number,
+                arguments.limit,
+                &mut filter,
+            )
+            .await
+        };
         match opened.await {
-            Ok((tail, lines)) => {
-                shown.extend(lines.into_iter().map(|line| Shown::new(number, &line)));
+            Ok((tail, found, extent)) => {
+                extents.push(format!("node-{number} {extent}"));
+                shown.extend(found);
                 tails.push(tail);
             }
             Err(failure) => missing = missing.and(Err(failure.of(format!("node-{number}")))),
         }
     }
+    progress::stop();
     shown.sort_by(|one, other| one.time.cmp(&other.time));
     for line in &shown {
         if !line.write(global.format())? {
             return missing;
+        }
+    }
+    if filter.is_set() && !extents.is_empty() {
+        let found = counted(shown.len() as u64, "record");
+        print_note(format_args!("{found}; searched {}", extents.join(", ")));
+        for hint in filter.hints() {
+            print_note(visible_value(&hint));
         }
     }
     if !arguments.follow {
@@ -45,33 +84,31 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Res
     if let Err(failure) = missing {
         print_note(failure);
     }
-    follow(global.format(), &mut tails).await
+    follow(global.format(), &mut tails, &mut filter).await
 }
 
 /// Continues until the reader or the process ends.
-async fn follow(format: Format, tails: &mut [Tail]) -> Result<(), Failure> {
+async fn follow(format: Format, tails: &mut [Tail], filter: &mut Filter) -> Result<(), Failure> {
     loop {
         for tail in &mut *tails {
-            let lines = match tail.next().await {
-                Ok(lines) => lines,
-                Err(failure) if failure.may_pass() => {
-                    tail.complain(failure);
-                    continue;
-                }
-                Err(failure) => return Err(failure),
-            };
-            tail.silent = false;
-            for line in lines {
-                if !Shown::new(tail.number, &line).write(format)? {
+            let mut found = Vec::new();
+            let read = tail
+                .read(|record| found.extend(filter.selects(&record.json).then_some(record)))
+                .await;
+            for record in found {
+                if !record.write(format)? {
                     return Ok(());
                 }
+            }
+            match read {
+                Ok(()) => tail.silent = false,
+                Err(failure) if failure.may_pass() => tail.complain(failure),
+                Err(failure) => return Err(failure),
             }
         }
         tokio::time::sleep(POLL).await;
     }
 }
-
-type Lines = Vec<Vec<u8>>;
 
 /// The end of one node's log.
 struct Tail {
@@ -86,8 +123,13 @@ struct Tail {
 }
 
 impl Tail {
-    /// Returns it with the last `count` lines, which may be in several files.
-    async fn open(client: Client, number: u64, count: usize) -> Result<(Self, Lines), Failure> {
+    /// Returns it with the last `count` selected records, and words for how far back it has read.
+    async fn open(
+        client: Client,
+        number: u64,
+        count: usize,
+        filter: &mut Filter,
+    ) -> Result<(Self, VecDeque<Shown>, String), Failure> {
         let files = client.audit_files().await?;
         let all_bytes: u64 = files.iter().map(|file| file.bytes).sum();
         let mut tail = Self {
@@ -102,19 +144,47 @@ impl Tail {
         loop {
             (tail.file, tail.offset) = position(&files, back_bytes);
             tail.pending.clear();
+            let searched = size(back_bytes.min(all_bytes));
+            progress::report(format!("searching {searched} of the log of node-{number}"));
             // Reading may begin in the middle of a line.
-            let cut = usize::from(tail.offset > 0);
-            let mut lines = tail.next().await?;
-            if lines.len() >= count.saturating_add(cut) || back_bytes >= all_bytes {
-                let last = lines.split_off(lines.len().saturating_sub(count));
-                return Ok((tail, last));
-            }
-            back_bytes = back_bytes.saturating_mul(4);
+            let mut is_cut = tail.offset > 0;
+            let (mut found, mut oldest) = (VecDeque::new(), None);
+            let keep = |record: Shown| {
+                if std::mem::take(&mut is_cut) {
+                    return;
+                }
+                oldest.get_or_insert_with(|| record.time.clone());
+                if filter.selects(&record.json) {
+                    found.push_back(record);
+                }
+                if found.len() > count {
+                    found.pop_front();
+                }
+            };
+            tail.read(keep).await?;
+            let is_full = found.len() == count;
+            let oldest = found
+                .front()
+                .filter(|_| is_full)
+                .map(|it| it.time.clone())
+                .or(oldest);
+            let since = shown_again(&oldest.unwrap_or_default());
+            let extent = if is_full {
+                format!("back to {since} (--limit shows more)")
+            } else if back_bytes >= all_bytes {
+                format!("from its beginning, {since}")
+            } else if filter.is_set() && back_bytes >= SEARCH_BYTES_MAX {
+                format!("only back to {since} (`ward audit export` has older records)")
+            } else {
+                back_bytes = back_bytes.saturating_mul(4);
+                continue;
+            };
+            return Ok((tail, found, extent));
         }
     }
 
-    async fn next(&mut self) -> Result<Lines, Failure> {
-        let mut lines = Vec::new();
+    /// Passes each record that was not read yet to `each`.
+    async fn read(&mut self, mut each: impl FnMut(Shown)) -> Result<(), Failure> {
         // Queried before the file is read: a file that is created later is read next time.
         let files = self.client.audit_files().await?;
         loop {
@@ -124,10 +194,10 @@ impl Tail {
                     break;
                 }
                 self.offset += data.len() as u64;
-                self.take(&data, &mut lines);
+                self.take(&data, &mut each);
             }
             let Some(next) = files.iter().find(|file| file.name > self.file) else {
-                return Ok(lines);
+                return Ok(());
             };
             self.file.clone_from(&next.name);
             self.offset = 0;
@@ -135,12 +205,13 @@ impl Tail {
         }
     }
 
-    fn take(&mut self, data: &[u8], lines: &mut Lines) {
+    fn take(&mut self, data: &[u8], each: &mut impl FnMut(Shown)) {
         let mut pieces = data.split(|byte| *byte == b'\n');
         self.pending
             .extend_from_slice(pieces.next().unwrap_or_default());
         for piece in pieces {
-            lines.push(std::mem::replace(&mut self.pending, piece.to_vec()));
+            let line = std::mem::replace(&mut self.pending, piece.to_vec());
+            each(Shown::new(self.number, &line));
         }
     }
 
@@ -206,8 +277,14 @@ impl Shown {
             Some("text") => &text,
             Some(_) | None => &event,
         };
-        let mut text = format!("{} {} {}", self.time, field("node"), field("seq"));
+        let mut text = format!(
+            "{} {} {}",
+            shown_again(&self.time),
+            field("node"),
+            field("seq")
+        );
         for value in names.iter().map(|name| field(name)) {
+            let value = screen::choose(identity(&value), value);
             if !value.is_empty() {
                 text.push(' ');
                 text += &visible_value(&value);
@@ -236,6 +313,8 @@ impl Shown {
 
 /// More than most lines have.
 const LINE_BYTES: u64 = 1_024;
+/// A search for a filter goes back no further once it has read so much of one log.
+const SEARCH_BYTES_MAX: u64 = 128 << 20;
 const POLL: Duration = Duration::from_millis(300);
 
 #[cfg(test)]

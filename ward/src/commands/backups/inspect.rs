@@ -12,6 +12,7 @@ use crate::arguments::GlobalOptions;
 use crate::client::identity_dir;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
+use crate::time::shown_again;
 
 /// Shows a backup; fails afterwards if it is another cluster's, or an increment is unusable.
 pub(crate) fn run(global: &GlobalOptions, path: &Path) -> Result<(), Failure> {
@@ -141,7 +142,7 @@ impl FileView {
 
     /// A line, unless there are no increments.
     pub(super) fn increments(&self) -> String {
-        let (index, time) = (grouped(self.through_index), &self.through);
+        let (index, time) = (grouped(self.through_index), shown_again(&self.through));
         match self.increments as u64 {
             0 => String::new(),
             count => format!(
@@ -192,7 +193,7 @@ impl Output for InspectView {
             file.backup_id,
             file.cluster_id,
             file.generation,
-            file.created,
+            shown_again(&file.created),
             file.contents(),
             file.opens_with(),
             seals.join(", "),

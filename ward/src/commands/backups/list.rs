@@ -1,7 +1,6 @@
 //! `ward backup list`.
 
 use common::text::size;
-use common::time::rfc3339_or_unknown;
 use kms_client::model::Backup;
 
 use crate::arguments::GlobalOptions;
@@ -9,6 +8,7 @@ use crate::client::client;
 use crate::error::Failure;
 use crate::output::{Output, print};
 use crate::text::Table;
+use crate::time::shown;
 
 /// Shows the backups that the cluster lists.
 pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
@@ -35,14 +35,14 @@ impl Output for Vec<Backup> {
                 "by hand"
             };
             let verified = match backup.verified_ms {
-                Some(verified_ms) => rfc3339_or_unknown(verified_ms),
+                Some(verified_ms) => shown(verified_ms),
                 // It was once, but the leader has missed its files, or a restore has found it.
                 None if backup.scheduled && backup.bytes.is_some() => "no longer".to_owned(),
                 None => "never".to_owned(),
             };
             table.row([
                 backup.id.clone(),
-                rfc3339_or_unknown(backup.created_ms),
+                shown(backup.created_ms),
                 backup.through_index.to_string(),
                 backup.increments.to_string(),
                 backup.bytes.map_or_else(|| "incomplete".to_owned(), size),

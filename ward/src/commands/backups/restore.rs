@@ -19,6 +19,7 @@ use crate::commands::join::{FirstNodeArguments, RestoreArguments};
 use crate::error::{Failure, Reason};
 use crate::host::ProcessFolder;
 use crate::output::{Output, print};
+use crate::time::shown_again;
 
 /// Restores a backup into a folder that is no node's.
 pub(crate) async fn run(
@@ -171,7 +172,7 @@ impl Output for RestoredView {
             counted(self.keys, "key"),
             counted(self.devices, "device"),
             grouped(self.index),
-            self.through,
+            shown_again(&self.through),
             self.node.summary(),
             self.operator_id
         );

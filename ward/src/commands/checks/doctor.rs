@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use common::status::Status;
-use common::time::rfc3339_or_unknown;
 use rustix::process::{Resource, getrlimit};
 
 use super::{collector, gateway, node, running};
 use crate::commands::DoctorArguments;
 use crate::report::Report;
+use crate::time::shown;
 
 /// Checks the host, and one process's settings if they are named. `warnings` come from the
 /// hardening of this process: core dumps, swap.
@@ -43,7 +43,7 @@ pub(crate) fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report
 
 fn clock(report: &mut Report) {
     let now_ms = sys::clock::wall_ms();
-    let now = rfc3339_or_unknown(now_ms);
+    let now = shown(now_ms);
     if now_ms < BEFORE_WARD_MS {
         let remedy = "set it: certificate validity and the times of records depend on it";
         report.fail("clock", format!("it is {now} here"), remedy);

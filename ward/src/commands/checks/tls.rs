@@ -4,13 +4,13 @@
 use std::path::Path;
 use std::time::Duration;
 
-use common::time::rfc3339_or_unknown;
 use gateway_proxy::config::CertificateFiles;
 use gateway_proxy::config::file::ConfigFile;
 use gateway_proxy::socket::tls::files::{self, CertificateDates};
 use gateway_proxy::socket::tls::pinned;
 
 use crate::report::Report;
+use crate::time::shown;
 
 pub(super) fn report(report: &mut Report, written: &ConfigFile) {
     for (name, segment) in &written.tls {
@@ -64,7 +64,7 @@ fn certificate(
             return None;
         }
     };
-    let (path, until) = (own.chain.display(), rfc3339_or_unknown(facts.not_after_ms));
+    let (path, until) = (own.chain.display(), shown(facts.not_after_ms));
     let left_ms = facts.not_after_ms.saturating_sub(sys::clock::wall_ms());
     let remedy = "renew it in its place: the gateway reads it again by itself";
     if left_ms == 0 {

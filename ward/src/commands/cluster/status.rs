@@ -1,7 +1,6 @@
 //! `ward cluster status`.
 
 use common::status::Status;
-use common::time::rfc3339_or_unknown;
 use kms_client::model::{
     BackupStatus, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal, NodeStatus,
 };
@@ -16,6 +15,7 @@ use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
 use crate::text::Table;
+use crate::time::shown;
 
 /// Shows leader, health, nodes and gateways.
 pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
@@ -240,7 +240,7 @@ impl StatusView {
         let mut text = String::new();
         text.extend(self.seal_status.iter().map(|status| line("seals", status)));
         if let Some(seal) = &self.manual_seal {
-            let (by, at) = (&seal.by, rfc3339_or_unknown(seal.sealed_ms));
+            let (by, at) = (&seal.by, shown(seal.sealed_ms));
             text +=
                 &format!("sealed by hand by {by} at {at}: no key is used until `ward unseal`\n");
         }

@@ -12,7 +12,10 @@ use crate::output::{Output, print};
 
 pub(crate) async fn run(global: &GlobalOptions, whom: TransferArguments) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;
-    let to = whom.new_leader.map(|number| names.id_of(number)).transpose()?;
+    let to = whom
+        .new_leader
+        .map(|number| names.id_of(number))
+        .transpose()?;
     let transfer = client(global)?.transfer_leadership(to.map(NodeId)).await?;
     let leads = LeaderView {
         leader: names.number_of(transfer.leader.0),

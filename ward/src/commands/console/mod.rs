@@ -16,6 +16,7 @@ use self::browser::LaunchFile;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{self, Format, Output, print_note};
+use crate::progress;
 use crate::{client, duration, runtime};
 
 /// Where to serve, and whom.
@@ -105,9 +106,8 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     let _log = sys::log::start(&arguments.log, warnings);
     // Says so at once if `ward up` does not run.
-    client::call_kms(global, async {
-        Ok(client::client(global)?.own_privileges().await.map(drop)?)
-    })?;
+    let check = async { Ok(client::client(global)?.own_privileges().await.map(drop)?) };
+    progress::around(|| client::call_kms(global, check))?;
     runtime::block_on_threads(Box::pin(async {
         let stopped = sys::shutdown::requested(false);
         tokio::select! {

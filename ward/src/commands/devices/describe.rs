@@ -1,31 +1,107 @@
 //! `ward device show` and `diagnose`.
 
+use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
+use common::reason::Reason::DeviceNotFound;
 use common::text::{counted, first_of, size};
 use common::time::age;
 use inventory::containment::order_lines;
-use inventory::{Detail, Diagnosis, Peer};
+use inventory::{Detail, Diagnosis, Field, Peer, Row, Snapshot, collector_client};
 use kms_client::Client;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
-use super::contain::ContainmentView;
-use super::known::known;
+use super::contain::{self, ContainmentView};
+use super::known::with_nearest;
 use super::notices::print_notices;
 use super::observed::ObservedView;
-use super::{contain, plaintext};
-use crate::error::Failure;
+use super::plaintext;
+use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
+use crate::route::DeviceName;
 use crate::text::Table;
-use crate::time::{formatted, local};
+use crate::time::{formatted, local, local_or};
+
+/// A device, by whatever a person knows of it.
+#[derive(Args, Debug)]
+pub(crate) struct AnyName {
+    /// Its id, asset number, serial number, MAC or IP address; or `?ADDRESS` of an unknown host.
+    #[arg(value_name = "DEVICE", value_parser = NonEmptyStringValueParser::new())]
+    name: String,
+}
+
+impl AnyName {
+    /// Reads what is known of the device. An id comes before every other name.
+    async fn load(&self, client: &Client) -> Result<Detail, Failure> {
+        let by_id = if self.name.parse::<DeviceName>().is_ok() {
+            Detail::load(client, &self.name)
+                .await
+                .map_err(Failure::from)
+        } else {
+            let sentence = "no device or host has this name; see `ward device list`";
+            Err(Failure::new(
+                Reason::parse(DeviceNotFound.as_str()),
+                sentence,
+            ))
+        };
+        let failure = match by_id {
+            Err(failure) if failure.reason().is(DeviceNotFound) => failure,
+            found => return found,
+        };
+        // Without permission to list devices, only ids are known.
+        let Ok((declared, observed)) = Box::pin(Snapshot::load_halves(client)).await else {
+            return Err(failure);
+        };
+        let snapshot = Snapshot::join(&declared, &observed);
+        let rows = snapshot.rows.iter().filter(|row| is_named(row, &self.name));
+        match *rows.map(|row| row.id.as_str()).collect::<Vec<_>>() {
+            [] => Err(with_nearest(client, &self.name, failure).await),
+            [id] => {
+                let collector = declared.collector.as_ref();
+                let collector = collector
+                    .map(|it| collector_client(client, it))
+                    .transpose()?;
+                Ok(Box::pin(Detail::observe(&declared, collector.as_ref(), id)).await?)
+            }
+            ref ids => {
+                let ids = first_of(ids, 5);
+                let sentence = format!("several devices have this name; use one of the ids: {ids}");
+                Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+            }
+        }
+    }
+}
+
+fn is_named(row: &Row, name: &str) -> bool {
+    let declared = [Field::AssetNumber, Field::Serial, Field::Mac].map(|it| row.declared.get(it));
+    let sources = row.routes.iter().flat_map(|route| &route.from);
+    let sources = sources.map(|source| source.trim_end_matches("/32"));
+    if name.starts_with('?') {
+        return row.id == name;
+    }
+    let mut names = [row.id.as_str(), &row.address]
+        .into_iter()
+        .chain(declared)
+        .chain(sources);
+    !name.is_empty() && names.any(|it| it.eq_ignore_ascii_case(name))
+}
 
 /// Prints all that is known of a device.
-pub(super) async fn run(client: &Client, format: Format, id: &str) -> Result<(), Failure> {
-    let (view, detail, plain) = futures::join!(
-        known(client, id, Box::pin(contain::describe(client, id))),
-        Detail::load(client, id),
-        plaintext::orders(client)
-    );
-    let (mut view, detail) = (view?, detail?);
+pub(super) async fn run(client: &Client, format: Format, name: &AnyName) -> Result<(), Failure> {
+    let (detail, plain) = futures::join!(Box::pin(name.load(client)), plaintext::orders(client));
+    let detail = detail?;
+    if !detail.row.is_enrolled() {
+        print_notices(&detail.notices, format);
+        let diagnosis = DiagnosisView::from(&detail);
+        return print(
+            format,
+            &HostDescription {
+                diagnosis,
+                detail: &detail,
+            },
+        );
+    }
+    let mut view = Box::pin(contain::describe(client, &detail.row.id)).await?;
     print_notices(&detail.notices, format);
     view.report = view.report.map(|device| {
         let device = device.with_observed(&detail.row, ObservedView::detailed(&detail));
@@ -35,16 +111,16 @@ pub(super) async fn run(client: &Client, format: Format, id: &str) -> Result<(),
 }
 
 /// Prints why a device does not get through, and what to do.
-pub(super) async fn diagnose(client: &Client, format: Format, id: &str) -> Result<(), Failure> {
-    let detail = known(client, id, Detail::load(client, id)).await?;
+pub(super) async fn diagnose(
+    client: &Client,
+    format: Format,
+    name: &AnyName,
+) -> Result<(), Failure> {
+    let detail = Box::pin(name.load(client)).await?;
     print_notices(&detail.notices, format);
-    let view = DiagnosisView {
-        device_id: id,
-        diagnosis: detail.diagnosis,
-    };
-    print(format, &view)?;
+    print(format, &DiagnosisView::from(&detail))?;
     // A host that is not enrolled has none.
-    if let Ok(orders) = Box::pin(contain::describe(client, id)).await {
+    if let Ok(orders) = Box::pin(contain::describe(client, &detail.row.id)).await {
         orders.warnings.into_iter().for_each(print_note);
     }
     Ok(())
@@ -54,12 +130,36 @@ pub(super) async fn diagnose(client: &Client, format: Format, id: &str) -> Resul
 struct DiagnosisView<'a> {
     device_id: &'a str,
     #[serde(flatten)]
-    diagnosis: Diagnosis,
+    diagnosis: &'a Diagnosis,
+}
+
+impl<'a> From<&'a Detail> for DiagnosisView<'a> {
+    fn from(detail: &'a Detail) -> Self {
+        Self {
+            device_id: &detail.row.id,
+            diagnosis: &detail.diagnosis,
+        }
+    }
+}
+
+/// A host that is not enrolled: only what was observed.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct HostDescription<'a> {
+    diagnosis: DiagnosisView<'a>,
+    #[serde(skip)]
+    detail: &'a Detail,
+}
+
+impl Output for HostDescription<'_> {
+    fn text(&self) -> String {
+        observed(self.detail)
+    }
 }
 
 impl Output for DiagnosisView<'_> {
     fn text(&self) -> String {
-        let Diagnosis { why, advice, .. } = &self.diagnosis;
+        let Diagnosis { why, advice, .. } = self.diagnosis;
         format!("{}\n{}\n", visible_value(why), visible_value(advice))
     }
 }
@@ -78,18 +178,21 @@ impl Output for Description {
         if !detail.is_observed {
             return declared(&self.view);
         }
-        let sections = [
-            declared(&self.view),
-            summary(detail),
-            comparison(detail),
-            conversations(detail),
-            facts(detail),
-            certificates(detail),
-            events(detail),
-        ];
-        let sections: Vec<_> = sections.into_iter().filter(|it| !it.is_empty()).collect();
-        sections.join("\n")
+        format!("{}\n{}", declared(&self.view), observed(detail))
     }
+}
+
+fn observed(detail: &Detail) -> String {
+    let sections = [
+        summary(detail),
+        comparison(detail),
+        conversations(detail),
+        facts(detail),
+        certificates(detail),
+        events(detail),
+    ];
+    let sections: Vec<_> = sections.into_iter().filter(|it| !it.is_empty()).collect();
+    sections.join("\n")
 }
 
 fn declared(view: &ContainmentView) -> String {
@@ -229,7 +332,7 @@ fn table<const N: usize>(heading: [&str; N], rows: impl Iterator<Item = [String;
 }
 
 fn minute(time_ms: u64) -> String {
-    formatted(time_ms, "%Y-%m-%d %H:%M")
+    local_or(time_ms, formatted(time_ms, "%Y-%m-%d %H:%M"))
 }
 
 const EVENTS_SHOWN_MAX: usize = 10;

@@ -1,5 +1,6 @@
 //! One order for one or several devices: each has its own result.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use futures::{StreamExt, stream};
@@ -11,6 +12,7 @@ use super::view::{AnswerView, ReportView};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print};
+use crate::progress;
 use crate::route::DeviceName;
 use crate::text::Table;
 
@@ -45,6 +47,7 @@ pub(super) async fn run<T>(
         Ok(name) => order(name.as_str()).await,
         Err(problem) => Err(known::no_id(problem.to_string())),
     };
+    let done = Cell::new(0);
     let follow = async |id: &String, given| {
         let outcome = match given {
             Ok(given) => follow(given).await,
@@ -53,6 +56,8 @@ pub(super) async fn run<T>(
                 failure: Some(known::with_nearest(client, id, failure).await),
             },
         };
+        done.set(done.get() + 1);
+        progress::report(format!("{} of {} devices done", done.get(), ids.len()));
         (id.clone(), outcome)
     };
     let mut outcomes = order_all_then_follow(&ids, order, follow).await;
@@ -165,8 +170,6 @@ impl Output for OutcomeList {
 
 #[cfg(test)]
 mod tests {
-    use std::cell::Cell;
-
     use super::*;
 
     // Mutation: each order is followed before the next ones are given.

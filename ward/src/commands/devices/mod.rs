@@ -28,6 +28,7 @@ use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Subcommand};
 
 use self::absence::AbsenceArguments;
+use self::describe::AnyName;
 use self::export::ExportArguments;
 use self::import::ImportArguments;
 use self::list::ListArguments;
@@ -61,9 +62,9 @@ pub(crate) enum DeviceVerb {
     List(ListArguments),
     /// Show one device: what was declared, what was observed, the progress of its containment.
     #[command(alias = "describe")]
-    Show(DeviceArguments),
+    Show(AnyName),
     /// Say why a device does not get through, and what to do.
-    Diagnose(DeviceArguments),
+    Diagnose(AnyName),
     /// Plan, show or end the absence of a device, in which it is not reported as silent.
     Absence(AbsenceArguments),
     /// Compare with the list of a maintenance system in CSV, and take its values.

@@ -38,7 +38,12 @@ pub(crate) struct ReportArguments {
     #[arg(long)]
     sign: bool,
     /// A remark that is signed with it.
-    #[arg(long = "reason", alias = "comment", value_name = "TEXT", requires = "sign")]
+    #[arg(
+        long = "reason",
+        alias = "comment",
+        value_name = "TEXT",
+        requires = "sign"
+    )]
     comment: Option<String>,
     /// Sign without a question.
     #[arg(long, requires = "sign")]

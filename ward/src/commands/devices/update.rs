@@ -23,6 +23,24 @@ pub(crate) struct UpdateArguments {
     inventory: InventoryArguments,
 }
 
+impl UpdateArguments {
+    /// What holds once the change is made.
+    pub(super) fn sentence(&self) -> String {
+        let fields = self.inventory.changes().into_iter().map(|(field, value)| {
+            let name = field.as_str().replace('_', " ");
+            match value.as_str() {
+                "" => format!("{name} is empty"),
+                value => format!("{name} is {}", sys::terminal::visible_value(value)),
+            }
+        });
+        format!(
+            "{}: {}",
+            self.device.id,
+            fields.collect::<Vec<_>>().join("; ")
+        )
+    }
+}
+
 impl InventoryArguments {
     /// The fields that were given.
     pub(super) fn changes(&self) -> Changes {

@@ -15,8 +15,9 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::commands::devices::view::DeviceView;
 use crate::commands::{DeviceVerb, NewDeviceArguments, backup_wait};
+use crate::duration::written;
 use crate::error::Failure;
-use crate::output::{print, print_note};
+use crate::output::{print, print_change, print_note};
 
 /// Does what was typed after `ward device`.
 pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), Failure> {
@@ -24,10 +25,8 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
     let (client, format) = (&client, global.format());
     match verb {
         DeviceVerb::List(arguments) => list::run(client, format, &arguments).await,
-        DeviceVerb::Show(device) => describe::run(client, format, device.id.as_str()).await,
-        DeviceVerb::Diagnose(device) => {
-            describe::diagnose(client, format, device.id.as_str()).await
-        }
+        DeviceVerb::Show(device) => describe::run(client, format, &device).await,
+        DeviceVerb::Diagnose(device) => describe::diagnose(client, format, &device).await,
         DeviceVerb::Absence(arguments) => absence::run(client, format, &arguments).await,
         DeviceVerb::Import(arguments) => import::run(client, format, &arguments).await,
         DeviceVerb::Export(arguments) => export::run(client, &arguments).await,
@@ -38,7 +37,11 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
         DeviceVerb::Retire(arguments) => contain::retire(global, client, arguments).await,
         DeviceVerb::Release(devices) => contain::release(global, client, &devices.ids).await,
         DeviceVerb::Move(arguments) => relocate::run(client, format, &arguments).await,
-        DeviceVerb::Add(device) => print(format, &enroll(client, *device).await?),
+        DeviceVerb::Add(device) => {
+            let id = &device.id;
+            let change = format!("{id} is enrolled; `ward route add {id}` connects it");
+            print_change(format, &enroll(client, *device).await?, change)
+        }
         DeviceVerb::AllowPlaintext(arguments) => {
             let id = arguments.device.id.as_str();
             print(
@@ -48,16 +51,16 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
         }
         DeviceVerb::Edit(arguments) => {
             let id = arguments.device.id.as_str();
-            print(
-                format,
-                &known(client, id, update::run(client, &arguments)).await?,
-            )
+            let device = known(client, id, update::run(client, &arguments)).await?;
+            print_change(format, &device, arguments.sentence())
         }
         DeviceVerb::OfflineAllowance(arguments) => {
             let allowance = Duration::from_secs(arguments.seconds.into());
             let id = arguments.device.id.as_str();
             let device = known(client, id, client.set_offline_allowance(id, allowance)).await?;
-            print(format, &DeviceView::from(device))
+            let time = written(allowance, "hm");
+            let change = format!("{id} is served for {time} by gateways that cannot reach the KMS");
+            print_change(format, &DeviceView::from(device), change)
         }
     }
 }

@@ -23,6 +23,7 @@ use crate::client::call_kms;
 use crate::commands::collector::connect;
 use crate::error::{Failure, Reason};
 use crate::output::{self, Format, print, print_note};
+use crate::progress;
 use crate::runtime;
 
 /// Which files.
@@ -103,7 +104,9 @@ struct Import<'a> {
 impl Import<'_> {
     async fn send(&mut self, path: &Path) -> Result<(), Failure> {
         let unreadable = |error: io::Error| Failure::io("cannot read the file", &error);
+        progress::report(format!("reading {}", path.display()));
         let input: Box<dyn Read> = if path == Path::new("-") {
+            progress::stop();
             Box::new(io::stdin())
         } else {
             Box::new(File::open(path).map_err(unreadable)?)

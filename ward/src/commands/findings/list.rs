@@ -1,5 +1,6 @@
 //! `ward finding list`.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -9,14 +10,15 @@ use common::text::{counted, grouped};
 use findings::Findings;
 use findings::limits::REMINDER_DAYS;
 use kms_client::Client;
+use kms_client::model::Device;
 use serde::Serialize;
 use strum::IntoEnumIterator;
 
 use super::values::{FindingView, day, shortened};
 use crate::commands::devices::known::known;
 use crate::duration::span;
-use crate::error::Failure;
-use crate::listing::count_line;
+use crate::error::{Failure, Reason};
+use crate::listing::{count_line, is_in_location};
 use crate::output::{Format, Output, print};
 use crate::text::Table;
 
@@ -26,6 +28,10 @@ pub(crate) struct ListArguments {
     /// Only those of this device.
     #[arg(long, value_name = "ID")]
     device: Option<String>,
+    /// Only those of a device whose location has this part, such as ICU-2. The count of devices
+    /// includes those elsewhere.
+    #[arg(long, value_name = "TEXT")]
+    location: Option<String>,
     /// Only those of this rule, such as advisory; may be repeated.
     #[arg(long, value_name = "RULE", value_delimiter = ',')]
     rule: Vec<String>,
@@ -80,10 +86,21 @@ pub(super) async fn run(
         device_id: arguments.device.clone().unwrap_or_default(),
         rules: arguments.rule.clone(),
         states: states.iter().map(ToString::to_string).collect(),
-        with_occurrences: arguments.with_devices,
+        with_occurrences: arguments.with_devices || arguments.location.is_some(),
         refresh: true,
     };
     let mut answer = collector.collector.list_findings(request).await?;
+    if let Some(part) = &arguments.location {
+        let there = devices_in(client, part).await?;
+        answer.findings.retain_mut(|finding| {
+            let is_there = finding
+                .occurrences
+                .iter()
+                .any(|it| there.contains(&it.device_id));
+            finding.occurrences.retain(|_| arguments.with_devices);
+            is_there
+        });
+    }
     if let Some(within) = arguments.ending {
         let end_ms = answer
             .now_ms
@@ -101,6 +118,21 @@ pub(super) async fn run(
         answer.warnings.extend(list.totals.stale_sources);
     }
     Ok(answer.warnings)
+}
+
+/// The ids of the devices at a location. A mistyped one must not look like one without findings.
+async fn devices_in(client: &Client, part: &str) -> Result<HashSet<String>, Failure> {
+    let is_there = |device: &Device| {
+        let inventory = device.inventory.as_ref();
+        inventory.is_some_and(|inventory| is_in_location(&inventory.location, part))
+    };
+    let devices = client.list_devices().await?.into_iter();
+    let ids: HashSet<_> = devices.filter(is_there).map(|device| device.id).collect();
+    if ids.is_empty() {
+        let sentence = "no device has this location: see `ward device list --declared`";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    Ok(ids)
 }
 
 impl ListArguments {

@@ -9,6 +9,7 @@ use super::values::{FindingView, day, shortened};
 use crate::error::Failure;
 use crate::listing::count_line;
 use crate::output::{Format, Output, print};
+use crate::screen;
 use crate::text::Table;
 
 /// Prints one finding with its devices.
@@ -98,7 +99,12 @@ fn vulnerabilities(advisory: &FindingAdvisory) -> String {
     for it in &advisory.vulnerabilities {
         table.row([
             it.id.clone(),
-            if it.known_exploited { "KEV" } else { "" }.to_owned(),
+            if it.known_exploited {
+                screen::choose("exploited", "KEV")
+            } else {
+                ""
+            }
+            .to_owned(),
             it.epss
                 .map(|epss| format!("{:.2} %", epss * 100.0))
                 .unwrap_or_default(),

@@ -5,6 +5,7 @@ use collector_api::finding::parse_number;
 use collector_api::v1::Finding;
 use serde::Serialize;
 
+use crate::screen;
 use crate::time::formatted;
 
 /// Which finding.
@@ -40,9 +41,9 @@ pub(super) fn day(ms: u64) -> String {
     formatted(ms, "%Y-%m-%d")
 }
 
-/// A text that fits a column.
+/// A text that fits a column in a pipe; on a screen the table breaks it.
 pub(super) fn shortened(text: &str, chars_max: usize) -> String {
-    if text.chars().count() > chars_max {
+    if text.chars().count() > chars_max && screen::get().is_none() {
         text.chars().take(chars_max - 1).chain(['…']).collect()
     } else {
         text.to_owned()

@@ -212,7 +212,7 @@ impl Output for StatusView {
 /// How the reports to the collector are doing.
 fn reporting_lines(status: &ReportingStatus) -> String {
     let answer = match status.answered_s {
-        Some(seconds) => format!("last answer {seconds} s ago"),
+        Some(seconds) => format!("last answer {} ago", crate::duration::age(seconds)),
         None => "no answer yet".to_owned(),
     };
     let mut text = format!(

@@ -11,11 +11,13 @@ use crate::commands::RulesArguments;
 use crate::error::Failure;
 use crate::host::firewall::{Loader, recording_script};
 use crate::output::{Format, Output, line, print};
+use crate::progress;
 
 pub(crate) fn run(arguments: &RulesArguments, format: Format) -> Result<(), Failure> {
     let file = load(&arguments.config)?.meant;
     let mut loader = Loader::new(&file, arguments.out.clone());
     if arguments.follow {
+        progress::stop();
         return follow(arguments, file, loader);
     }
     if arguments.prune {

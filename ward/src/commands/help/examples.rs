@@ -26,10 +26,12 @@ pub(super) fn attach(command: Command, path: &str) -> Command {
     } else {
         "Examples"
     };
-    command.after_help(format!("{heading}:\n{}", lines.join("\n"))).mut_subcommands(|below| {
-        let path = path_below(path, below.get_name());
-        attach(below, &path)
-    })
+    command
+        .after_help(format!("{heading}:\n{}", lines.join("\n")))
+        .mut_subcommands(|below| {
+            let path = path_below(path, below.get_name());
+            attach(below, &path)
+        })
 }
 
 fn lines(command: &Command, path: &str) -> Vec<&'static str> {

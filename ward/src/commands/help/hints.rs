@@ -161,7 +161,7 @@ impl<'a> Typed<'a> {
             ("route add", _) if argument.contains("--from") => {
                 Some(format!("after --from, {FROM_REQUIRED}"))
             }
-            ("token create", Ok(role)) => Some(format!("write --role operator --as {role}")),
+            ("token add", Ok(role)) => Some(format!("write --role operator --as {role}")),
             _ => None,
         }
     }

@@ -24,11 +24,20 @@ fn the_manual_names_only_visible_commands_and_options() {
 fn hidden_and_mistyped_names_are_found() {
     for (page, expected) in [
         ("Use `ward device\ndescribe ID`.", Some("describe")),
-        ("```sh\nsudo -u ward ward report \\\n  --pdf f\n```", Some("--pdf")),
+        (
+            "```sh\nsudo -u ward ward report \\\n  --pdf f\n```",
+            Some("--pdf"),
+        ),
         ("`ward --data-dir d audit tail --lines=5`", Some("--lines")),
         ("`ward devise list`", Some("devise")),
-        ("```sh\nward key list | head --lines 1 # ward foo\n```", None),
-        ("`ward device edit a --owner 'x --y'`, `ward device …`", None),
+        (
+            "```sh\nward key list | head --lines 1 # ward foo\n```",
+            None,
+        ),
+        (
+            "`ward device edit a --owner 'x --y'`, `ward device …`",
+            None,
+        ),
         ("```text\nward was here\n```", None),
     ] {
         let root = definition();
@@ -108,7 +117,11 @@ fn unknown_argument(root: &Command, words: &[&str]) -> Option<String> {
                 Some(below) => command = below,
                 None if word == "demo" && !cfg!(feature = "demo") => return None,
                 // Anything else is a placeholder.
-                None => return word.starts_with(char::is_lowercase).then(|| word.to_owned()),
+                None => {
+                    return word
+                        .starts_with(char::is_lowercase)
+                        .then(|| word.to_owned());
+                }
             }
         }
     }

@@ -2,14 +2,25 @@
 
 use clap::Command;
 
+use crate::table_layout::wrapped;
+
 /// The groups of the first page, each with its commands.
 pub(super) const GROUPS: [(&str, &str); 7] = [
     ("Get started", "demo up console doctor"),
-    ("Connect and manage devices", "device route service class discovery"),
+    (
+        "Connect and manage devices",
+        "device route service class discovery",
+    ),
     ("Find and fix risks", "finding advisory patch report"),
     ("See what happened", "archive audit collector"),
-    ("Control access", "identity token policy approval approve quota secret"),
-    ("Use keys", "key encrypt decrypt sign verify mac verify-mac random"),
+    (
+        "Control access",
+        "identity token policy approval approve quota secret",
+    ),
+    (
+        "Use keys",
+        "key encrypt decrypt sign verify mac verify-mac random",
+    ),
     (
         "Install and operate",
         "init enroll node gateway cluster backup seal unseal endpoints completions man",
@@ -49,13 +60,16 @@ fn in_order(command: Command, first: &[&str]) -> Command {
 /// A command with its summary, and its verbs on the lines below.
 fn entry(command: &Command) -> String {
     let literal = command.get_styles().get_literal();
-    let (name, about) = (command.get_name(), command.get_about().cloned().unwrap_or_default());
+    let (name, about) = (
+        command.get_name(),
+        command.get_about().cloned().unwrap_or_default(),
+    );
     let mut text = format!("  {literal}{name:NAME_COLUMNS$}{literal:#}{about}\n");
     let mut verbs: Vec<_> = command.get_subcommands().collect();
     verbs.sort_by_key(|verb| verb.get_display_order());
     let verbs: Vec<_> = verbs.into_iter().map(Command::get_name).collect();
     let indent = NAME_COLUMNS + 4;
-    for line in crate::text::wrapped(&verbs.join(", "), COLUMNS_MAX - indent) {
+    for line in wrapped(&verbs.join(", "), COLUMNS_MAX - indent) {
         text += &format!("{:indent$}{line}\n", "");
     }
     text

@@ -31,9 +31,18 @@ mod tests {
     #[test]
     fn only_an_address_of_a_replay_becomes_the_receiver() {
         for (typed, expected) in [
-            ("replay --to 10.0.0.1:2575", "replay --receiver 10.0.0.1:2575"),
-            ("replay --to 14:10 --to=h:1", "replay --to 14:10 --receiver=h:1"),
-            ("replay --to 25:00 --receiver h:1", "replay --to 25:00 --receiver h:1"),
+            (
+                "replay --to 10.0.0.1:2575",
+                "replay --receiver 10.0.0.1:2575",
+            ),
+            (
+                "replay --to 14:10 --to=h:1",
+                "replay --to 14:10 --receiver=h:1",
+            ),
+            (
+                "replay --to 25:00 --receiver h:1",
+                "replay --to 25:00 --receiver h:1",
+            ),
             ("list --to h:1", "list --to h:1"),
         ] {
             let words = |line| format!("ward archive {line}");

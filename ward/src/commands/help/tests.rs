@@ -71,7 +71,9 @@ fn the_first_page_says_what_ward_is_and_has_every_command_in_a_group() {
 #[test]
 fn an_action_has_one_verb_and_one_option() {
     for (path, command) in commands(&Cli::definition(), "") {
-        let others = ["describe", "inspect", "create", "put", "update", "set", "delete"];
+        let others = [
+            "describe", "inspect", "create", "put", "update", "set", "delete",
+        ];
         assert!(!others.contains(&command.get_name()), "{path}");
         for option in command.get_arguments().filter(|it| !it.is_hide_set()) {
             let name = option.get_long().unwrap_or_default();

@@ -21,6 +21,7 @@ use crate::host::join_node::join_node;
 use crate::host::node_file::NodeFile;
 use crate::host::{ProcessFolder, not_utf8};
 use crate::output::{Output, print};
+use crate::progress;
 
 /// Enters the cluster as whatever the token is for.
 pub(crate) async fn run(
@@ -45,6 +46,7 @@ pub(crate) async fn run(
 
 fn from_standard_input() -> Result<Zeroizing<String>, Failure> {
     let mut text = Zeroizing::new(String::with_capacity(TOKEN_BYTES_MAX));
+    let _pause = progress::pause();
     let limit = TOKEN_BYTES_MAX as u64;
     std::io::stdin()
         .take(limit)

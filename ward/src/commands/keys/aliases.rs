@@ -112,9 +112,7 @@ pub(super) async fn run(client: &Client, format: Format, verb: AliasVerb) -> Res
         AliasVerb::List => {
             return print(format, &client.list_aliases("").await?);
         }
-        AliasVerb::Add(arguments) => {
-            client.create_alias(&arguments.alias, arguments.key).await?
-        }
+        AliasVerb::Add(arguments) => client.create_alias(&arguments.alias, arguments.key).await?,
         AliasVerb::Move(arguments) => {
             let (alias, key) = (arguments.to.alias, arguments.to.key);
             let revision = revision(client, &alias, arguments.revision).await?;

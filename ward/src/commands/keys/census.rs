@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::rewrap;
 use crate::commands::CensusArguments;
+use crate::duration;
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
 use crate::text::Table;
@@ -50,15 +51,15 @@ impl Output for CensusView {
 
 /// What is known of an archive, in one sentence.
 fn archive_text(archive: &KnownArchive, now_ms: u64) -> String {
-    let age = archive.age(now_ms).map(|age| age.as_secs());
+    let age = archive.age(now_ms).map(|age| duration::age(age.as_secs()));
     let mut text = match (age, archive.is_current(now_ms)) {
         (None, _) => "has never reported: its data keys are not counted".to_owned(),
-        (Some(age), true) => format!("reported {age} s ago"),
+        (Some(age), true) => format!("reported {age} ago"),
         (Some(age), false) if archive.whole => {
-            format!("last reported {age} s ago: it may hold more data keys by now")
+            format!("last reported {age} ago: it may hold more data keys by now")
         }
         (Some(age), false) => {
-            format!("reported {age} s ago, not completely yet: it may hold more data keys")
+            format!("reported {age} ago, not completely yet: it may hold more data keys")
         }
     };
     if !archive.serves {

@@ -6,7 +6,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use common::status::Status;
-use common::time::rfc3339_or_unknown;
 use envelope::id::KeyVersion;
 use kms_client::Client;
 use kms_client::model::{Destruction, DestructionCertificate, DestructionStage, DeviceState, Key};
@@ -18,6 +17,7 @@ use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
+use crate::time::shown;
 
 /// What to destroy, and when.
 #[derive(Args, Debug)]
@@ -174,10 +174,7 @@ impl DestructionView {
     /// A line for each stage after the waiting period.
     fn stages(&self) -> String {
         let destruction = &self.destruction;
-        let deleted = destruction
-            .deleted_ms
-            .map(rfc3339_or_unknown)
-            .unwrap_or_default();
+        let deleted = destruction.deleted_ms.map(shown).unwrap_or_default();
         let waits_for = |what: &str| match what {
             "" => "pending".to_owned(),
             what => format!("pending: {what}"),
@@ -241,7 +238,7 @@ impl Output for DestructionView {
             return format!(
                 "{subject} is disabled, and will be destroyed {when} {}; scheduled by {by}\n\
                  {postponed}To cancel until then: ward key destroy {} --cancel\n",
-                rfc3339_or_unknown(destruction.due_ms),
+                shown(destruction.due_ms),
                 as_arguments(name, version)
             );
         }

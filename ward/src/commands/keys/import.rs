@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use clap::Args;
 use common::signature::KeyType;
-use common::time::rfc3339_or_unknown;
 use envelope::import::IMPORT_ID_BYTES;
 use envelope::secret::SecretBytes;
 use kms_client::Client;
@@ -21,6 +20,7 @@ use super::KeyTypeArgument;
 use crate::duration::join_ttl;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
+use crate::time::shown;
 
 /// Which material becomes which key.
 #[derive(Args, Debug)]
@@ -192,7 +192,7 @@ impl Output for ImportParameters {
             Self::SUITE,
             hex::encode(self.public_key),
             hex::encode(self.info()),
-            rfc3339_or_unknown(self.expires_ms)
+            shown(self.expires_ms)
         )
     }
 }

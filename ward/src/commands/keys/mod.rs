@@ -30,7 +30,7 @@ use crate::client::client;
 use crate::commands::backup_wait;
 use crate::duration;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_change};
 use crate::time::local;
 
 /// What to do with keys.
@@ -86,6 +86,34 @@ pub(crate) enum KeyVerb {
 }
 
 impl KeyVerb {
+    /// What happens to the key, for the verbs that answer with it.
+    fn change(&self) -> Option<String> {
+        let of_version = |which: &StateArguments, state| match which.version {
+            Some(version) => format!("has version {version} {state}"),
+            None => format!("is {state}"),
+        };
+        let change = match self {
+            Self::Add(_) => "is added",
+            Self::Import(_) | Self::ImportWrapped(_) => "is imported",
+            Self::Rotate(_) => "has a new primary version",
+            Self::Disable(which) => return Some(of_version(which, "disabled")),
+            Self::Enable(which) => return Some(of_version(which, "enabled")),
+            Self::SetMinimumVersion(_) => "has a new minimum version",
+            Self::SetRotation(_) => "has a new schedule of rotation",
+            Self::Label(_) => "has new labels",
+            Self::List(_)
+            | Self::Show(_)
+            | Self::ImportParameters(_)
+            | Self::PublicKey(_)
+            | Self::Census(_)
+            | Self::Rewrap(_)
+            | Self::Destroy(_)
+            | Self::Destruction(_)
+            | Self::Alias(_) => return None,
+        };
+        Some(change.to_owned())
+    }
+
     /// What one argument alone does not show.
     pub(crate) fn conflict(&self) -> Option<String> {
         let labels = match self {
@@ -119,6 +147,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         verb,
         KeyVerb::Add(_) | KeyVerb::Import(_) | KeyVerb::ImportWrapped(_)
     );
+    let change = verb.change();
     let key = match verb {
         KeyVerb::List(filter) => return list::run(&client, global.format(), &filter).await,
         KeyVerb::Alias(verb) => return aliases::run(&client, global.format(), verb).await,
@@ -181,7 +210,14 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
     if is_new {
         backup_wait::warn_if_failing(&client).await;
     }
-    print(global.format(), &key)
+    match change {
+        Some(change) => print_change(
+            global.format(),
+            &key,
+            format!("{} {change}\n\n{}", key.name, key.text().trim_end()),
+        ),
+        None => print(global.format(), &key),
+    }
 }
 
 fn new_key(arguments: CreateKeyArguments) -> Result<NewKey, Failure> {

@@ -1,18 +1,17 @@
 //! `ward key census` and `ward key rewrap`.
 
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
 use common::status::Status;
-use common::time::rfc3339_or_unknown;
-use indicatif::ProgressBar;
 use kms_client::Client;
 use kms_client::model::{GatewayRewrap, KeySelector, Rewrap, RewrapState};
 use serde::Serialize;
 
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
+use crate::progress;
+use crate::time::shown;
 
 /// Which keys.
 #[derive(Args, Debug)]
@@ -89,39 +88,29 @@ async fn last(client: &Client, name: &str) -> Result<Rewrap, Failure> {
     })
 }
 
-/// Shows a job's progress until it ends: as a bar on a terminal, else a line for each change.
+/// Shows a job's progress until it ends: in one line on a terminal, else a line for each change.
 async fn watch(client: &Client, name: &str, mut rewrap: Rewrap) -> Result<Rewrap, Failure> {
-    // Draws on standard error, and only where that is a terminal.
-    let bar = ProgressBar::new(0);
     let (mut shown, mut silent) = (String::new(), false);
     while rewrap.state == RewrapState::Running {
         let line = waits_for(&rewrap);
-        bar.set_length(rewrap.done() + rewrap.left());
-        bar.set_position(rewrap.done());
-        if line != shown {
-            bar.set_message(line.clone());
-            if !std::io::stderr().is_terminal() {
-                print_note(format_args!(
-                    "{} done, {} left; {line}",
-                    rewrap.done(),
-                    rewrap.left()
-                ));
-            }
-            shown = line;
+        let counts = format!("{} done, {} left; {line}", rewrap.done(), rewrap.left());
+        if line != shown && !progress::is_shown() {
+            print_note(&counts);
         }
+        progress::report(counts);
+        shown = line;
         tokio::time::sleep(POLL).await;
         match last(client, name).await {
             Ok(now) => (rewrap, silent) = (now, false),
             // The job continues without this command; the client finds a new leader soon.
             Err(failure) if failure.may_pass() => {
                 if !std::mem::replace(&mut silent, true) {
-                    bar.suspend(|| print_note(&failure));
+                    print_note(&failure);
                 }
             }
             Err(failure) => return Err(failure),
         }
     }
-    bar.finish_and_clear();
     Ok(rewrap)
 }
 
@@ -165,9 +154,9 @@ struct JobView {
 /// One line about a job of this key.
 pub(super) fn summary(rewrap: &Rewrap, key: &str) -> String {
     let when = match rewrap.ended_ms {
-        Some(ended_ms) => format!("ended {}", rfc3339_or_unknown(ended_ms)),
+        Some(ended_ms) => format!("ended {}", shown(ended_ms)),
         None => {
-            let (started, rate) = (rfc3339_or_unknown(rewrap.started_ms), rewrap.rate);
+            let (started, rate) = (shown(rewrap.started_ms), rewrap.rate);
             format!("since {started}, at most {rate} a second")
         }
     };

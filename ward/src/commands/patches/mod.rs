@@ -45,14 +45,17 @@ pub(crate) async fn run(global: &GlobalOptions, verb: PatchVerb) -> Result<(), F
             list::export(format, load(&client).await?, &filter, &write)
         }
         PatchVerb::Edit(arguments) => {
-            answers::set(&client, format, &load(&client).await?, &arguments).await
+            let list = Box::pin(WorkList::load(&client)).await?;
+            answers::set(&client, format, &list, &arguments).await
         }
         PatchVerb::Import(arguments) => {
-            answers::import(&client, format, &load(&client).await?, &arguments).await
+            let list = Box::pin(WorkList::load(&client)).await?;
+            answers::import(&client, format, &list, &arguments).await
         }
     }
 }
 
+/// Loads the list for a reader, who must know what it may lack. A change repeats no such warning.
 async fn load(client: &Client) -> Result<WorkList, Failure> {
     let list = Box::pin(WorkList::load(client)).await?;
     for warning in &list.warnings {

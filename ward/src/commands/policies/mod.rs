@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use common::time::{is_future, parse_rfc3339, rfc3339_or_unknown};
+use common::time::{is_future, parse_rfc3339};
 use kms_client::Client;
 use kms_client::model::Policy;
 use net::identity::Role;
@@ -21,6 +21,7 @@ use crate::duration;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, line, print, print_note, stored};
 use crate::text::Table;
+use crate::time::shown;
 
 /// What to do with policies.
 #[derive(Debug, Subcommand)]
@@ -298,8 +299,8 @@ pub(super) fn warn_of_early_end(policy: &Policy, ttl: Option<Duration>) {
             "warning: the cluster's time is {} and this host's {}. At a gateway with this host's \
              time, the policy ends that much earlier or is not in force at all. Set the clocks \
              that are wrong, and repeat this",
-            rfc3339_or_unknown(start_ms),
-            rfc3339_or_unknown(now_ms)
+            shown(start_ms),
+            shown(now_ms)
         ));
     }
 }
@@ -358,7 +359,7 @@ impl Output for Policy {
     fn text(&self) -> String {
         let until = self
             .ends_ms
-            .map(|ends_ms| format!(", until {}", rfc3339_or_unknown(ends_ms)));
+            .map(|ends_ms| format!(", until {}", shown(ends_ms)));
         format!(
             "policy {} is in force, revision {}{}\n",
             self.id,
@@ -381,9 +382,7 @@ impl Output for Vec<Policy> {
             table.row([
                 policy.id.clone(),
                 policy.revision.to_string(),
-                policy
-                    .ends_ms
-                    .map_or_else(|| "never".to_owned(), rfc3339_or_unknown),
+                policy.ends_ms.map_or_else(|| "never".to_owned(), shown),
             ]);
         }
         table.text()

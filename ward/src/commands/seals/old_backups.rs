@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use common::text::counted;
-use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::Backup;
 use serde::Serialize;
@@ -12,6 +11,7 @@ use crate::commands::backups::delete::delete;
 use crate::commands::confirm::is_at_terminal;
 use crate::error::Failure;
 use crate::output::{print_note, prompt};
+use crate::time::shown;
 
 /// The backups that a removed seal opens.
 #[derive(Default, Serialize)]
@@ -105,7 +105,7 @@ impl OldBackups {
         let count = counted(self.old_backups.len() as u64, "backup");
         let mut text = format!("A removed seal still opens {count}:\n");
         for backup in &self.old_backups {
-            let (id, created) = (&backup.id, rfc3339_or_unknown(backup.created_ms));
+            let (id, created) = (&backup.id, shown(backup.created_ms));
             text += &format!("  {id}  {created}  {}\n", backup.location);
         }
         text

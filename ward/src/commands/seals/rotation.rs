@@ -1,22 +1,19 @@
 //! The progress of a rotation of the key ring, and waiting for its end.
 
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use common::text::{counted, grouped};
-use indicatif::ProgressBar;
 use kms_client::Client;
 use kms_client::model::{KeyRingStatus, RotationStage, Seals};
 
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::print_note;
+use crate::progress;
 
 /// Shows the progress until the rotation has ended, or waits only for members that do not answer:
-/// as a bar on a terminal, else as a line for each stage.
+/// in one line on a terminal, else as a line for each stage.
 pub(super) async fn wait(client: &Client, names: &NodeNames) -> Result<KeyRingStatus, Failure> {
-    // Draws on standard error, and only where that is a terminal.
-    let bar = ProgressBar::new(0);
     let (mut shown, mut is_failing) = (None, false);
     // One missed answer of a busy member does not end the wait.
     let mut polls_blocked = 0;
@@ -30,12 +27,10 @@ pub(super) async fn wait(client: &Client, names: &NodeNames) -> Result<KeyRingSt
                 };
                 let ring = seals.key_ring;
                 if ring.stage.is_none() || polls_blocked == POLLS_BLOCKED_MAX {
-                    bar.finish_and_clear();
                     return Ok(ring);
                 }
-                bar.set_length(ring.records);
-                bar.set_position(ring.rewrapped);
-                if shown != ring.stage && !std::io::stderr().is_terminal() {
+                progress::report(summary(&ring, names));
+                if shown != ring.stage && !progress::is_shown() {
                     print_note(summary(&ring, names));
                 }
                 (shown, is_failing) = (ring.stage, false);
@@ -43,7 +38,7 @@ pub(super) async fn wait(client: &Client, names: &NodeNames) -> Result<KeyRingSt
             // The rotation continues without this command; the client finds a new leader soon.
             Err(failure) if failure.may_pass() => {
                 if !std::mem::replace(&mut is_failing, true) {
-                    bar.suspend(|| print_note(&failure));
+                    print_note(&failure);
                 }
             }
             Err(failure) => return Err(failure.and("the rotation continues")),

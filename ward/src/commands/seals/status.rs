@@ -1,7 +1,6 @@
 //! `ward seal status`.
 
 use common::status::Status;
-use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::{Seal, SealKind, Seals};
 use serde::Serialize;
@@ -12,6 +11,7 @@ use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
 use crate::text::Table;
+use crate::time::shown;
 
 /// Shows the seals and the key ring.
 pub(super) async fn run(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
@@ -46,7 +46,7 @@ impl SealsView {
         };
         let proved = match (seal.pending, seal.proved_ms) {
             (true, _) => "pending: opens nothing".to_owned(),
-            (false, Some(proved_ms)) => rfc3339_or_unknown(proved_ms),
+            (false, Some(proved_ms)) => shown(proved_ms),
             (false, None) => "never".to_owned(),
         };
         [

@@ -1,7 +1,7 @@
 //! `ward secret get`: one value, to a terminal, a pipe or a new file.
 
 use std::fs::{self, OpenOptions};
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -16,6 +16,7 @@ use zeroize::Zeroizing;
 
 use crate::error::Failure;
 use crate::output::{Format, Output, Stdout, print, print_note};
+use crate::screen;
 
 /// Which value, and why.
 #[derive(Args, Debug)]
@@ -59,7 +60,7 @@ pub(super) async fn run(
         write_new(path, value).map_err(failed)?;
         return print(format, &view);
     }
-    if format == Format::Text && !io::stdout().is_terminal() {
+    if format == Format::Text && !screen::is_terminal() {
         let mut out = Stdout::lock();
         let written = out.write_all(value);
         written.map_err(|error| Failure::io("cannot write to standard output", &error))?;

@@ -10,6 +10,7 @@ use zeroize::Zeroizing;
 use crate::error::{Failure, Reason};
 use crate::hidden_input::HiddenInput;
 use crate::output::print_note;
+use crate::progress;
 
 /// Reads the value. Of an input that is too large it reads enough for the client to refuse it.
 pub(super) fn read(
@@ -17,6 +18,7 @@ pub(super) fn read(
     file: Option<&Path>,
     strip_newline: bool,
 ) -> Result<Zeroizing<Vec<u8>>, Failure> {
+    let _pause = progress::pause();
     let mut value = match file {
         None if io::stdin().is_terminal() => return typed(name),
         None => read_bounded(io::stdin())

@@ -143,7 +143,7 @@ async fn describe(dir: &Path, device: &Device) -> Result<(), Failure> {
         ["--software-version", device.version],
         ["--location", device.location],
     ];
-    let update = format!("device update {}", device.id);
+    let update = format!("device edit {}", device.id);
     run(dir, &update, fields.as_flattened()).await.map(drop)
 }
 

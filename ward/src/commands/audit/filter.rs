@@ -1,0 +1,217 @@
+//! Which records `ward audit tail` shows, and hints where a filter selects none.
+
+use std::collections::BTreeSet;
+
+use clap::Args;
+use common::text::nearest;
+use kms_server::policy::Action;
+use serde_json::Value;
+
+use crate::route::DeviceName;
+use crate::text::identity;
+
+#[derive(Args, Clone, Debug, Default)]
+pub(super) struct FilterArguments {
+    /// Only records about this device, its key, routes and secrets.
+    #[arg(long, value_name = "ID")]
+    device: Option<DeviceName>,
+    /// Only what this person or identity did: alice, operator:alice, or a login of the console.
+    #[arg(long, value_name = "WHO")]
+    by: Option<String>,
+    /// Only this action, in any case, such as ContainDevice; may be repeated.
+    #[arg(long, value_name = "ACTION", value_delimiter = ',')]
+    action: Vec<String>,
+}
+
+pub(super) struct Filter {
+    arguments: FilterArguments,
+    /// The identity whose permitted readings of the log are left out.
+    reader: Option<String>,
+    /// The names in the records that were examined, for hints.
+    actions: BTreeSet<String>,
+    people: BTreeSet<String>,
+    has_device: bool,
+}
+
+impl Filter {
+    pub(super) fn new(arguments: FilterArguments, reader: Option<String>) -> Self {
+        Self {
+            reader: reader.filter(|_| arguments.action.is_empty()),
+            arguments,
+            actions: BTreeSet::new(),
+            people: BTreeSet::new(),
+            has_device: false,
+        }
+    }
+
+    /// Whether an option was given.
+    pub(super) fn is_set(&self) -> bool {
+        let FilterArguments { device, by, action } = &self.arguments;
+        device.is_some() || by.is_some() || !action.is_empty()
+    }
+
+    pub(super) fn selects(&mut self, record: &Value) -> bool {
+        let field = |name: &str| record[name].as_str().unwrap_or_default();
+        let (action, principal) = (field("action"), field("principal"));
+        let typed = identity(principal);
+        let id = typed.split_once(':').map_or(typed.as_str(), |(_, id)| id);
+        let people = [&typed, id, field("subject"), field("account")];
+        note(&mut self.actions, action);
+        people.iter().for_each(|name| note(&mut self.people, name));
+
+        let FilterArguments {
+            device,
+            by,
+            action: actions,
+        } = &self.arguments;
+        let is_of_device = device
+            .as_ref()
+            .is_none_or(|it| is_about(record, it.as_str()));
+        self.has_device |= is_of_device;
+        let is_own_reading = self.reader.as_deref() == Some(principal)
+            && action == Action::ReadAudit.name()
+            && field("outcome") == "allowed";
+        is_of_device
+            && !is_own_reading
+            && by
+                .as_ref()
+                .is_none_or(|by| people.iter().any(|it| it.eq_ignore_ascii_case(by)))
+            && (actions.is_empty() || actions.iter().any(|it| it.eq_ignore_ascii_case(action)))
+    }
+
+    /// A sentence for each typed name that no examined record has.
+    pub(super) fn hints(&self) -> Vec<String> {
+        let FilterArguments { device, by, action } = &self.arguments;
+        let mut hints = Vec::new();
+        for typed in action.iter().filter(|typed| !has(&self.actions, typed)) {
+            let mut known = self.actions.clone();
+            known.extend(Action::ALL.iter().map(|action| action.name().to_owned()));
+            hints.push(format!(
+                "no record has the action {typed}{}",
+                suggestion(typed, &known)
+            ));
+        }
+        if let Some(typed) = by.as_ref().filter(|typed| !has(&self.people, typed)) {
+            let meant = suggestion(typed, &self.people);
+            hints.push(format!("no record is by {typed}{meant}"));
+        }
+        if let Some(id) = device.as_ref().filter(|_| !self.has_device) {
+            hints.push(format!(
+                "no record is about {id}; `ward device list` shows the ids"
+            ));
+        }
+        hints
+    }
+}
+
+fn is_about(record: &Value, id: &str) -> bool {
+    let field = |name: &str| record[name].as_str().unwrap_or_default();
+    let names_it = |path: &str| {
+        let parts: Vec<_> = path.split('/').collect();
+        matches!(*parts, [only] | ["document", _, only] if only == id)
+            || parts.windows(2).any(|pair| pair == ["device", id])
+    };
+    names_it(field("resource"))
+        || names_it(field("principal"))
+        // The text of a change of routes, or of a policy.
+        || field("text").contains(&format!("\"{id}\""))
+}
+
+fn note(names: &mut BTreeSet<String>, name: &str) {
+    if !name.is_empty() && names.len() < NAMES_MAX && !names.contains(name) {
+        names.insert(name.to_owned());
+    }
+}
+
+fn has(names: &BTreeSet<String>, typed: &str) -> bool {
+    names.iter().any(|name| name.eq_ignore_ascii_case(typed))
+}
+
+/// The end of a hint: the names that contain what was typed, or the most similar one.
+fn suggestion(typed: &str, known: &BTreeSet<String>) -> String {
+    if has(known, typed) {
+        return String::new();
+    }
+    let (part, names) = (typed.to_lowercase(), known.iter().map(String::as_str));
+    let mut meant: Vec<_> = names
+        .clone()
+        .filter(|it| it.to_lowercase().contains(&part))
+        .collect();
+    if meant.is_empty() {
+        meant.extend(nearest(typed, names));
+    }
+    meant.truncate(SUGGESTIONS_MAX);
+    if meant.is_empty() {
+        return "; `ward audit tail` shows how the records name them".to_owned();
+    }
+    format!("; did you mean {}?", meant.join(" or "))
+}
+
+const NAMES_MAX: usize = 10_000;
+const SUGGESTIONS_MAX: usize = 5;
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const ALICE: &str = "spiffe://ward.local/operator/alice";
+
+    fn filter(device: &str, by: &str, action: &str) -> Filter {
+        let given = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        let arguments = FilterArguments {
+            device: device.parse().ok(),
+            by: given(by),
+            action: given(action).into_iter().collect(),
+        };
+        Filter::new(arguments, Some(ALICE.to_owned()))
+    }
+
+    fn record(action: &str, resource: &str) -> Value {
+        json!({"principal": ALICE, "action": action, "resource": resource, "outcome": "allowed"})
+    }
+
+    #[test]
+    fn a_device_is_found_in_the_names_of_its_things() {
+        for (resource, expected) in [
+            ("mon-1", true),
+            ("device/mon-1", true),
+            ("secret/device/mon-1/admin", true),
+            ("document/absence/mon-1", true),
+            ("device/mon-10", false),
+            ("gateway/mon-1", false),
+        ] {
+            let selected = filter("mon-1", "", "").selects(&record("Any", resource));
+            assert_eq!(selected, expected, "{resource}");
+        }
+    }
+
+    #[test]
+    fn all_filters_must_select_a_record() {
+        let contained = record("ContainDevice", "mon-1");
+        assert!(filter("mon-1", "operator:alice", "containdevice").selects(&contained));
+        assert!(filter("", "alice", "").selects(&contained));
+        assert!(!filter("mon-1", "bob", "").selects(&contained));
+        assert!(!filter("", "alice", "ReleaseDevice").selects(&contained));
+    }
+
+    #[test]
+    fn only_own_permitted_readings_are_left_out() {
+        let mut reading = record("ReadAudit", "node-1");
+        assert!(!filter("", "", "").selects(&reading));
+        assert!(filter("", "", "ReadAudit").selects(&reading));
+        reading["principal"] = "spiffe://ward.local/operator/bob".into();
+        assert!(filter("", "", "").selects(&reading));
+    }
+
+    #[test]
+    fn a_typo_gets_a_hint() {
+        let mut filter = filter("mon-2", "alcie", "contain");
+        filter.selects(&record("Encrypt", "mon-1"));
+        let hints = filter.hints().join("\n");
+        for expected in ["ContainDevice", "did you mean alice?", "about mon-2"] {
+            assert!(hints.contains(expected), "{hints}");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! What a person at a terminal gets and a pipe does not, and the ways to name devices and records.
+
+use std::process::{Command, Stdio};
+
+use rustix::process::{Signal, kill_process};
+
+use crate::harness::{Stack, WARD, refused, skip};
+use crate::typing::assert_prints;
+
+/// What a terminal of 60 columns shows; `None` without script(1).
+fn screen(stack: &Stack, variables: &str, line: &str) -> Option<String> {
+    let line = format!("stty cols 60 rows 24; TERM=xterm {variables} '{WARD}' {line}");
+    let mut script = Command::new("script");
+    script
+        .args(["-qec", &line, "/dev/null"])
+        .stdin(Stdio::null());
+    script.env("WARD_HOME", stack.dir()).env("SHELL", "/bin/sh");
+    let Ok(output) = script.env_remove("NO_COLOR").output() else {
+        skip("output at a terminal (install bsdutils, which has `script`)");
+        return None;
+    };
+    Some(String::from_utf8_lossy(&output.stdout).replace('\r', ""))
+}
+
+fn run(stack: &Stack, line: &str) -> std::process::Output {
+    stack.ward(&line.split(' ').collect::<Vec<_>>())
+}
+
+#[test]
+fn a_terminal_gets_fitted_tables_changes_in_words_and_progress() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    assert_prints(run(&stack, "device add mon-1"), &["key id"]);
+    let Some(edited) = screen(&stack, "", "device edit mon-1 --location ICU-2") else {
+        return;
+    };
+    assert!(edited.contains("mon-1: location is ICU-2"), "{edited}");
+
+    let key = stack.json(&["key", "show", "device/mon-1"]);
+    let keys = screen(&stack, "NO_COLOR=1", "key list").unwrap();
+    assert!(keys.contains(key["key_id"].as_str().unwrap()), "{keys}");
+    let shown = |line: &str| line.rsplit("\x1b[2K").next().unwrap().chars().count();
+    assert!(keys.lines().all(|line| shown(line) <= 60), "{keys}");
+
+    let has_bold = |variables| {
+        screen(&stack, variables, "policy list")
+            .unwrap()
+            .contains("\x1b[1m")
+    };
+    assert!(has_bold("") && !has_bold("NO_COLOR=1"));
+    assert!(!assert_prints(run(&stack, "policy list"), &["POLICY"]).contains('\x1b'));
+    let listed = screen(&stack, "", "archive list").unwrap();
+    assert!(listed.contains("0 objects"), "{listed}");
+
+    let node = stack.pid("node-1").unwrap();
+    kill_process(node, Signal::STOP).unwrap();
+    let waited = screen(&stack, "", "key list").unwrap();
+    kill_process(node, Signal::CONT).unwrap();
+    let (progress, failure) = waited.split_once("error[").unwrap();
+    assert!(
+        progress.contains("working") && !failure.contains("working"),
+        "{waited}"
+    );
+}
+
+#[test]
+fn devices_and_their_records_are_found_by_what_a_person_knows() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    assert_prints(
+        run(&stack, "device add mon-1 --asset-number A/17 --serial S1"),
+        &[],
+    );
+    assert_prints(run(&stack, "device add mon-2 --serial S1"), &[]);
+    assert_eq!(
+        stack.json(&["device", "show", "a/17"])["device_id"],
+        "mon-1"
+    );
+    assert_eq!(
+        stack.json(&["device", "diagnose", "MON-2"])["device_id"],
+        "mon-2"
+    );
+    assert_eq!(refused(&run(&stack, "device show S1")), "INVALID_ARGUMENT");
+    assert_eq!(
+        refused(&run(&stack, "device show ?192.0.2.1")),
+        "DEVICE_NOT_FOUND"
+    );
+
+    let tail = "audit tail --device mon-1 --by operator --action enrolldevice --limit 1";
+    let found = assert_prints(run(&stack, tail), &["EnrollDevice mon-1"]);
+    assert!(!found.contains("mon-2"), "{found}");
+    let mistyped = run(&stack, "audit tail --action EnrolDevice");
+    let hint = String::from_utf8_lossy(&mistyped.stderr);
+    assert!(
+        hint.contains("from its beginning") && hint.contains("mean EnrollDevice?"),
+        "{hint}"
+    );
+}
