@@ -33,6 +33,9 @@ pub(crate) enum ApprovalVerb {
     /// List requests that wait for a second operator, or are approved and not yet executed.
     List,
     /// Show one request in full.
+    ///
+    /// For an invitation it also prints the roles given, whether a key is replaced, and the
+    /// policies that name the id.
     Show(ApprovalArguments),
     /// Reject a request, whether or not it was approved.
     Reject(ApprovalArguments),

@@ -19,6 +19,8 @@ pub(crate) struct AddArguments {
     #[arg(value_name = "PATH|URL")]
     source: PathBuf,
     /// The feed's name [default: made from the path or the address].
+    ///
+    /// Adding an address again under the same name changes its options and requests it at once.
     #[arg(long)]
     name: Option<String>,
     #[command(flatten)]

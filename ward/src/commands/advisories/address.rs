@@ -17,15 +17,22 @@ use crate::output::print_note;
 pub(super) struct AddressArguments {
     /// The proxy for an address, such as proxy.example:3128 [default: the collector's
     /// HTTPS_PROXY].
+    ///
+    /// The form is `[http://][USER:PASSWORD@]HOST:PORT`. The password is stored in the collector
+    /// and its backups.
     #[arg(long, value_name = "URL")]
     proxy: Option<String>,
     /// Trust the authorities in this PEM file, in place of those of the collector's host.
+    ///
+    /// The server's own certificate also works.
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
     /// The time between requests, from 1m to 30d [default: 6h].
     #[arg(long, value_name = "TIME", value_parser = duration::span)]
     every: Option<Duration>,
     /// Accept an address without TLS, whose content anybody on the network could change.
+    ///
+    /// It is not needed on loopback.
     #[arg(long)]
     allow_http: bool,
 }

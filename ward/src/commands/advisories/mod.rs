@@ -32,6 +32,8 @@ pub(crate) enum AdvisoryVerb {
     ///
     /// Each answer is affected, not_affected or ask, with the entry that decided. Without --model
     /// it lists every product entry with how it is read. The exit status is 0 whatever the answers.
+    ///
+    /// If no advisory could be read, it is 1.
     #[command(disable_version_flag = true)]
     Check(CheckArguments),
     /// List advisories, first those that concern devices.
@@ -43,6 +45,9 @@ pub(crate) enum AdvisoryVerb {
         id: String,
     },
     /// List the feeds: when each was read, when it is read next, and what fails.
+    ///
+    /// A feed is ok if it was read whole and recently, failing if the last attempt failed or a file
+    /// is refused, and otherwise unknown.
     Feeds,
     /// Remove a feed with its advisories; their findings are resolved.
     Remove(RemoveArguments),

@@ -38,20 +38,36 @@ pub(crate) enum ArchiveVerb {
     /// List what was sent, by device, period and kind; also with `ward up` stopped.
     List(ListArguments),
     /// Show one object as text: HL7 a segment a line, DICOM a tag a line.
+    ///
+    /// Control characters are escaped, and unknown protocols are shown as a hex dump. Without the
+    /// connection's CONNACK, MQTT properties and payload are printed together.
     Show(GetArguments),
     /// Write one object's bytes to standard output.
+    ///
+    /// Each part is written only after it is authenticated.
     Get(GetArguments),
     /// Check that everything in the archive is intact and can be decrypted.
+    ///
+    /// It also fails if there is nothing to verify.
     Verify(VerifyArchiveArguments),
     /// List the gaps: bytes that were forwarded and not archived.
     Gaps,
     /// Show the archive's size per device, what was deleted, and what is held.
     Stats,
     /// Copy objects into a folder: still encrypted, or decrypted with --format readable.
+    ///
+    /// A readable export that fails is removed. In its index.csv, a cell that a spreadsheet would
+    /// compute begins with an apostrophe.
     Export(ExportArchiveArguments),
     /// Send a device's archived HL7 messages or DICOM images to a receiver again.
+    ///
+    /// It prints a line for each answer, with its code but never its text. The outcome is accepted,
+    /// refused, sent, unconfirmed or left out. AE, AR, CE, CR and a DICOM failure stop the replay.
     Replay(Box<ReplayArguments>),
     /// Retain all data of a device, however old, until the hold is released.
+    ///
+    /// All holds and releases stay in the file `holds` in the archive's folder. Whoever may write
+    /// there may hold.
     Hold(HoldArguments),
     /// Release a hold, so that the device's data can expire again.
     Release(HoldArguments),
@@ -83,6 +99,8 @@ pub(crate) struct VerifyArchiveArguments {
     #[arg(long, conflicts_with_all = ["signed_by", "gateway"])]
     pub(crate) no_kms: bool,
     /// Only prove that no closed segment is missing or changed; the default for an auditor.
+    ///
+    /// The open segment is only compared with its checksums.
     #[arg(long, requires = "gateway")]
     pub(crate) no_decrypt: bool,
     #[command(flatten)]

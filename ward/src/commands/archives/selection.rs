@@ -18,12 +18,21 @@ pub(super) struct SelectionArguments {
     #[arg(long, value_name = "ID")]
     device: Option<DeviceName>,
     /// From this local time on: 14:00, "yesterday 14:00", 2026-12-01, 2026-12-24T14:00+01:00.
+    ///
+    /// The zone is the machine's or that of TZ. A time that the clocks skip is refused, and one
+    /// that they repeat needs its zone: "2026-10-25 02:30 CET".
     #[arg(long, value_name = "TIME")]
     from: Option<TypedTime>,
     /// Before this time; a date alone includes that day.
+    ///
+    /// With --from "yesterday 14:00", --to 14:10 is yesterday too; with --from "yesterday 22:00",
+    /// --to 06:00 is the next morning.
     #[arg(long, value_name = "TIME", alias = "until")]
     to: Option<TypedTime>,
     /// Only this kind of message: ORU^R01, ORU, C-STORE, PUBLISH. May be repeated.
+    ///
+    /// ORU selects all its events. An export fails if this selects none of the objects, and names
+    /// their kinds.
     #[arg(long, value_name = "KIND", value_delimiter = ',')]
     message: Vec<String>,
     /// Only this protocol.

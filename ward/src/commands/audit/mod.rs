@@ -26,6 +26,9 @@ pub(crate) enum AuditVerb {
     /// Text leaves out your own readings of the log; `--action ReadAudit` and JSON have them.
     Tail(TailArguments),
     /// Show who read a device's archive, when, and why; also with `ward up` stopped.
+    ///
+    /// A line is one command; undeclared calls less than a minute apart are one line. The exit
+    /// status is 1 if a node is not reached.
     Readers(ReadersArguments),
     /// Check every node's log: chain, signatures, anchors; also with `ward up` stopped.
     Verify(VerifyArguments),

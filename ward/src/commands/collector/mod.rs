@@ -37,6 +37,8 @@ pub(crate) enum CollectorVerb {
     /// Print events, findings or the audit logs as a SIEM gets them: OCSF, CEF or ATNA.
     Export(ExportArguments),
     /// Copy its store into one file, on its host; it may be running.
+    ///
+    /// sqlite3 can query the file; its tables may change between versions.
     Backup(BackupArguments),
 }
 

@@ -29,6 +29,8 @@ pub(crate) struct ConsoleArguments {
     #[arg(long)]
     no_browser: bool,
     /// The program that opens the page.
+    ///
+    /// It gets the name of a private file in TMPDIR that redirects to the address.
     #[arg(long, value_name = "PROGRAM", default_value = BROWSER)]
     browser: PathBuf,
     /// When a session ends. On 127.0.0.1 under an identity that may only read, this counts from
@@ -50,6 +52,8 @@ struct NetworkArguments {
     #[arg(long, value_name = "IP:PORT", requires_all = NETWORK_OPTIONS)]
     listen: Option<SocketAddr>,
     /// The address that people type. Register URL/callback at the provider.
+    ///
+    /// Requests for any other host are refused.
     #[arg(long, value_name = "URL", requires = "listen")]
     url: Option<String>,
     /// The certificate for that address and its chain, in PEM; read again every minute.
@@ -71,6 +75,9 @@ struct NetworkArguments {
     #[arg(long, value_name = "FILE", requires = "listen")]
     oidc_ca: Option<PathBuf>,
     /// Admit only people with this claim, such as groups=biomed; if repeated, with any of them.
+    ///
+    /// `realm_access.roles=ward` names a nested claim. Claims come from the ID token, or else from
+    /// the user info. Without this option everybody who can log in sees every device.
     #[arg(long, value_name = "CLAIM=VALUE", requires = "listen")]
     oidc_require: Vec<RequiredClaim>,
     /// Request this scope too, such as groups; may be repeated.

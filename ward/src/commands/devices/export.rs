@@ -15,6 +15,9 @@ use crate::table_file::WriteArguments;
 #[derive(Args, Debug)]
 pub(crate) struct ExportArguments {
     /// The format.
+    ///
+    /// netbox writes Unknown where no vendor or model is declared, and never a byte order mark.
+    /// cyclonedx has observed values as the properties `ward:observed:*`.
     #[arg(long, value_name = "FORMAT", value_enum, default_value = "csv")]
     format: ExportFormat,
     /// With --format netbox: the site, as NetBox names it.

@@ -18,6 +18,8 @@ use crate::output::print_note;
 pub(super) struct Filter {
     /// Only those with all these words in anything that is known of them: names, numbers,
     /// addresses, peers.
+    ///
+    /// Accents are ignored, and a MAC address may have any spelling.
     #[arg(long, value_name = "WORDS")]
     search: Option<String>,
     /// Only those that were first seen within this time [default without a value: 7d].
@@ -42,12 +44,16 @@ pub(super) struct Filter {
     #[arg(long, group = "observed_state")]
     never_seen: bool,
     /// Only hosts that are not enrolled.
+    ///
+    /// JSON has unknown hosts only with --unknown, --new or --search.
     #[arg(long, group = "observed_state")]
     unknown: bool,
     /// Only those whose observed version or MAC address is not the declared one.
     #[arg(long)]
     differs: bool,
     /// Only those whose location has this part, such as ICU-2.
+    ///
+    /// Whole parts match, in any case: ICU-2 finds "ICU-2, bed 4", but not "ICU-20".
     #[arg(long, value_name = "TEXT")]
     location: Option<String>,
     /// Only those whose kind has these words, such as pump; '' for those without a kind.

@@ -61,9 +61,14 @@ pub(crate) enum DeviceVerb {
     /// List devices and unknown hosts: what each is, when it was last seen, whom it talks to.
     List(ListArguments),
     /// Show one device: what was declared, what was observed, the progress of its containment.
+    ///
+    /// It lists the latest 32 orders and releases; the audit log has older ones.
     #[command(alias = "describe")]
     Show(AnyName),
     /// Say why a device does not get through, and what to do.
+    ///
+    /// The exit status is 0 whatever the cause; programs read `cause`, `reason` and `status` of the
+    /// JSON.
     Diagnose(AnyName),
     /// Plan, show or end the absence of a device, in which it is not reported as silent.
     Absence(AbsenceArguments),
@@ -73,6 +78,8 @@ pub(crate) enum DeviceVerb {
     /// matched by id, asset number, serial and MAC address; those that match no device are
     /// enrolled. An empty cell erases nothing. Unreadable rows are left out, and the exit status is
     /// then 1.
+    ///
+    /// Lines that begin with `# ` are comments.
     Import(ImportArguments),
     /// Write devices to standard output: CSV, CSV for NetBox, or CycloneDX.
     Export(ExportArguments),
@@ -154,11 +161,17 @@ pub(crate) struct ContainArguments {
     #[arg(long, value_name = "LEVEL", value_enum)]
     pub(crate) level: Level,
     /// With --level restrict: a service that its flows may still reach; several are allowed.
+    ///
+    /// A service that the device does not have gets a warning; without --yes, a name that is close
+    /// to one of its services is refused.
     #[arg(long, value_name = "SERVICE")]
     pub(crate) service: Vec<String>,
     #[command(flatten)]
     pub(crate) order: OrderArguments,
     /// Give the order at once, without a question; also for --level revoke, which is permanent.
+    ///
+    /// For the question, the criticality of a class is known only if the collector answers within
+    /// 0.4 s.
     #[arg(long)]
     pub(crate) yes: bool,
     /// Only say what would stop and whom to call.
@@ -203,6 +216,8 @@ pub(crate) struct RetireArguments {
 #[derive(Args, Debug)]
 pub(crate) struct OrderArguments {
     /// The case it belongs to, as your incident tool names it.
+    ///
+    /// It is stored as one word of at most 64 characters: "INC 4711" becomes INC_4711.
     #[arg(
         long,
         value_name = "CASE",
@@ -315,6 +330,8 @@ pub(crate) struct EnrollArguments {
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) gateway: String,
     /// Use the id of a retired or revoked device again, with a new version of its key.
+    ///
+    /// If the former key was destroyed, it is then named `device/ID/KEY_ID`.
     #[arg(long = "anew")]
     pub(crate) replace_revoked: bool,
     /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400

@@ -24,6 +24,9 @@ pub(crate) struct VexArguments {
     #[arg(long, group = "devices", requires = "out")]
     all: bool,
     /// Write a file for each device into this folder, in place of earlier ones.
+    ///
+    /// A document continues the version numbers of the file that it replaces. With --all, files
+    /// that are out of date are named.
     #[arg(long, alias = "to", value_name = "DIR")]
     out: Option<PathBuf>,
     /// The hospital's name [default: made from the cluster's].

@@ -21,8 +21,15 @@ use crate::output;
 #[derive(Debug, Subcommand)]
 pub(crate) enum DiscoveryVerb {
     /// List the hosts that were seen, with the devices that they are or may be.
+    ///
+    /// With --output json it also has the results for hosts that are not matched to a device.
     List(ListArguments),
     /// Send the collector files: the sets of nftables, nmap's XML, or logs of Zeek or Suricata.
+    ///
+    /// Records may be wrapped by syslog or a log shipper, but fields renamed to ECS are not read.
+    /// Joined files must have one character set. Rows dated more than a day ahead are refused. The
+    /// exit status is 1 if a file is empty, has no known format, or has refused rows and no taken
+    /// one.
     Import(ImportArguments),
     /// Print the commands that make a host's kernel note connections. Changes nothing.
     Rules(RulesArguments),

@@ -40,6 +40,8 @@ pub(crate) enum GatewayVerb {
 #[derive(Args, Debug)]
 pub(crate) struct GatewayArguments {
     /// Its settings, gateway.toml.
+    ///
+    /// Only the gateway's user and root may ask, through `admin.sock` in its state_dir.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
 }

@@ -23,6 +23,8 @@ pub(crate) enum IdentityVerb {
     /// List people, applications and gateways, with roles and the age and end of certificates.
     List(list::ListArguments),
     /// Replace the roles of a person; in force for their next request.
+    ///
+    /// Somebody who is no longer an administrator loses their unused invitations.
     SetRoles(RolesArguments),
     /// Revoke a person, application or gateway: its certificates are refused permanently.
     ///

@@ -66,6 +66,8 @@ pub(crate) enum AliasVerb {
     #[command(alias = "create")]
     Add(AliasArguments),
     /// Move an alias to another key; in effect when the command returns.
+    ///
+    /// Data keys of the former key that gateways and applications hold are withdrawn.
     Move(MoveArguments),
     /// Remove an alias; the key stays.
     #[command(alias = "delete")]

@@ -54,6 +54,8 @@ pub(crate) enum KeyVerb {
     #[command(disable_version_flag = true)]
     PublicKey(PublicKeyArguments),
     /// Make a new version of a key, or of all old keys; everything encrypted from now on uses it.
+    ///
+    /// Gateways use the new version for messages that begin a second later.
     Rotate(RotateArguments),
     /// Refuse every use of a key, or of one version; in effect on every node when this returns.
     #[command(disable_version_flag = true)]
@@ -298,6 +300,9 @@ pub(crate) struct RotateArguments {
     expected_primary: Option<u32>,
     /// Rotate every key whose primary version is older than this: 12h, 90d, 2y. Disabled keys and
     /// those of revoked or retired devices are skipped.
+    ///
+    /// Signing keys are rotated too. If a rotation fails, the exit status is 1, and the same
+    /// command rotates the rest.
     #[arg(long, value_name = "TIME", value_parser = duration::span)]
     older_than: Option<Duration>,
     /// With --older-than: only keys whose names begin with this.

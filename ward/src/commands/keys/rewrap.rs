@@ -29,6 +29,8 @@ pub(crate) struct RewrapArguments {
     pub(crate) name: String,
     /// The maximum of data keys per second at each gateway [default: 500, or that of the running
     /// job].
+    ///
+    /// It can be changed while the job runs.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(crate) rate: Option<u32>,
     /// Show progress until the job ends. Ctrl-C stops the display, not the job.

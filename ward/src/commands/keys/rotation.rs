@@ -18,6 +18,8 @@ pub(crate) struct RotationArguments {
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
     /// Rotate it after this time: 12h, 90d, 2y; one hour to ten years.
+    ///
+    /// A rotation by hand restarts the period. `ward key show` has the next time.
     #[arg(long, value_name = "TIME", value_parser = period)]
     pub(crate) every: Option<Duration>,
     /// Do not rotate it periodically.

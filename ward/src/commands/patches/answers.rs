@@ -55,6 +55,8 @@ pub(crate) struct ImportArguments {
     #[arg(long)]
     dry_run: bool,
     /// How to read a date such as 03/04/2027 or 03.04.2027.
+    ///
+    /// Without it, a date with dots has the day first, unless another row contradicts that.
     #[arg(long, value_name = "ORDER", value_enum)]
     date_order: Option<Order>,
     #[command(flatten)]

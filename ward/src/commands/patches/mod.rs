@@ -34,6 +34,9 @@ pub(crate) enum PatchVerb {
     ///
     /// Rows that nobody has edited change nothing, and an empty cell erases nothing. Rows that
     /// cannot be used are left out, and the exit status is then 1.
+    ///
+    /// A row names its device by `device` or `asset_number`, and its fix by `advisory` or
+    /// `finding`. As a state, scheduled, patched, done and completed are also read.
     Import(ImportArguments),
 }
 

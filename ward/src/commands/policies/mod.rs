@@ -30,6 +30,8 @@ pub(crate) enum PolicyVerb {
     ///
     /// It is added to the built-in ones: what no policy permits is denied, and a `forbid` wins. A
     /// file without policies withdraws what the replaced one permitted.
+    ///
+    /// A name that the cluster does not know yet gets a warning.
     #[command(alias = "put")]
     Add(PutArguments),
     /// Remove a policy.
@@ -131,6 +133,8 @@ pub(crate) struct ExplainArguments {
     #[arg(long, value_name = "ID", conflicts_with = "service")]
     pub(crate) device: Option<String>,
     /// For Connect: the service that a device's flow goes to or comes from.
+    ///
+    /// The answer also says what the gateways' settings allow.
     #[arg(long, value_name = "NAME", requires = "protocol")]
     pub(crate) service: Option<String>,
     /// For Connect: the protocol, as a gateway's settings name it: hl7, dicom, tcp, …

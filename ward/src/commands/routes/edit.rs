@@ -25,10 +25,15 @@ pub(crate) struct AddArguments {
     #[arg(long, value_name = "SERVICE", value_parser = values::name)]
     service: String,
     /// The address at the edge gateway that the device connects to.
+    ///
+    /// An IP address, not a host name.
     #[arg(long, value_name = "IP:PORT", value_parser = values::listen)]
     listen: SocketAddr,
     /// The device's own address or network, which says whose connection it is; may be repeated.
     /// With `any`, everybody who reaches the listener passes for the device.
+    ///
+    /// An address that can never match, such as 0.0.0.0, a multicast or an IPv4-mapped address, is
+    /// refused.
     #[arg(long, value_name = "IP|any", required = true, value_parser = sources)]
     from: Vec<String>,
     #[command(flatten)]
@@ -52,13 +57,20 @@ struct RouteOptions {
     /// What the device may send, such as 'hl7=ORU^R01,ADT^*'; may be repeated. The rules are hl7,
     /// calling_ae, called_ae, sop_classes, mqtt_publish, mqtt_subscribe and http. The values
     /// replace those that the rule had.
+    ///
+    /// `none` is the empty list, and `\,` a comma within a value. Write AE titles that are not
+    /// ASCII as `ward archive list` shows them.
     #[arg(long, value_name = "RULE=VALUES", value_parser = values::allow)]
     allow: Vec<(String, Vec<String>)>,
     /// KiB that are kept for a failure of the network between the gateways [default: 1024 for hl7
     /// and dicom].
+    ///
+    /// 0, or 64 to 16384.
     #[arg(long, value_name = "KIB")]
     replay_kib: Option<u16>,
     /// How long the device may be silent before its connection is reset [default: 7200].
+    ///
+    /// 10 to 604800.
     #[arg(long, value_name = "SECONDS")]
     tcp_user_timeout_seconds: Option<u64>,
 }

@@ -29,6 +29,10 @@ pub(crate) enum RouteVerb {
     /// The columns are device, protocol, edge, listen, from and service, in any order. Optional:
     /// profile, allow_hl7 and the other rules, replay_kib, tcp_user_timeout_seconds, and upstream,
     /// which adds a service that is missing. Routes that are not in the file stay as they are.
+    ///
+    /// Separate several addresses in `from` by blanks. `protocol` and `edge` may be missing.
+    /// `upstream` never changes a service. Other columns are ignored and named. A missing optional
+    /// column leaves that option as it is.
     Import(import::ImportArguments),
     /// List routes, and whether the gateways have applied them.
     List(list::ListArguments),

@@ -32,6 +32,10 @@ pub(crate) struct WaitArgument {
     /// Reset the open connections that still use a former version of the route or service, so that
     /// their devices connect again. A message that is under way gets no answer. A change within a
     /// profile of gateway.toml makes no new version.
+    ///
+    /// That includes connections of routes that were removed or led to another service. It ends
+    /// nothing when a gateway cannot apply the change, and exits with 1 unless the gateways report
+    /// that none is left.
     #[arg(long)]
     pub(super) end_connections: bool,
 }

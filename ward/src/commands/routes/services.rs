@@ -71,6 +71,8 @@ struct ServiceOptions {
     #[arg(long, value_name = "NAME", value_parser = values::profile)]
     profile: Option<String>,
     /// How long the server may be silent before its connection is reset [default: 7200].
+    ///
+    /// 10 to 604800.
     #[arg(long, value_name = "SECONDS")]
     tcp_user_timeout_seconds: Option<u64>,
 }

@@ -21,6 +21,8 @@ pub(crate) struct RuleArguments {
     #[arg(long, value_name = "CLASSES", value_delimiter = ',', value_parser = class)]
     require: Option<Vec<CharacterClass>>,
     /// The symbols that the device accepts; adds them to the alphabet.
+    ///
+    /// The default symbols are `!#%+-.=?@_`.
     #[arg(long, value_name = "CHARACTERS", allow_hyphen_values = true)]
     symbols: Option<String>,
     /// Characters that must not occur; '' for none [first default: 0O1Il].

@@ -64,12 +64,19 @@ pub(crate) struct ReplayArguments {
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
     timeout: u64,
     /// Connect anew for each message, for a receiver that closes after one.
+    ///
+    /// Also for a receiver that names one control id in all its answers.
     #[arg(long)]
     connection_per_message: bool,
     /// Expect no acknowledgements, for an HL7 receiver that sends none.
+    ///
+    /// Also for a receiver that answers only one message of a batch. An error answer still stops
+    /// the replay; a reset after a message only gives a warning.
     #[arg(long)]
     no_answers: bool,
     /// Send only this object, such as one that was refused.
+    ///
+    /// A batch is sent whole.
     #[arg(long, value_name = "OBJECT_ID", overrides_with_all = ["after", "start_at", "only"])]
     only: Option<ObjectId>,
     /// Continue a replay that has stopped, behind this object.

@@ -34,9 +34,14 @@ pub(crate) struct ImportArguments {
     #[arg(long)]
     yes: bool,
     /// Do not enrol the devices of rows that match none.
+    ///
+    /// Otherwise a row without a device id gets one from its asset number, serial or MAC address.
     #[arg(long)]
     no_enroll: bool,
     /// Also take a software version that is older than the device's, or cannot be compared with it.
+    ///
+    /// Also needed for a version with a remark, for two versions, and for one that looks like a
+    /// date or grows implausibly. 2.1 never replaces 2.10; use `ward device edit`.
     #[arg(long)]
     any_version: bool,
     /// Also take a serial or criticality that contradicts the device's.
