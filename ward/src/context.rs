@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use common::error::Error;
 use envelope::context::EncryptionContext;
 
 /// One `--context K=V`.
@@ -12,16 +13,16 @@ pub(crate) struct ContextPair {
 }
 
 impl FromStr for ContextPair {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let Some((key, value)) = text.split_once('=') else {
-            return Err("write it as K=V".to_owned());
+            return Err(Error::invalid("write it as K=V"));
         };
         // The rules of the context (lengths, reserved names) are its own.
         EncryptionContext::new()
             .insert(key, value)
-            .map_err(|error| error.to_string())?;
+            .map_err(|error| Error::invalid(error.to_string()))?;
         Ok(Self {
             key: key.to_owned(),
             value: value.to_owned(),
@@ -30,12 +31,12 @@ impl FromStr for ContextPair {
 }
 
 /// Puts the pairs together; a key that is given twice is refused, never silently chosen from.
-pub(crate) fn gather(pairs: &[ContextPair]) -> Result<EncryptionContext, String> {
+pub(crate) fn gather(pairs: &[ContextPair]) -> Result<EncryptionContext, Error> {
     let mut context = EncryptionContext::new();
     for pair in pairs {
         context
             .insert(&pair.key, &pair.value)
-            .map_err(|error| error.to_string())?;
+            .map_err(|error| Error::invalid(error.to_string()))?;
     }
     Ok(context)
 }

@@ -1,4 +1,4 @@
-//! The result of `--check` and of `ward doctor`: a list of findings.
+//! The result of `--check` and of `ward doctor`: a list of checks.
 //!
 //! All checks run before anything is printed, so that a user can fix everything at once. A failed
 //! check makes the command exit with 1, a warning does not.
@@ -19,7 +19,7 @@ pub(crate) enum Level {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Finding {
+pub(crate) struct Check {
     level: Level,
     subject: String,
     finding: String,
@@ -30,7 +30,7 @@ pub(crate) struct Finding {
 /// All of them, in order.
 #[derive(Debug, Default, Serialize)]
 #[serde(transparent)]
-pub(crate) struct Report(Vec<Finding>);
+pub(crate) struct Report(Vec<Check>);
 
 impl Report {
     /// Adds a check that has passed just now.
@@ -85,7 +85,7 @@ impl Report {
         self.0.append(&mut other.0);
     }
 
-    /// Prints the findings; fails when a check failed.
+    /// Prints the checks; fails when a check failed.
     pub(crate) fn finish(self, format: Format) -> Result<(), Failure> {
         print(format, &self)?;
         let (failed, all) = (self.failures(), self.0.len() as u64);
@@ -100,12 +100,12 @@ impl Report {
 
     /// How many things do not work.
     pub(crate) fn failures(&self) -> usize {
-        let failed = |finding: &&Finding| finding.level == Level::Fail;
+        let failed = |check: &&Check| check.level == Level::Fail;
         self.0.iter().filter(failed).count()
     }
 
     fn push(&mut self, level: Level, subject: String, finding: String, remedy: Option<String>) {
-        self.0.push(Finding {
+        self.0.push(Check {
             level,
             subject,
             finding,
@@ -116,18 +116,15 @@ impl Report {
 
 impl Output for Report {
     fn text(&self) -> String {
-        let line = |finding: &Finding| {
-            let level = match finding.level {
+        let line = |check: &Check| {
+            let level = match check.level {
                 Level::Ok => "ok  ",
                 Level::Warn => "warn",
                 Level::Fail => "fail",
             };
-            let remedy = finding.remedy.as_ref();
+            let remedy = check.remedy.as_ref();
             let remedy = remedy.map_or(String::new(), |remedy| format!("\n      → {remedy}"));
-            format!(
-                "{level}  {}: {}{remedy}\n",
-                finding.subject, finding.finding
-            )
+            format!("{level}  {}: {}{remedy}\n", check.subject, check.finding)
         };
         self.0.iter().map(line).collect()
     }

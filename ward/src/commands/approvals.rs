@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
+use common::error::Error;
 use kms_client::Client;
 use kms_client::model::{Approval, ApprovalRequest};
 use routes::flow_policy::PLAIN_ORDER_PREFIX;
@@ -54,14 +55,16 @@ pub(crate) struct ApprovalArguments {
 pub(crate) struct ApprovalPrefix(pub(crate) String);
 
 impl FromStr for ApprovalPrefix {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let digits = text.bytes().all(|byte| byte.is_ascii_hexdigit());
         if digits && (4..=32).contains(&text.len()) {
             Ok(Self(text.to_ascii_lowercase()))
         } else {
-            Err("an id has 32 digits of 0-9 a-f; write at least the first 4".to_owned())
+            Err(Error::invalid(
+                "an id has 32 digits of 0-9 a-f; write at least the first 4",
+            ))
         }
     }
 }

@@ -74,8 +74,7 @@ pub(crate) async fn encrypt(
     global: &GlobalOptions,
     arguments: EncryptArguments,
 ) -> Result<(), Failure> {
-    let context = gather(&arguments.context)
-        .map_err(|problem| Failure::new(Reason::INVALID_ARGUMENT, problem))?;
+    let context = gather(&arguments.context)?;
     let client = client(global)?;
     let (input, output) = streams();
     seal_stream(&client, arguments.key, &context, input, output).await?;
@@ -88,8 +87,7 @@ pub(crate) async fn decrypt(
     global: &GlobalOptions,
     arguments: DecryptArguments,
 ) -> Result<(), Failure> {
-    let context = gather(&arguments.context)
-        .map_err(|problem| Failure::new(Reason::INVALID_ARGUMENT, problem))?;
+    let context = gather(&arguments.context)?;
     let client = client(global)?;
     let (input, output) = streams();
     let opened = open_stream(&client, &context, input, output).await;

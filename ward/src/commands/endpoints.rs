@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
+use common::error::Error;
 use kms_client::client::identify_node;
 use net::identity::{Endpoint, Identity, IdentityDir, NodeId};
 use serde::Serialize;
@@ -45,20 +46,22 @@ struct NodeAddress {
 }
 
 impl FromStr for NodeAddress {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let (id, address) = match text.split_once('=') {
             Some((number, address)) => {
                 let number = number.parse().ok().filter(|number| *number > 0);
-                let number = number.ok_or("write N=HOST:PORT, with the N of node-N")?;
+                let number = number
+                    .ok_or_else(|| Error::invalid("write N=HOST:PORT, with the N of node-N"))?;
                 (Some(NodeId(number)), address)
             }
             None => (None, text),
         };
-        let address = net::typed_address::parse(address).map_err(|error| error.to_string())?;
+        let address = net::typed_address::parse(address)
+            .map_err(|error| Error::invalid(error.to_string()))?;
         match address.port() {
-            0 => Err("the port cannot be 0".to_owned()),
+            0 => Err(Error::invalid("the port cannot be 0")),
             _ => Ok(Self {
                 id,
                 address: address.to_string(),

@@ -292,7 +292,9 @@ impl Cli {
             Verb::Archive(verb) => verb.conflict(),
             Verb::Seal(arguments) => arguments.conflict(),
             Verb::Encrypt(EncryptArguments { context, .. })
-            | Verb::Decrypt(DecryptArguments { context }) => gather(context).err(),
+            | Verb::Decrypt(DecryptArguments { context }) => {
+                gather(context).err().map(|error| error.to_string())
+            }
             #[cfg(feature = "demo")]
             Verb::Demo(_) => None,
             Verb::Node(_)

@@ -4,6 +4,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use common::error::Error;
 use kms_client::model::{Quota, QuotaLimit, Quotas};
 use net::identity::Role;
 use serde::Serialize;
@@ -63,19 +64,22 @@ pub(crate) struct QuotaSubject {
 }
 
 impl FromStr for QuotaSubject {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let (role, id) = match text.split_once(':') {
-            Some((_, "")) => return Err("write it as ROLE:ID, or as ROLE alone".to_owned()),
+            Some((_, "")) => return Err(Error::invalid("write it as ROLE:ID, or as ROLE alone")),
             Some((role, id)) => (role, Some(id.to_owned())),
             None => (text, None),
         };
-        match role.parse().map_err(|error| format!("{error}"))? {
+        match role
+            .parse::<Role>()
+            .map_err(|error| Error::invalid(error.to_string()))?
+        {
             role @ (Role::App | Role::Operator) => Ok(Self { role, id }),
-            Role::Node | Role::Gateway | Role::Device => Err(
-                "quotas are for app and operator; nothing may keep gateways from sealing".into(),
-            ),
+            Role::Node | Role::Gateway | Role::Device => Err(Error::invalid(
+                "quotas are for app and operator; nothing may keep gateways from sealing",
+            )),
         }
     }
 }
@@ -85,16 +89,16 @@ impl FromStr for QuotaSubject {
 pub(crate) struct Limit(pub(crate) QuotaLimit);
 
 impl FromStr for Limit {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let usage = || "write it as CLASS=AMOUNT/TIME, such as opens=100/s".to_owned();
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let usage = || Error::invalid("write it as CLASS=AMOUNT/TIME, such as opens=100/s");
         let (class, rest) = text.split_once('=').ok_or_else(usage)?;
         let (amount, time) = rest.split_once('/').ok_or_else(usage)?;
         Ok(Self(QuotaLimit {
-            class: class.parse()?,
+            class: class.parse().map_err(Error::invalid)?,
             amount: amount.parse().map_err(|_| usage())?,
-            window: window(time)?,
+            window: window(time).map_err(Error::invalid)?,
         }))
     }
 }

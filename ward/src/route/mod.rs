@@ -7,6 +7,7 @@ mod device;
 use std::fmt;
 use std::str::FromStr;
 
+use common::error::Error;
 pub(crate) use device::DeviceName;
 use net::address::HostPort;
 use protocols::protocol::{Protocol, UnknownProtocol};
@@ -31,26 +32,30 @@ impl Route {
 }
 
 impl FromStr for Route {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let parts = split(text).ok_or_else(|| SHAPE.to_owned())?;
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let parts = split(text).ok_or_else(|| Error::invalid(SHAPE))?;
         let listen: HostPort = named("LISTEN", parts.listen)?;
         if listen.port() == 0 {
-            return Err("LISTEN needs a port from 1 to 65535, the one the device knows".into());
+            return Err(Error::invalid(
+                "LISTEN needs a port from 1 to 65535, the one the device knows",
+            ));
         }
         let upstream: HostPort = named("UPSTREAM", parts.upstream)?;
         if upstream.port() == 0 {
-            return Err("UPSTREAM needs a port from 1 to 65535".into());
+            return Err(Error::invalid("UPSTREAM needs a port from 1 to 65535"));
         }
         if listen == upstream {
-            return Err("LISTEN and UPSTREAM are the same address: the route would loop".into());
+            return Err(Error::invalid(
+                "LISTEN and UPSTREAM are the same address: the route would loop",
+            ));
         }
         Ok(Self {
             device: parts
                 .device
                 .parse::<DeviceName>()
-                .map_err(|error| error.to_string())?,
+                .map_err(|error| Error::invalid(error.to_string()))?,
             protocol: protocol(parts.protocol)?,
             listen,
             upstream,
@@ -92,13 +97,13 @@ fn split(text: &str) -> Option<Parts<'_>> {
     })
 }
 
-fn protocol(text: &str) -> Result<Protocol, String> {
+fn protocol(text: &str) -> Result<Protocol, Error> {
     text.parse()
-        .map_err(|unknown: UnknownProtocol| unknown.to_string())
+        .map_err(|unknown: UnknownProtocol| Error::invalid(unknown.to_string()))
 }
 
-fn named(part: &str, text: &str) -> Result<HostPort, String> {
-    net::typed_address::parse(text).map_err(|error| format!("{part}: {error}"))
+fn named(part: &str, text: &str) -> Result<HostPort, Error> {
+    net::typed_address::parse(text).map_err(|error| Error::invalid(format!("{part}: {error}")))
 }
 
 #[cfg(test)]
@@ -165,7 +170,7 @@ mod tests {
             ("m:tcp@127.0.0.1:1=127.0.0.1:1", "loop"),
             ("m:tcp@127.0.0.1:1=127.0.0.1:2=127.0.0.1:3", "UPSTREAM"),
         ] {
-            let refused = text.parse::<Route>().unwrap_err();
+            let refused = text.parse::<Route>().unwrap_err().to_string();
             assert!(refused.contains(expected), "{text:?}: {refused}");
         }
     }

@@ -46,7 +46,9 @@ pub(crate) fn load(layout: &Layout) -> Result<Vec<RouteListener>, Failure> {
         .iter()
         .map(|it| (it, RouteDirection::ToDevice));
     let listener = |(text, direction): (&String, RouteDirection)| {
-        let route = text.parse().map_err(|why: String| damaged(&why))?;
+        let route = text
+            .parse::<crate::route::Route>()
+            .map_err(|why| damaged(&why.to_string()))?;
         RouteListener::find(route, direction)
     };
     forward.chain(reverse).map(listener).collect()

@@ -180,10 +180,10 @@ fn what_is_archived_is_counted_held_and_exported_by_device() {
     wait_for("all objects", || (listed(&stack).len() == 6).then_some(()));
     let counted = |stats: &Value| -> Vec<(String, u64)> {
         let devices = stats["devices"].as_array().unwrap().iter();
-        let device = |it: &Value| {
+        let device = |row: &Value| {
             (
-                it["device"].as_str().unwrap().to_owned(),
-                it["objects"].as_u64(),
+                row["device"].as_str().unwrap().to_owned(),
+                row["objects"].as_u64(),
             )
         };
         devices

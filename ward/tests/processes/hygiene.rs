@@ -140,12 +140,12 @@ fn findings(stack: &Stack, rules: &[&str]) -> Vec<String> {
     let list = json_of(stack, "finding list");
     let all = list.as_array().unwrap().iter();
     let text = |it: &Value| it.as_str().unwrap().to_owned();
-    let line = |it: &Value| {
+    let line = |finding: &Value| {
         format!(
             "{} {}: {}",
-            it["open_devices"],
-            text(&it["title"]),
-            text(&it["why"])
+            finding["open_devices"],
+            text(&finding["title"]),
+            text(&finding["why"])
         )
     };
     let mut lines: Vec<_> = all

@@ -258,8 +258,8 @@ fn changes_are_reported_and_signed_and_no_output_names_a_patient() {
     json_of(&stack, "device enroll lost");
     let states = |version: &str| {
         send_messages(listen, &[message("=N<b>SERIES", version)]);
-        observed(&stack, "mon-1", |it| {
-            it["comparison"][2]["observed"] == version
+        observed(&stack, "mon-1", |device| {
+            device["comparison"][2]["observed"] == version
         });
     };
     states("4.1");
@@ -338,8 +338,8 @@ fn a_collector_that_lost_its_store_says_so_and_gets_the_names_again() {
     // The second report shows that the gateway has the answer to the first.
     for version in ["4.1", "4.2"] {
         send_messages(listen, &[message("M3", version)]);
-        observed(&stack, "mon-1", |it| {
-            it["comparison"][2]["observed"] == version
+        observed(&stack, "mon-1", |device| {
+            device["comparison"][2]["observed"] == version
         });
     }
     let (before, collector) = (

@@ -383,9 +383,16 @@ fn python_hl7_receives_over_tls_what_it_received_first() {
         let files = format!("-keyout {name}.key -out {name}.pem");
         run_in(dir, &format!("openssl req -x509 {key} {names} {files}"));
     }
-    let [(first, _first), (second, _second)] = [("first", "tcp"), ("second", "tls")].map(|it| {
+    let receivers = [("first", "tcp"), ("second", "tls")];
+    let [(first, _first), (second, _second)] = receivers.map(|(name, transport)| {
         let (address, mut python) = (free_address(), Command::new("python3"));
-        python.args(["-c", PYTHON_HL7, &address.port().to_string(), it.0, it.1]);
+        python.args([
+            "-c",
+            PYTHON_HL7,
+            &address.port().to_string(),
+            name,
+            transport,
+        ]);
         (address, Peer::start(python.current_dir(dir), address))
     });
     let (stack, edge) = stack_with_route("hl7", first);

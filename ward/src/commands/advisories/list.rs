@@ -115,10 +115,10 @@ async fn load(collector: &CollectorClient, id: &str) -> Result<Vec<AdvisoryView>
         }
     });
     let mut views: Vec<_> = views.collect();
-    views.sort_by_key(|it| {
-        let concerns = (it.affected_devices > 0, it.question_devices > 0);
-        let is_exploited = it.advisory.known_exploited && it.affected_devices > 0;
-        Reverse((is_exploited, concerns, it.advisory.updated_ms))
+    views.sort_by_key(|view| {
+        let concerns = (view.affected_devices > 0, view.question_devices > 0);
+        let is_exploited = view.advisory.known_exploited && view.affected_devices > 0;
+        Reverse((is_exploited, concerns, view.advisory.updated_ms))
     });
     Ok(views)
 }

@@ -242,9 +242,18 @@ fn summary(detail: &Detail) -> String {
 
 fn comparison(detail: &Detail) -> String {
     let compared = detail.comparison.iter();
-    let rows = compared.filter(|it| !it.observed.is_empty()).map(|it| {
-        let (name, note) = (it.field.as_str(), if it.differs { "differs" } else { "" });
-        [&*name.replace('_', " "), &it.declared, &it.observed, note].map(str::to_owned)
+    let rows = compared.filter(|it| !it.observed.is_empty()).map(|value| {
+        let (name, note) = (
+            value.field.as_str(),
+            if value.differs { "differs" } else { "" },
+        );
+        [
+            &*name.replace('_', " "),
+            &value.declared,
+            &value.observed,
+            note,
+        ]
+        .map(str::to_owned)
     });
     table(["FIELD", "DECLARED", "OBSERVED", ""], rows)
 }

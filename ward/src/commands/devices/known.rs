@@ -4,12 +4,7 @@ use common::reason::Reason as KmsReason;
 use common::text::nearest;
 use kms_client::Client;
 
-use crate::error::{Failure, Reason};
-
-/// The failure for an invalid id.
-pub(super) fn no_id(problem: String) -> Failure {
-    Failure::new(Reason::INVALID_ARGUMENT, problem)
-}
+use crate::error::Failure;
 
 /// Runs `work` for a device. If none has this id, the failure suggests the most similar one.
 pub(crate) async fn known<T, E: Into<Failure>>(

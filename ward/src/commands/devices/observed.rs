@@ -169,17 +169,17 @@ fn conversation(peer: &Peer) -> ConversationView {
         first_seen: known(peer.first_seen_ms),
         last_seen: known(peer.last_seen_ms),
         protection: peer.protection,
-        through: peer.conversation.clone().map(|it| ThroughView {
-            reverse: it.id.is_some_and(|id| id.reverse),
-            message_kinds: it.message_kinds,
-            edge: it.edge,
-            core: it.core,
-            server: it.server,
-            device_tls: it.device_tls,
-            server_tls: it.server_tls,
-            flows_24h: it.flows_24h,
-            bytes_24h: it.bytes_24h,
-            answers: it.answers.map(|answers| AnswersView {
+        through: peer.conversation.clone().map(|through| ThroughView {
+            reverse: through.id.is_some_and(|id| id.reverse),
+            message_kinds: through.message_kinds,
+            edge: through.edge,
+            core: through.core,
+            server: through.server,
+            device_tls: through.device_tls,
+            server_tls: through.server_tls,
+            flows_24h: through.flows_24h,
+            bytes_24h: through.bytes_24h,
+            answers: through.answers.map(|answers| AnswersView {
                 last_accepted: known(answers.accepted_ms),
                 last_rejected: known(answers.rejected_ms),
                 rejection: answers.rejection,

@@ -72,9 +72,9 @@ pub(super) async fn run(
     match (id, first, &arguments.out) {
         (Some(id), None, _) => Err(no_document(id, &loaded)),
         (_, _, Some(folder)) => print(format, &write(folder, &loaded, &publisher, arguments.all)?),
-        (_, first, None) => first.map_or(Ok(()), |it| match format {
-            Format::Text => stored(&format!("{:#}\n", it.document)),
-            Format::Json => stored(&(crate::output::json(&it.document)? + "\n")),
+        (_, first, None) => first.map_or(Ok(()), |vex| match format {
+            Format::Text => stored(&format!("{:#}\n", vex.document)),
+            Format::Json => stored(&(crate::output::json(&vex.document)? + "\n")),
         }),
     }
 }

@@ -47,9 +47,9 @@ impl Output for FindingView {
                 .into_iter()
                 .map(|entry| ("Entry", format!("\"{entry}\""))),
         );
-        let remedies = finding.occurrences.iter().map(|it| match &*it.remedy {
+        let remedies = finding.occurrences.iter().map(|on| match &*on.remedy {
             "" => String::new(),
-            own => format!("On {} {}: {own}", it.model, it.version),
+            own => format!("On {} {}: {own}", on.model, on.version),
         });
         lines.push(("To do", finding.remedy.clone()));
         lines.extend(distinct(remedies).into_iter().map(|text| ("To do", text)));
@@ -57,13 +57,14 @@ impl Output for FindingView {
             .occurrences
             .iter()
             .filter_map(|it| it.decision.as_ref());
-        let decisions = decisions.map(|it| {
-            let outcome = it.outcome.replace('_', " ");
-            let until = (it.until_ms != 0).then(|| format!(" until {}", day(it.until_ms)));
-            let (until, when) = (until.unwrap_or_default(), day(it.written_ms));
+        let decisions = decisions.map(|decision| {
+            let outcome = decision.outcome.replace('_', " ");
+            let until =
+                (decision.until_ms != 0).then(|| format!(" until {}", day(decision.until_ms)));
+            let (until, when) = (until.unwrap_or_default(), day(decision.written_ms));
             format!(
                 "{outcome}{until}, by {} on {when}, owner {}: {}",
-                it.author, it.owner, it.reason
+                decision.author, decision.owner, decision.reason
             )
         });
         lines.extend(

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use common::error::Error;
 use gateway_proxy::limits::UPGRADE_DRAIN_MAX;
 
 use crate::duration;
@@ -106,17 +107,19 @@ pub(crate) struct RulesArguments {
     pub(crate) out: Option<PathBuf>,
 }
 
-fn drain_time(text: &str) -> Result<Duration, String> {
+fn drain_time(text: &str) -> Result<Duration, Error> {
     timeout(text, Duration::from_secs(7 * 24 * 60 * 60))
 }
 
-fn upgrade_time(text: &str) -> Result<Duration, String> {
+fn upgrade_time(text: &str) -> Result<Duration, Error> {
     timeout(text, UPGRADE_DRAIN_MAX)
 }
 
-fn timeout(text: &str, longest: Duration) -> Result<Duration, String> {
+fn timeout(text: &str, longest: Duration) -> Result<Duration, Error> {
     duration::read(text, "smhd", longest).ok_or_else(|| {
         let longest = duration::written(longest, "dh");
-        format!("write a whole number and s, m, h or d, at most {longest}")
+        Error::invalid(format!(
+            "write a whole number and s, m, h or d, at most {longest}"
+        ))
     })
 }

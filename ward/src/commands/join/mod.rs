@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
+use common::error::Error;
 use kms_client::model::{GatewayRole, OperatorRole};
 use net::identity::Role;
 use zeroize::Zeroizing;
@@ -229,18 +230,18 @@ fn token(text: &str) -> Result<Zeroizing<String>, std::convert::Infallible> {
 }
 
 /// As typed, once it is an address with a port that is not 0.
-fn endpoint(text: &str) -> Result<String, String> {
+fn endpoint(text: &str) -> Result<String, Error> {
     match net::typed_address::parse(text)
-        .map_err(|error| error.to_string())?
+        .map_err(|error| Error::invalid(error.to_string()))?
         .port()
     {
-        0 => Err("the port cannot be 0".to_owned()),
+        0 => Err(Error::invalid("the port cannot be 0")),
         _ => Ok(text.to_owned()),
     }
 }
 
 /// A name or address without a port; v6 without brackets.
-fn host(text: &str) -> Result<String, String> {
+fn host(text: &str) -> Result<String, Error> {
     let is_address = text.parse::<std::net::IpAddr>();
     let fit = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.' || c == '_';
     let usable = match is_address {
@@ -250,7 +251,9 @@ fn host(text: &str) -> Result<String, String> {
     if usable {
         Ok(text.to_owned())
     } else {
-        Err("write a name or an address of this host, without a port".to_owned())
+        Err(Error::invalid(
+            "write a name or an address of this host, without a port",
+        ))
     }
 }
 

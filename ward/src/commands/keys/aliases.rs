@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
+use common::error::Error;
 use common::reason::Reason as KmsReason;
 use kms_client::Client;
 use kms_client::model::{Alias, Labels};
@@ -35,11 +36,11 @@ impl FromStr for Label {
 }
 
 /// Puts labels together; one that is given twice is refused, never silently chosen from.
-pub(crate) fn gather_labels(typed: &[Label]) -> Result<Labels, String> {
+pub(crate) fn gather_labels(typed: &[Label]) -> Result<Labels, Error> {
     let mut labels = Labels::new();
     for Label { key, value } in typed {
         if labels.insert(key.clone(), value.clone()).is_some() {
-            return Err(format!("the label {key} is given twice"));
+            return Err(Error::invalid(format!("the label {key} is given twice")));
         }
     }
     Ok(labels)

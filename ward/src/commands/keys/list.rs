@@ -7,8 +7,9 @@ use kms_client::Client;
 use kms_client::model::{Key, KeyState};
 use serde::Serialize;
 
+use super::KeyTypeArgument;
 use super::aliases::Label;
-use super::{KeyTypeArgument, labels};
+use super::aliases::gather_labels;
 use crate::duration;
 use crate::error::Failure;
 use crate::listing::{self, count_line};
@@ -56,7 +57,10 @@ pub(super) async fn run(
     format: Format,
     arguments: &ListKeysArguments,
 ) -> Result<(), Failure> {
-    let (prefix, labels) = (arguments.prefix.as_deref(), labels(&arguments.label)?);
+    let (prefix, labels) = (
+        arguments.prefix.as_deref(),
+        gather_labels(&arguments.label)?,
+    );
     let keys = client.list_labelled_keys(prefix.unwrap_or_default(), &labels);
     let mut keys = keys.await?;
     let (all, now_ms) = (keys.len(), sys::clock::wall_ms());

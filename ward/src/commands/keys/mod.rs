@@ -138,7 +138,7 @@ impl KeyVerb {
             | Self::ImportWrapped(_)
             | Self::Alias(_) => return None,
         };
-        gather_labels(labels).err()
+        gather_labels(labels).err().map(|error| error.to_string())
     }
 }
 
@@ -154,7 +154,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         KeyVerb::List(filter) => return list::run(&client, global.format(), &filter).await,
         KeyVerb::Alias(verb) => return aliases::run(&client, global.format(), verb).await,
         KeyVerb::Label(arguments) => {
-            let set = labels(&arguments.set)?;
+            let set = gather_labels(&arguments.set)?;
             client
                 .set_key_labels(arguments.name, &set, &arguments.remove)
                 .await?
@@ -224,14 +224,10 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
 
 fn new_key(arguments: CreateKeyArguments) -> Result<NewKey, Failure> {
     Ok(NewKey {
-        labels: labels(&arguments.label)?,
+        labels: gather_labels(&arguments.label)?,
         key_type: arguments.key_type.0,
         name: arguments.name,
     })
-}
-
-fn labels(typed: &[Label]) -> Result<Labels, Failure> {
-    gather_labels(typed).map_err(|problem| Failure::new(Reason::INVALID_ARGUMENT, problem))
 }
 
 /// Which key to make.

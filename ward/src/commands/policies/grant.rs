@@ -81,10 +81,10 @@ fn text(id: &str, grant: &GrantArguments) -> Result<String, Failure> {
 
 /// A string as Cedar writes it.
 pub(crate) fn quoted(text: &str) -> String {
-    let escaped = text.chars().map(|it| match it {
-        '"' | '\\' => format!("\\{it}"),
-        it if it.is_control() => it.escape_unicode().to_string(),
-        it => it.to_string(),
+    let escaped = text.chars().map(|letter| match letter {
+        '"' | '\\' => format!("\\{letter}"),
+        letter if letter.is_control() => letter.escape_unicode().to_string(),
+        letter => letter.to_string(),
     });
     format!("\"{}\"", escaped.collect::<String>())
 }

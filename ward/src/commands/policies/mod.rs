@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use common::error::Error;
 use common::time::{is_future, parse_rfc3339};
 use kms_client::Client;
 use kms_client::model::Policy;
@@ -189,14 +190,16 @@ pub(crate) struct PrincipalArgument {
 }
 
 impl std::str::FromStr for PrincipalArgument {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let Some((role, id)) = text.split_once(':') else {
-            return Err("write it as ROLE:ID, such as app:portal".to_owned());
+            return Err(Error::invalid("write it as ROLE:ID, such as app:portal"));
         };
         Ok(Self {
-            role: role.parse().map_err(|error| format!("{error}"))?,
+            role: role
+                .parse::<Role>()
+                .map_err(|error| Error::invalid(error.to_string()))?,
             id: id.to_owned(),
         })
     }
@@ -207,25 +210,25 @@ impl std::str::FromStr for PrincipalArgument {
 pub(crate) struct TimeArgument(pub(crate) u64);
 
 impl std::str::FromStr for TimeArgument {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let unknown = || "write it as 2026-12-24T18:00:00Z, or with an offset".to_owned();
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let unknown = || Error::invalid("write it as 2026-12-24T18:00:00Z, or with an offset");
         parse_rfc3339(text).map(Self).ok_or_else(unknown)
     }
 }
 
 /// Reads how long a policy is in force.
-pub(super) fn ttl(text: &str) -> Result<Duration, String> {
+pub(super) fn ttl(text: &str) -> Result<Duration, Error> {
     let longest = Duration::from_secs(366 * 24 * 60 * 60);
     duration::read(text, "smhd", longest).ok_or_else(|| {
-        "write a whole number and a unit, such as 8h: s, m, h or d, at most 366d".to_owned()
+        Error::invalid("write a whole number and a unit, such as 8h: s, m, h or d, at most 366d")
     })
 }
 
-fn pair(text: &str) -> Result<(String, String), String> {
+fn pair(text: &str) -> Result<(String, String), Error> {
     let pair = text.split_once('=');
-    let (key, value) = pair.ok_or("write it as K=V")?;
+    let (key, value) = pair.ok_or_else(|| Error::invalid("write it as K=V"))?;
     Ok((key.to_owned(), value.to_owned()))
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use common::decision::DecisionOutcome;
+use common::error::Error;
 use kms_client::model::AccessQuery;
 use net::identity::Role;
 use serde::{Deserialize, Serialize};
@@ -102,7 +103,8 @@ impl Case {
             let sentence = format!("the case of {} and {}: {why}", self.identity, self.action);
             Failure::new(Reason::INVALID_ARGUMENT, sentence)
         };
-        let asker: PrincipalArgument = self.identity.parse().map_err(refused)?;
+        let invalid = |error: Error| refused(error.to_string());
+        let asker: PrincipalArgument = self.identity.parse().map_err(invalid)?;
         let invited = self.invites.as_deref().map(str::parse::<Role>).transpose();
         let named = [&self.key, &self.device, &self.service];
         if named.into_iter().flatten().count() > 1 {
@@ -120,7 +122,7 @@ impl Case {
             .as_deref()
             .map(str::parse)
             .transpose()
-            .map_err(refused)?;
+            .map_err(invalid)?;
         Ok(AccessQuery {
             role: asker.role,
             id: asker.id,

@@ -1,6 +1,7 @@
 //! The options that say which values a device accepts.
 
 use clap::Args;
+use common::error::Error;
 use common::reason::Reason as KmsReason;
 use kms_client::Client;
 use kms_client::model::{CharacterClass, PasswordRules};
@@ -88,7 +89,6 @@ impl RuleArguments {
     }
 }
 
-fn class(text: &str) -> Result<CharacterClass, String> {
-    let parsed = text.parse::<CharacterClass>();
-    parsed.map_err(|error| error.message().to_owned())
+fn class(text: &str) -> Result<CharacterClass, Error> {
+    text.parse()
 }

@@ -60,12 +60,12 @@ impl SecretView {
     pub(super) fn of(secret: Secret) -> Self {
         let newest = secret.versions.last();
         let (version, written_ms) = newest.map_or((0, 0), |it| (it.version, it.written_ms));
-        let versions = secret.versions.into_iter().map(|it| VersionView {
-            version: it.version,
-            written: rfc3339_or_unknown(it.written_ms),
-            written_ms: it.written_ms,
-            author: it.author,
-            generated: it.generated,
+        let versions = secret.versions.into_iter().map(|stored| VersionView {
+            version: stored.version,
+            written: rfc3339_or_unknown(stored.written_ms),
+            written_ms: stored.written_ms,
+            author: stored.author,
+            generated: stored.generated,
         });
         Self {
             name: secret.name,

@@ -46,8 +46,8 @@ fn a_folder_is_followed_and_no_change_of_it_loses_an_advisory() {
     std::fs::remove_file(folder.join("2024/b.json")).unwrap();
     let older = simple("ACME-1", "Other").replace("2024-03-01", "2023-03-01");
     write(&folder, "old.json", older);
-    let state = feed(&stack, "csaf", |it| {
-        it["remarks"].as_array().unwrap().len() == 2 && it["content"]["advisories"] == 3
+    let state = feed(&stack, "csaf", |state| {
+        state["remarks"].as_array().unwrap().len() == 2 && state["content"]["advisories"] == 3
     });
     assert_eq!(state["missing_files"], 1);
     let texts = ["refused: 2024/a.json", "has a newer revision of 2024-03-01"];

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use clap::Args;
+use common::error::Error;
 use inventory::import::{
     DeviceList, Mapping, StoredMappings, Target, implied_field, is_known_column,
 };
@@ -108,12 +109,12 @@ impl DeviceFile {
                 }
                 _ => assignment(answer.trim()).and_then(|(column, target)| {
                     let set = self.mapping.set(&column, target);
-                    set.map_err(|error| error.to_string())
+                    set.map_err(|error| Error::invalid(error.to_string()))
                 }),
             };
             match corrected {
                 Ok(()) => self.print_mapping(),
-                Err(problem) => print_plain(problem),
+                Err(problem) => print_plain(problem.to_string()),
             }
         }
     }
@@ -154,9 +155,13 @@ fn map_help() -> String {
     )
 }
 
-fn assignment(text: &str) -> Result<(String, Target), String> {
-    let (column, target) = text.rsplit_once('=').ok_or("write COLUMN=FIELD")?;
-    let target = target.parse::<Target>().map_err(|it| it.to_string())?;
+fn assignment(text: &str) -> Result<(String, Target), Error> {
+    let (column, target) = text
+        .rsplit_once('=')
+        .ok_or_else(|| Error::invalid("write COLUMN=FIELD"))?;
+    let target = target
+        .parse::<Target>()
+        .map_err(|it| Error::invalid(it.to_string()))?;
     Ok((column.trim().to_owned(), target))
 }
 
