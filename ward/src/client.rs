@@ -4,6 +4,7 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
+use collector_api::CollectorClient;
 use kms_client::Client;
 use net::identity::IdentityDir;
 
@@ -84,4 +85,14 @@ pub(crate) fn no_cluster(dir: &Path, lacks: &str) -> Failure {
         dir.display()
     );
     Failure::new(Reason::NO_CLUSTER, sentence)
+}
+
+/// A client of the registered collector.
+pub(crate) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, Failure> {
+    let client = client(global)?;
+    let Some(endpoint) = client.collector_endpoint().await? else {
+        let sentence = "no collector is registered: start one, and run `ward collector register`";
+        return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+    };
+    Ok(inventory::collector_client(&client, &endpoint)?)
 }

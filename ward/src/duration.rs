@@ -73,6 +73,15 @@ mod tests {
     const DAY: Duration = Duration::from_secs(86_400);
 
     #[test]
+    fn lives_are_numbers_with_a_unit() {
+        assert_eq!(join_ttl("10m").unwrap(), Duration::from_secs(600));
+        assert_eq!(join_ttl("24h").unwrap(), Duration::from_secs(86_400));
+        for odd in ["", "10", "0s", "25h", "-1m", "m", "1d", "10é"] {
+            assert!(join_ttl(odd).is_err(), "{odd}");
+        }
+    }
+
+    #[test]
     fn a_whole_number_and_one_unit_is_read_and_nothing_else() {
         for (text, seconds) in [("1s", 1), ("90m", 5_400), ("24h", 86_400), ("1d", 86_400)] {
             let read = read(text, "smhd", DAY);

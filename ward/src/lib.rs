@@ -1,32 +1,52 @@
 //! The command-line tool of Ward, as a library so that it can be tested and linked.
 //!
 //! A command goes from `commands` (one file or folder a noun: arguments, work, text) through
-//! `kms_client` to `output`. `stack` runs everything on one machine, `host` makes the files of a
-//! node or gateway on its own host, `demo` shows it all.
+//! `kms_client` to `output`. A command uses no other one: what several need is a module here.
+//! `stack` runs everything on one machine, `host` makes the files of a node or gateway on its own
+//! host, `demo` shows it all.
 
 mod arguments;
 mod audit_logs;
+mod backup_file;
+mod backup_wait;
+mod checks;
 mod client;
 mod cluster_file;
 mod commands;
+mod confirm;
 mod context;
 #[cfg(feature = "demo")]
 mod demo;
 mod duration;
 mod error;
+mod first_node;
+mod gateway_health;
+mod gateway_revocation;
+mod gateway_socket;
+mod help;
 mod hidden_input;
 mod host;
+mod known_device;
+mod known_services;
 pub(crate) mod layout;
 mod listing;
+mod loopback_console;
+mod new_policy;
 mod node_names;
+mod notices;
 mod output;
 pub(crate) mod ports;
 mod progress;
 mod report;
+mod roles;
+mod rollout;
 mod route;
 mod runtime;
 mod screen;
+mod serve_arguments;
+mod sha256;
 mod shares;
+mod sightings;
 mod stack;
 mod table_file;
 mod table_layout;

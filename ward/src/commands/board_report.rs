@@ -8,10 +8,10 @@ use inventory::Snapshot;
 use reports::board::{Month, Report, Sources};
 use serde::Serialize;
 
-use super::devices::notices::print_notices;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
+use crate::notices::print_notices;
 use crate::output::{Format, Output, print, print_note};
 
 /// Which month, and where the report is written.

@@ -9,11 +9,11 @@ use kms_client::Client;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
-use super::devices::notices::print_notices;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
+use crate::notices::print_notices;
 use crate::output::{Output, print, print_note};
 use crate::text::Table;
 

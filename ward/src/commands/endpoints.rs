@@ -9,11 +9,11 @@ use kms_client::client::identify_node;
 use net::identity::{Endpoint, Identity, IdentityDir, NodeId};
 use serde::Serialize;
 
-use super::checks::doctor::{is_collector, is_gateway};
-use super::gateways;
 use crate::arguments::GlobalOptions;
 use crate::client::identity_dir;
 use crate::error::{Failure, Reason};
+use crate::host::gateway_file;
+use crate::host::settings_kind::{is_collector, is_gateway};
 use crate::output::{Output, print, print_note};
 
 /// What to do with the list of nodes in an identity folder.
@@ -88,7 +88,7 @@ fn identity_dir_of(config: &Path) -> Result<PathBuf, Failure> {
     if !is_gateway(config) && is_collector(config) {
         return Ok(collector::Config::load(config)?.identity_dir);
     }
-    let gateway = gateways::serve::load(config).map_err(|failure| {
+    let gateway = gateway_file::load(config).map_err(|failure| {
         failure.and(
             "--config takes a gateway.toml or a collector.toml; for the console, an application or \
              an operator use --data-dir; nodes need no endpoints",

@@ -2,12 +2,11 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, CommandFactory};
+use clap::{Args, Command};
 use clap_complete::Shell;
 
-use crate::commands::Cli;
-use crate::commands::help;
 use crate::error::{Failure, Reason};
+use crate::help;
 use crate::output::{line, print_note};
 
 /// For which shell.
@@ -26,23 +25,23 @@ pub(crate) struct ManArguments {
 }
 
 /// Writes a shell's completion script to standard output.
-pub(super) fn completions(arguments: &CompletionsArguments) -> Result<(), Failure> {
-    line(script(arguments.shell)?.trim_end())
+pub(super) fn completions(root: Command, arguments: &CompletionsArguments) -> Result<(), Failure> {
+    line(script(root, arguments.shell)?.trim_end())
 }
 
-fn script(shell: Shell) -> Result<String, Failure> {
+fn script(mut root: Command, shell: Shell) -> Result<String, Failure> {
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut Cli::command(), "ward", &mut script);
+    clap_complete::generate(shell, &mut root, "ward", &mut script);
     String::from_utf8(script)
         .map_err(|_| Failure::new(Reason::INTERNAL, "the completion script is not text"))
 }
 
 /// Writes a page for the tool and each verb.
-pub(super) fn man(arguments: &ManArguments) -> Result<(), Failure> {
+pub(super) fn man(root: Command, arguments: &ManArguments) -> Result<(), Failure> {
     let out = &arguments.out;
     // Manuals are for everyone.
     sys::file::create_dirs(out, 0o755)
-        .and_then(|()| clap_mangen::generate_to(help::for_manual(Cli::command()), out))
+        .and_then(|()| clap_mangen::generate_to(help::for_manual(root), out))
         .map_err(|error| Failure::io(format!("cannot write pages to {}", out.display()), &error))?;
     let page = out.join("ward.1");
     print_note(format_args!("Try: man {}", page.display()));
@@ -51,13 +50,16 @@ pub(super) fn man(arguments: &ManArguments) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
+    use clap::CommandFactory;
+
     use super::*;
+    use crate::commands::Cli;
 
     #[test]
     fn there_is_a_page_for_every_verb() {
         let dir = tempfile::tempdir().unwrap();
         let out = dir.path().join("man1");
-        man(&ManArguments { out: out.clone() }).unwrap();
+        man(Cli::command(), &ManArguments { out: out.clone() }).unwrap();
         for page in [
             "ward.1",
             "ward-up.1",
@@ -74,7 +76,10 @@ mod tests {
         use clap::ValueEnum;
 
         for shell in Shell::value_variants() {
-            assert!(script(*shell).unwrap().contains("contain"), "{shell}");
+            assert!(
+                script(Cli::command(), *shell).unwrap().contains("contain"),
+                "{shell}"
+            );
         }
     }
 }

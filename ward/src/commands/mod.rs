@@ -5,25 +5,21 @@ mod advisories;
 mod approvals;
 mod archives;
 mod audit;
-mod backup_wait;
 mod backups;
 mod board_report;
-pub(crate) mod checks;
 mod classes;
 mod cluster;
 mod collector;
-mod confirm;
 mod console;
 mod crypto;
 #[cfg(feature = "demo")]
 mod demo;
 mod devices;
 mod discovery;
+mod doctor;
 mod endpoints;
 mod findings;
-pub(crate) mod gateway_socket;
 mod gateways;
-mod help;
 mod identities;
 mod join;
 mod keys;
@@ -32,71 +28,61 @@ mod nodes;
 mod patches;
 mod policies;
 mod quotas;
-mod redact;
 mod routes;
 mod seals;
 mod secrets;
-mod serve;
 #[cfg(test)]
 mod tests;
 
 use std::ffi::OsString;
 
-use crate::client::call_kms;
-pub(crate) use approvals::{ApprovalVerb, ApproveArguments};
-use archives::ArchiveVerb;
-use audit::AuditVerb;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
-pub(crate) use cluster::{ClusterVerb, TransferArguments};
-pub(crate) use crypto::{
-    DecryptArguments, EncryptArguments, RandomArguments, SignArguments, VerifySignedArguments,
-};
-pub(crate) use devices::{
-    ContainArguments, DeviceVerb, EnrollArguments as NewDeviceArguments, Level, OrderArguments,
-    PlainArguments, RevokeArguments,
-};
-pub(crate) use gateways::{
-    DiffArguments, DrainArguments, GatewayVerb, RulesArguments, UpgradeArguments,
-};
-pub(crate) use join::{
-    EnrollArguments, GATEWAY_PORT, InitArguments, NODE_PORT, TokenArguments, TokenRole, TokenVerb,
-};
-pub(crate) use keys::rewrap::CensusArguments;
-pub(crate) use keys::{KeyVerb, PublicKeyArguments};
-pub(crate) use manual::{CompletionsArguments, ManArguments};
-pub(crate) use nodes::NodeVerb;
-pub(crate) use policies::{
-    DraftArguments, ExplainArguments, GrantArguments, PolicyVerb, PrincipalArgument, TestArguments,
-    TimeArgument,
-};
-pub(crate) use quotas::QuotaVerb;
-pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, ServeOrManage};
 
 use self::advisories::AdvisoryVerb;
+use self::approvals::{ApprovalVerb, ApproveArguments};
+use self::archives::ArchiveVerb;
+use self::audit::AuditVerb;
 use self::backups::BackupVerb;
 use self::board_report::BoardReportArguments;
 use self::classes::ClassVerb;
+use self::cluster::ClusterVerb;
 use self::collector::CollectorVerb;
 use self::console::ConsoleArguments;
+use self::crypto::{
+    DecryptArguments, EncryptArguments, RandomArguments, SignArguments, VerifySignedArguments,
+};
+use self::devices::verbs::DeviceVerb;
 use self::discovery::DiscoveryVerb;
+use self::doctor::DoctorArguments;
 use self::endpoints::EndpointsVerb;
 use self::findings::FindingVerb;
-use self::help::hints;
+use self::gateways::GatewayVerb;
 use self::identities::IdentityVerb;
+use self::join::enroll::EnrollArguments;
+use self::join::init::InitArguments;
+use self::join::token::TokenVerb;
+use self::keys::KeyVerb;
+use self::manual::{CompletionsArguments, ManArguments};
+use self::nodes::NodeVerb;
 use self::patches::PatchVerb;
+use self::policies::PolicyVerb;
+use self::quotas::QuotaVerb;
 use self::routes::RouteVerb;
 use self::routes::services::ServiceVerb;
 use self::seals::SealArguments;
 use self::seals::unseal::UnsealArguments;
 use self::secrets::SecretVerb;
 use crate::arguments::GlobalOptions;
+use crate::client::call_kms;
 use crate::context::gather;
 use crate::error::Failure;
+use crate::help::{self, hints, redact};
 use crate::output::Format;
-use crate::stack::UpArguments;
-use crate::{runtime, stack};
+use crate::serve_arguments::{ServeGatewayArguments, ServeOrManage};
+use crate::stack::{self, UpArguments};
+use crate::{checks, gateway_revocation, runtime};
 
 /// Ward secures a hospital's legacy medical devices: its gateways encrypt and archive their
 /// traffic, and it shows which devices there are and what puts them at risk.
@@ -247,7 +233,7 @@ pub(crate) enum Verb {
 
 impl Cli {
     /// All commands, with their examples.
-    fn definition() -> Command {
+    pub(crate) fn definition() -> Command {
         help::for_terminal(Self::command())
     }
 
@@ -256,8 +242,13 @@ impl Cli {
         let mut args: Vec<OsString> = args.into_iter().collect();
         help::spellings::modernize(&mut args);
         let matches = Self::definition().try_get_matches_from(&args);
-        let refused =
-            |error| redact::redact(hints::with_hint(error, Self::command(), &args), &args);
+        let refused = |error| {
+            redact::redact(
+                hints::with_hint(error, Self::command(), &args),
+                Self::command(),
+                &args,
+            )
+        };
         let matches = matches.map_err(refused)?;
         let mut cli = Self::from_arg_matches(&matches)?;
         let source = matches.value_source("data_dir");
@@ -386,9 +377,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Advisory(verb) => advisories::run(&global, verb),
         Verb::Discovery(verb) => discovery::run(&global, verb),
         Verb::Collector(command) => collector::run(&global, command, warnings),
-        Verb::Doctor(arguments) => {
-            checks::doctor::report(&arguments, warnings).finish(global.format())
-        }
+        Verb::Doctor(arguments) => doctor::report(&arguments, warnings).finish(global.format()),
         Verb::Init(arguments) => run_init(&global, arguments),
         Verb::Token(TokenVerb::Add(arguments)) => {
             call_kms(&global, join::token::create(&global, arguments))
@@ -428,8 +417,8 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         }
         Verb::Archive(verb) => archives::run(&global, verb),
         Verb::Audit(verb) => audit::run(&global, verb),
-        Verb::Completions(arguments) => manual::completions(&arguments),
-        Verb::Man(arguments) => manual::man(&arguments),
+        Verb::Completions(arguments) => manual::completions(Cli::command(), &arguments),
+        Verb::Man(arguments) => manual::man(Cli::command(), &arguments),
     }
 }
 
@@ -471,10 +460,10 @@ fn run_cluster(global: &GlobalOptions, verb: ClusterVerb) -> Result<(), Failure>
             call_kms(global, cluster::confirm_time::run(global, time))
         }
         ClusterVerb::ConfirmGatewayOff(gateway) => {
-            call_kms(global, gateways::revoke::confirm_off(global, &gateway))
+            call_kms(global, gateway_revocation::confirm_off(global, &gateway))
         }
         ClusterVerb::RevokeGateway(gateway) => {
-            call_kms(global, gateways::revoke::run(global, &gateway))
+            call_kms(global, gateway_revocation::run(global, &gateway))
         }
     }
 }

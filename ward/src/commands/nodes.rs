@@ -7,11 +7,11 @@ use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::ServeArguments;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
 use crate::runtime;
+use crate::serve_arguments::ServeArguments;
 
 /// What to do with the cluster's members.
 #[derive(Debug, Subcommand)]

@@ -9,11 +9,11 @@ use kms_client::model::{Quota, QuotaLimit, Quotas};
 use net::identity::Role;
 use serde::Serialize;
 
-use super::policies::warn;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::duration::{self, written};
 use crate::error::Failure;
+use crate::new_policy::warn;
 use crate::output::{Output, print};
 use crate::text::Table;
 

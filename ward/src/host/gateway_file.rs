@@ -1,9 +1,13 @@
 //! `gateway.toml` with comments, for a gateway on a host of its own.
 
+use std::path::Path;
+
+use gateway_proxy::config::LoadedConfig;
 use kms_client::model::GatewayRole;
 use protocols::protocol::Protocol;
 
 use super::quoted;
+use crate::error::Failure;
 
 /// What a new file says.
 pub(crate) struct GatewayFile<'a> {
@@ -130,6 +134,11 @@ dir = {archive}
 # ca = \"/etc/ssl/certs/ca-certificates.crt\"
 "
     )
+}
+
+/// The error lists all problems, so that they can be fixed at once.
+pub(crate) fn load(path: &Path) -> Result<LoadedConfig, Failure> {
+    LoadedConfig::load(path).map_err(|problems| Failure::with_reason("INVALID_ARGUMENT", &problems))
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ pub(crate) mod gateway_file;
 mod home;
 pub(crate) mod join_node;
 pub(crate) mod node_file;
+pub(crate) mod settings_kind;
 
 pub(crate) use home::{ProcessFolder, not_utf8};
 

@@ -14,9 +14,8 @@ use self::add::AddArguments;
 use self::check::CheckArguments;
 use self::feeds::RemoveArguments;
 use self::list::ListArguments;
-use super::collector::connect;
 use crate::arguments::GlobalOptions;
-use crate::client::call_kms;
+use crate::client::{call_kms, connect};
 use crate::error::Failure;
 
 /// What to do.

@@ -9,7 +9,7 @@ use common::archive_read::Purpose;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use super::ExportArchiveArguments;
+use super::arguments::ExportArchiveArguments;
 use super::known_devices;
 use super::open::archive;
 use super::selection::warn_of_unknown_kinds;

@@ -1,16 +1,31 @@
 //! `ward archive hold` and `release`: whether anything of a device may be deleted. Needs no KMS.
 
 use archive::reader::HoldOrder;
+use clap::Args;
 use common::time::rfc3339_or_unknown;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
-use super::HoldArguments;
 use super::known_devices;
 use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print, print_note};
+use crate::route::DeviceName;
+
+/// Whose objects, and why.
+#[derive(Args, Debug)]
+pub(crate) struct HoldArguments {
+    /// The device.
+    #[arg(value_name = "DEVICE")]
+    pub(crate) device: DeviceName,
+    /// The reason, for the record.
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) reason: String,
+    /// Who orders it, for the record [default: the id of the current user].
+    #[arg(long, value_name = "NAME", env = "SUDO_USER")]
+    pub(crate) by: Option<String>,
+}
 
 /// Holds the device, or releases it; the gateway applies this as soon as it returns.
 pub(crate) fn run(

@@ -10,7 +10,7 @@ use kms_client::Client;
 use serde::Serialize;
 use tokio::time::sleep;
 
-use super::VerifyArchiveArguments;
+use super::arguments::VerifyArchiveArguments;
 use crate::error::{Failure, Reason};
 
 /// What was found, as shown. Segments are named as their files are.

@@ -1,5 +1,6 @@
 //! `ward archive …`.
 
+mod arguments;
 pub(crate) mod export;
 pub(crate) mod gaps;
 pub(crate) mod get;
@@ -17,19 +18,16 @@ mod show;
 pub(crate) mod stats;
 pub(crate) mod verify;
 
-use std::path::PathBuf;
+use clap::Subcommand;
 
-use clap::{ArgGroup, Args, Subcommand};
-use envelope::id::{ArchiveId, ObjectId};
-
+use self::arguments::{ExportArchiveArguments, ExportFormat, VerifyArchiveArguments};
+use self::get::GetArguments;
+use self::hold::HoldArguments;
 use self::list::ListArguments;
-use self::reason::ReasonArgument;
-use self::replay::ReplayArguments;
-use self::selection::SelectionArguments;
+use self::replay::arguments::ReplayArguments;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::error::Failure;
-use crate::route::DeviceName;
 use crate::runtime;
 
 /// What to do with the archive.
@@ -73,74 +71,6 @@ pub(crate) enum ArchiveVerb {
     Release(HoldArguments),
 }
 
-/// Which object.
-#[derive(Args, Debug)]
-pub(crate) struct GetArguments {
-    /// Its id, as `ward archive list` shows it.
-    #[arg(value_name = "OBJECT_ID")]
-    pub(crate) object: ObjectId,
-    #[command(flatten)]
-    reason: ReasonArgument,
-}
-
-/// How strictly to check.
-#[derive(Args, Debug)]
-pub(crate) struct VerifyArchiveArguments {
-    /// Require that every closed segment is, byte for byte, what this KMS key signed.
-    #[arg(long, value_name = "KEY")]
-    pub(crate) signed_by: Option<String>,
-    /// Require that this is the archive of this core gateway, and the only one that it has had.
-    #[arg(long, value_name = "ID")]
-    pub(crate) gateway: Option<String>,
-    /// Another archive that the gateway is known to have had. May be repeated.
-    #[arg(long, value_name = "ARCHIVE_ID", requires = "gateway")]
-    pub(crate) former: Vec<ArchiveId>,
-    /// Use no KMS: compare files with their checksums and with the ledger, and decrypt nothing.
-    #[arg(long, conflicts_with_all = ["signed_by", "gateway"])]
-    pub(crate) no_kms: bool,
-    /// Only prove that no closed segment is missing or changed; the default for an auditor.
-    ///
-    /// The open segment is only compared with its checksums.
-    #[arg(long, requires = "gateway")]
-    pub(crate) no_decrypt: bool,
-    #[command(flatten)]
-    reason: ReasonArgument,
-}
-
-/// What to copy, and where to.
-#[derive(Args, Debug)]
-#[command(group(ArgGroup::new("folder").args(["out", "readable"]).required(true)))]
-pub(crate) struct ExportArchiveArguments {
-    /// The folder to create.
-    #[arg(long, value_name = "DIR")]
-    pub(crate) out: Option<PathBuf>,
-    /// What the folder holds.
-    #[arg(long, value_enum, default_value = "encrypted")]
-    pub(crate) format: ExportFormat,
-    /// The released spelling of `--out DIR --format readable`.
-    #[arg(long, value_name = "DIR", hide = true, conflicts_with = "format")]
-    pub(crate) readable: Option<PathBuf>,
-    #[command(flatten)]
-    selection: SelectionArguments,
-    /// Have the KMS unwrap the data keys and write them to this file: anyone who has it can read
-    /// the export, without Ward.
-    #[arg(long, value_name = "FILE", conflicts_with = "readable")]
-    pub(crate) data_keys: Option<PathBuf>,
-    #[command(flatten)]
-    reason: ReasonArgument,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum ExportFormat {
-    /// An archive itself, for --archive-dir. Of a copy that is selected by more than the device,
-    /// `verify` checks each object, but not that the objects of a connection join.
-    Encrypted,
-    /// Decrypted files named by time, with an index as CSV; data/ has the original bytes. Only you
-    /// can read the folder, which is DIR.partial until it is complete. Damaged objects make the
-    /// exit status 1.
-    Readable,
-}
-
 impl ArchiveVerb {
     /// What one argument alone does not show to be wrong.
     pub(super) fn conflict(&self) -> Option<String> {
@@ -150,20 +80,6 @@ impl ArchiveVerb {
         (export.format == ExportFormat::Readable && export.data_keys.is_some())
             .then(|| "--data-keys goes with --format encrypted alone".to_owned())
     }
-}
-
-/// Whose objects, and why.
-#[derive(Args, Debug)]
-pub(crate) struct HoldArguments {
-    /// The device.
-    #[arg(value_name = "DEVICE")]
-    pub(crate) device: DeviceName,
-    /// The reason, for the record.
-    #[arg(long, value_name = "TEXT")]
-    pub(crate) reason: String,
-    /// Who orders it, for the record [default: the id of the current user].
-    #[arg(long, value_name = "NAME", env = "SUDO_USER")]
-    pub(crate) by: Option<String>,
 }
 
 pub(crate) fn run(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failure> {

@@ -9,9 +9,10 @@ use common::archive_read::Purpose;
 use common::text::counted;
 use serde::Serialize;
 
+use super::arguments::ExportArchiveArguments;
+use super::known_devices;
 use super::open::archive;
 use super::selection::warn_of_unknown_kinds;
-use super::{ExportArchiveArguments, known_devices};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};

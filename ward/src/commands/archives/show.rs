@@ -6,7 +6,7 @@ use archive_access::selection::handshakes::mqtt_versions;
 use common::archive_read::Purpose;
 use serde::Serialize;
 
-use super::GetArguments;
+use super::get::GetArguments;
 use super::list::ObjectView;
 use super::open::archive;
 use crate::arguments::GlobalOptions;

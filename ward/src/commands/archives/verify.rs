@@ -11,7 +11,7 @@ use kms_client::Client;
 use kms_client::client::SigningKey;
 use serde::Serialize;
 
-use super::VerifyArchiveArguments;
+use super::arguments::VerifyArchiveArguments;
 use super::ledger::LedgerView;
 use super::lost::LostObjects;
 use super::open::archive;

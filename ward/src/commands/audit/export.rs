@@ -3,16 +3,26 @@
 use std::fs::OpenOptions;
 use std::io::BufWriter;
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use audit_reader::{Exporter, LogSource};
+use clap::Args;
 
-use super::ExportArguments;
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::log_source;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::Stdout;
+
+#[derive(Args, Debug)]
+pub(crate) struct ExportArguments {
+    /// The file to write, or `-` for standard output.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) out: PathBuf,
+    /// Export the files in this node data directory instead of querying nodes. May be repeated.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) files: Vec<PathBuf>,
+}
 
 /// Writes the export; exit code 0 means that every node's log is in it.
 pub(crate) async fn run(global: &GlobalOptions, arguments: ExportArguments) -> Result<(), Failure> {

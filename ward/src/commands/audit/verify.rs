@@ -1,19 +1,42 @@
 //! `ward audit verify`: checks every node's log and prints where one was changed.
 
+use std::path::PathBuf;
+
 use audit_reader::{
     Checker, LogSource, LogVisitor, NO_RECORD, Scope, Trust, VerifyResult, status_of,
 };
+use clap::Args;
 use common::status::Status;
 use kms_server::audit::{Defect, LogReport, authority_sha256};
 use net::identity::IdentityDir;
 use serde::Serialize;
 
-use super::VerifyArguments;
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::log_source;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
+use crate::sha256::Sha256;
+
+/// Which logs.
+#[derive(Args, Debug)]
+pub(crate) struct VerifyArguments {
+    /// Check the files in this node data directory, or in `audit/node-N` of a backup target,
+    /// instead of querying nodes. May be repeated.
+    #[arg(long, value_name = "DIR", conflicts_with = "export")]
+    pub(crate) files: Vec<PathBuf>,
+    /// Check an export; with --node N one that holds the log of that node alone.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) export: Option<PathBuf>,
+    /// Also require the anchors in this copy of a node's anchors.json. May be repeated. A forged
+    /// export has forged anchors; anchors copied earlier, or from elsewhere, are independent of it.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) anchors: Vec<PathBuf>,
+    /// Trust only this authority: SHA-256 of its public key, hex [default: that of the
+    /// identity in the data directory, or what the evidence itself names].
+    #[arg(long, value_name = "HEX")]
+    pub(crate) ca_sha256: Option<Sha256>,
+}
 
 /// Checks everything; what is found is shown, and a finding is a failure.
 pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<(), Failure> {

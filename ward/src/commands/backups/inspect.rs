@@ -35,12 +35,6 @@ pub(super) fn read(path: &Path) -> Result<Backup, Failure> {
     Backup::inspect(path).map_err(|error| Failure::from(error).of(path.display()))
 }
 
-/// The id of the backup in this file, if it is one.
-pub(super) fn backup_id(path: &Path) -> Option<String> {
-    let backup = path.is_file().then(|| Backup::inspect(path))?.ok()?;
-    Some(backup.full.header.backup_id)
-}
-
 /// Whether the authority of the identity in the data directory has signed it; `None` where there is
 /// no identity. Anybody can make a backup that is signed by an authority of their own.
 pub(super) fn is_same_cluster(

@@ -18,7 +18,7 @@ use self::delete::DeleteArguments;
 use self::download::DownloadArguments;
 use self::save::SaveArguments;
 use self::verify::VerifyArguments;
-use super::join::RestoreArguments;
+use crate::first_node::RestoreArguments;
 
 /// What to do with backups.
 #[derive(Debug, Subcommand)]

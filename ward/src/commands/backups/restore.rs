@@ -14,9 +14,10 @@ use serde::Serialize;
 
 use super::{inspect, undone, verify};
 use crate::arguments::GlobalOptions;
-use crate::commands::join::init::{FirstNode, FirstNodeView, no_host, seal_path};
-use crate::commands::join::{FirstNodeArguments, RestoreArguments};
 use crate::error::{Failure, Reason};
+use crate::first_node::{
+    FirstNode, FirstNodeArguments, FirstNodeView, RestoreArguments, no_host, seal_path,
+};
 use crate::host::ProcessFolder;
 use crate::output::{Output, print};
 use crate::time::shown_again;

@@ -59,17 +59,6 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: SaveArguments) -> Res
     print(global.format(), &view)
 }
 
-/// The path in the location of a backup that was saved by hand.
-pub(super) fn path_of(location: &str) -> Option<&Path> {
-    // A restore lists a file that it has found without a host.
-    let path = if location.starts_with('/') {
-        location
-    } else {
-        location.split_once(':')?.1
-    };
-    Some(Path::new(path)).filter(|path| path.is_absolute())
-}
-
 /// `HOST:PATH`, as the cluster lists it.
 fn location_of(path: &Path) -> String {
     let system = rustix::system::uname();

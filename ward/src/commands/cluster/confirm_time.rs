@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::confirm::is_at_terminal;
+use crate::confirm::is_at_terminal;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print, print_note, prompt};
 use crate::time::local;

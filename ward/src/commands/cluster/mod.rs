@@ -6,9 +6,10 @@ mod health;
 pub(crate) mod status;
 pub(crate) mod transfer;
 
-use clap::{Args, Subcommand};
+use clap::Subcommand;
 
-use crate::commands::gateways::revoke::RevokeGatewayArguments;
+use self::transfer::TransferArguments;
+use crate::gateway_revocation::RevokeGatewayArguments;
 
 /// What to ask of the cluster.
 #[derive(Debug, Subcommand)]
@@ -33,12 +34,4 @@ pub(crate) enum ClusterVerb {
     ///
     /// Ward cannot check this. Asks for confirmation at a terminal.
     ConfirmGatewayOff(RevokeGatewayArguments),
-}
-
-/// The new leader.
-#[derive(Args, Debug)]
-pub(crate) struct TransferArguments {
-    /// The N of node-N in `ward cluster status` [default: the most suitable node].
-    #[arg(long, alias = "to", value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) new_leader: Option<u64>,
 }

@@ -1,14 +1,22 @@
 //! `ward cluster transfer-leadership`.
 
+use clap::Args;
 use net::identity::NodeId;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::TransferArguments;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
+
+/// The new leader.
+#[derive(Args, Debug)]
+pub(crate) struct TransferArguments {
+    /// The N of node-N in `ward cluster status` [default: the most suitable node].
+    #[arg(long, alias = "to", value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) new_leader: Option<u64>,
+}
 
 pub(crate) async fn run(global: &GlobalOptions, whom: TransferArguments) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;

@@ -9,19 +9,18 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use collector::{Config, Registration};
-use collector_api::CollectorClient;
 use kms_client::model::CollectorEndpoint;
 
 use self::backup::BackupArguments;
 use self::events::EventsArguments;
 use self::export::ExportArguments;
-use super::checks;
-use super::serve::{ServeArguments, ServeOrManage};
 use crate::arguments::GlobalOptions;
-use crate::client::{call_kms, client};
-use crate::error::{Failure, Reason};
+use crate::checks;
+use crate::client::{call_kms, client, connect};
+use crate::error::Failure;
 use crate::output::{Output, print};
 use crate::runtime;
+use crate::serve_arguments::{ServeArguments, ServeOrManage};
 
 /// What to do about the collector.
 #[derive(Debug, Subcommand)]
@@ -130,16 +129,6 @@ impl Output for Registration {
             self.policy
         )
     }
-}
-
-/// A client of the registered collector.
-pub(super) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, Failure> {
-    let client = client(global)?;
-    let Some(endpoint) = client.collector_endpoint().await? else {
-        let sentence = "no collector is registered: start one, and run `ward collector register`";
-        return Err(Failure::new(Reason::UNAVAILABLE, sentence));
-    };
-    Ok(inventory::collector_client(&client, &endpoint)?)
 }
 
 /// With the time for running requests, it stays below `collector::STOP_MAX`.

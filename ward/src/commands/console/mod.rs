@@ -1,23 +1,20 @@
 //! `ward console`: serves the web console under this identity until it is stopped.
 
-mod browser;
-mod enter_key;
-
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use serde::Serialize;
 use web_console::{Access, Console, NetworkOptions, OidcOptions, RequiredClaim};
 
-use self::browser::LaunchFile;
 use crate::arguments::GlobalOptions;
+use crate::client;
+use crate::duration;
 use crate::error::Failure;
-use crate::output::{self, Format, Output, print_note};
+use crate::loopback_console::{BROWSER, print_url, serve_with_addresses};
 use crate::progress;
-use crate::{client, duration, runtime};
+use crate::runtime;
 
 /// Where to serve, and whom.
 #[derive(Args, Debug)]
@@ -139,62 +136,6 @@ async fn serve(global: &GlobalOptions, arguments: ConsoleArguments) -> Result<In
     let browser = (!arguments.no_browser).then_some(arguments.browser.as_path());
     serve_with_addresses(&console, global.format(), browser).await
 }
-
-/// Serves as `ward console` does by default, under the identity of `client`.
-#[cfg(feature = "demo")]
-pub(super) async fn serve_on_loopback(
-    client: kms_client::Client,
-    browser: Option<&Path>,
-) -> Result<Infallible, Failure> {
-    let session_lifetime = Duration::from_hours(12);
-    let console = Box::pin(Console::bind(client, Access::Loopback(0), session_lifetime)).await?;
-    serve_with_addresses(&console, Format::Text, browser).await
-}
-
-/// Prints an address for one login, and another whenever Enter is pressed.
-async fn serve_with_addresses(
-    console: &Console,
-    format: Format,
-    browser: Option<&Path>,
-) -> Result<Infallible, Failure> {
-    let addresses = async {
-        let mut presses = enter_key::presses();
-        loop {
-            let url = print_url(format, console)?;
-            let _file = browser.and_then(|program| LaunchFile::open(program, &url));
-            print_note("The address works once. Enter prints a new one; Ctrl-C stops the console.");
-            if presses.recv().await.is_none() {
-                return std::future::pending().await;
-            }
-        }
-    };
-    tokio::select! {
-        error = Box::pin(console.serve()) => Err(error.into()),
-        failure = addresses => failure,
-    }
-}
-
-fn print_url(format: Format, console: &Console) -> Result<String, Failure> {
-    let address = Address {
-        url: console.new_url()?,
-    };
-    output::print(format, &address)?;
-    Ok(address.url)
-}
-
-#[derive(Serialize)]
-struct Address {
-    url: String,
-}
-
-impl Output for Address {
-    fn text(&self) -> String {
-        format!("{}\n", self.url)
-    }
-}
-
-/// Opens a file with the program that the desktop has for it.
-pub(super) const BROWSER: &str = "xdg-open";
 
 const LOG_FILTER: &str = "warn,web_console=info";
 

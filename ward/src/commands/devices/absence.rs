@@ -9,12 +9,12 @@ use kms_client::model::Absence;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
-use super::DeviceArguments;
-use super::known::known;
-use super::notices::print_notices;
+use super::arguments::DeviceArguments;
 use super::view::AbsenceView;
 use crate::duration;
 use crate::error::Failure;
+use crate::known_device::known;
+use crate::notices::print_notices;
 use crate::output::{Format, Output, print};
 use crate::time::{Period, TypedTime};
 

@@ -12,11 +12,12 @@ use kms_client::model::{
 };
 use serde::Serialize;
 
+use super::arguments::{ContainArguments, Level, OrderArguments, RetireArguments, RevokeArguments};
 use super::each::{self, Outcome};
-use super::{RetireArguments, impact};
+use super::impact;
+use super::view::ReportView;
 use crate::arguments::GlobalOptions;
-use crate::commands::devices::view::ReportView;
-use crate::commands::{ContainArguments, Level, OrderArguments, RevokeArguments, confirm};
+use crate::confirm;
 use crate::error::{Failure, Reason};
 use crate::output::print_note;
 

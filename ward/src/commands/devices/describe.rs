@@ -12,11 +12,11 @@ use serde::Serialize;
 use sys::terminal::visible_value;
 
 use super::contain::{self, ContainmentView};
-use super::known::with_nearest;
-use super::notices::print_notices;
 use super::observed::ObservedView;
 use super::plaintext;
 use crate::error::{Failure, Reason};
+use crate::known_device::with_nearest;
+use crate::notices::print_notices;
 use crate::output::{Format, Output, print, print_note};
 use crate::route::DeviceName;
 use crate::text::Table;

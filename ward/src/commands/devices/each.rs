@@ -7,10 +7,10 @@ use futures::{StreamExt, stream};
 use kms_client::Client;
 use serde::Serialize;
 
-use super::known;
 use super::view::{AnswerView, ReportView};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
+use crate::known_device;
 use crate::output::{Output, print};
 use crate::progress;
 use crate::route::DeviceName;
@@ -45,7 +45,7 @@ pub(super) async fn run<T>(
     let ids: Vec<_> = ids.iter().filter(|id| seen.insert(*id)).collect();
     let order = async |id: &String| match id.parse::<DeviceName>() {
         Ok(name) => order(name.as_str()).await,
-        Err(problem) => Err(known::no_id(problem.to_string())),
+        Err(problem) => Err(known_device::no_id(problem.to_string())),
     };
     let done = Cell::new(0);
     let follow = async |id: &String, given| {
@@ -53,7 +53,7 @@ pub(super) async fn run<T>(
             Ok(given) => follow(given).await,
             Err(failure) => Outcome {
                 report: None,
-                failure: Some(known::with_nearest(client, id, failure).await),
+                failure: Some(known_device::with_nearest(client, id, failure).await),
             },
         };
         done.set(done.get() + 1);

@@ -6,8 +6,8 @@ use kms_client::Client;
 use ring::rand::{SecureRandom, SystemRandom};
 
 use super::filter::Filter;
-use super::notices::print_notices;
 use crate::error::{Failure, Reason};
+use crate::notices::print_notices;
 use crate::output::{Format, json, print_note, stored};
 use crate::table_file::WriteArguments;
 

@@ -10,11 +10,11 @@ use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
 use sys::terminal::visible_value;
 
-use super::known::with_nearest;
-use super::notices::{print_notices, print_plain};
 use crate::arguments::GlobalOptions;
-use crate::commands::confirm;
+use crate::confirm;
 use crate::error::{Failure, Reason};
+use crate::known_device::with_nearest;
+use crate::notices::{print_notices, print_plain};
 use crate::output::{Output, print, print_note, prompt};
 
 /// At a terminal, prints the effect of an order. Returns whether a person must confirm it. What

@@ -12,12 +12,12 @@ use routes::flow_policy::plain_order_id;
 use serde::Serialize;
 
 use super::filter::Filter;
-use super::notices::print_notices;
 use super::observed::ObservedView;
 use super::plaintext;
 use super::view::{DeviceView, state_text};
 use crate::error::Failure;
 use crate::listing::{self, count_line};
+use crate::notices::print_notices;
 use crate::output::{Format, Output, print};
 use crate::text::Table;
 use crate::time::local;

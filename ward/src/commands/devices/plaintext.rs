@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use clap::Args;
 use common::reason::Reason as KmsReason;
 use common::time::rfc3339_or_unknown;
 use kms_client::Client;
@@ -12,11 +13,32 @@ use kms_client::model::Policy;
 use routes::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
 use serde::Serialize;
 
-use crate::commands::PlainArguments;
-use crate::commands::policies::grant::quoted;
-use crate::commands::policies::warn_of_early_end;
+use super::arguments::DeviceArguments;
+use crate::duration;
 use crate::error::Failure;
+use crate::new_policy::{quoted, warn_of_early_end};
 use crate::output::{Output, print_note};
+
+/// Which device, how long, why; or no longer.
+#[derive(Args, Debug)]
+pub(crate) struct PlainArguments {
+    #[command(flatten)]
+    pub(crate) device: DeviceArguments,
+    /// The duration: 30m or 4h, at most 24h.
+    #[arg(long = "for", value_name = "TIME", value_parser = plaintext_ttl, required_unless_present = "end")]
+    pub(crate) ttl: Option<Duration>,
+    /// The reason, for the approver and the auditor.
+    #[arg(long, value_name = "WHY", required_unless_present = "end")]
+    pub(crate) reason: Option<String>,
+    /// End the order that is in force. One operator is enough.
+    #[arg(long, conflicts_with_all = ["ttl", "reason"])]
+    pub(crate) end: bool,
+}
+
+fn plaintext_ttl(text: &str) -> Result<Duration, &'static str> {
+    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+    duration::read(text, "smh", DAY).ok_or("a whole number and s, m or h, at most 24h, such as 4h")
+}
 
 #[derive(Serialize)]
 pub(super) struct PlainView {

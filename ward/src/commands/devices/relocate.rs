@@ -12,13 +12,12 @@ use route_changes::rollout::{Change, Rollout};
 use routes::{Route, values};
 use serde::Serialize;
 
-use super::DeviceArguments;
-use super::known::known;
+use super::arguments::DeviceArguments;
 use super::view::DeviceView;
-use crate::commands::routes::edit::{all_sources, sources};
-use crate::commands::routes::rollout::{WaitArgument, roll_out};
 use crate::error::{Failure, Reason};
+use crate::known_device::known;
 use crate::output::{Format, Output, print};
+use crate::rollout::{WaitArgument, all_sources, roll_out, sources};
 
 /// Which device, and where it is now.
 #[derive(Args, Debug)]

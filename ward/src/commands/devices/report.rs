@@ -15,9 +15,9 @@ use sys::terminal::visible_value;
 
 use super::import::check_any_device;
 use super::import::file::{DeviceFile, MapArguments};
-use super::notices::{print_notices, print_plain};
-use crate::commands::confirm;
+use crate::confirm;
 use crate::error::{Failure, Reason};
+use crate::notices::{print_notices, print_plain};
 use crate::output::{self, Format, Output, print, print_note, prompt};
 use crate::table_file::{ReadArguments, account_text};
 use crate::text::Table;

@@ -5,7 +5,7 @@ use inventory::edit::{self, Changes};
 use inventory::{FIELDS, Field, FieldSpec, Fields};
 use kms_client::Client;
 
-use super::DeviceArguments;
+use super::arguments::DeviceArguments;
 use super::view::DeviceView;
 use crate::error::Failure;
 

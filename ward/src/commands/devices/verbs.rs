@@ -2,22 +2,148 @@
 
 use std::time::Duration;
 
+use clap::Subcommand;
 use common::text::nearest;
 use inventory::{Fields, Row, edit};
 use kms_client::Client;
 use kms_client::model::{Inventory, NewDevice};
 
-use super::known::known;
-use super::{
-    absence, contain, describe, export, import, list, plaintext, relocate, report, update, vex,
+use super::absence::{self, AbsenceArguments};
+use super::arguments::{
+    AllowanceArguments, ContainArguments, DevicesArguments, EnrollArguments, Level,
+    RetireArguments, RevokeArguments,
 };
+use super::contain;
+use super::describe::{self, AnyName};
+use super::export::{self, ExportArguments};
+use super::import::{self, ImportArguments};
+use super::list::{self, ListArguments};
+use super::plaintext::{self, PlainArguments};
+use super::relocate::{self, MoveArguments};
+use super::report::{self, ReportArguments};
+use super::update::{self, UpdateArguments};
+use super::vex::{self, VexArguments};
+use super::view::DeviceView;
 use crate::arguments::GlobalOptions;
+use crate::backup_wait;
 use crate::client::client;
-use crate::commands::devices::view::DeviceView;
-use crate::commands::{DeviceVerb, NewDeviceArguments, backup_wait};
 use crate::duration::written;
 use crate::error::Failure;
+use crate::known_device::known;
 use crate::output::{print, print_change, print_note};
+
+/// What to do with devices.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeviceVerb {
+    /// Enrol a device and make its key `device/ID`; `ward route add` also connects it.
+    #[command(alias = "enroll")]
+    Add(Box<EnrollArguments>),
+    /// Correct a device's inventory; only the fields that are given change, and '' empties one.
+    #[command(alias = "update")]
+    Edit(Box<UpdateArguments>),
+    /// Assign a device to another edge gateway, with its routes.
+    ///
+    /// Key, archive and containment stay as they are. The certificate that the former gateway has
+    /// for the device is refused from then on, and the new one gets its own.
+    Move(MoveArguments),
+    /// Take devices out of service: their routes are removed and their connections end.
+    ///
+    /// Their archive and history stay, and `add --anew` can use their ids again. Asks for
+    /// confirmation at a terminal.
+    Retire(RetireArguments),
+    /// List devices and unknown hosts: what each is, when it was last seen, whom it talks to.
+    List(ListArguments),
+    /// Show one device: what was declared, what was observed, the progress of its containment.
+    ///
+    /// It lists the latest 32 orders and releases; the audit log has older ones.
+    #[command(alias = "describe")]
+    Show(AnyName),
+    /// Say why a device does not get through, and what to do.
+    ///
+    /// The exit status is 0 whatever the cause; programs read `cause`, `reason` and `status` of the
+    /// JSON.
+    Diagnose(AnyName),
+    /// Plan, show or end the absence of a device, in which it is not reported as silent.
+    Absence(AbsenceArguments),
+    /// Compare with the list of a maintenance system in CSV, and take its values.
+    ///
+    /// The columns may have any names: a mapping is proposed, confirmed once, and kept. Rows are
+    /// matched by id, asset number, serial and MAC address; those that match no device are
+    /// enrolled. An empty cell erases nothing. Unreadable rows are left out, and the exit status is
+    /// then 1.
+    ///
+    /// Lines that begin with `# ` are comments.
+    Import(ImportArguments),
+    /// Write devices to standard output: CSV, CSV for NetBox, or CycloneDX.
+    Export(ExportArguments),
+    /// Write a CSAF VEX document: which vulnerabilities affect a device, and what Ward mitigates.
+    ///
+    /// It names the routes and policies in force, the evidence, and what stays in clear. A device
+    /// that no advisory concerns has no document.
+    Vex(VexArguments),
+    /// Report which devices are missing, unknown or changed since the last signed report; sign it.
+    #[command(alias = "report")]
+    Reconcile(ReportArguments),
+    /// Contain devices; the order replaces the one in force.
+    ///
+    /// At a terminal it first says what stops and whom to call, and asks if a device is life
+    /// support or has a clinical contact. Each device has its own result; the exit status is 1 if
+    /// any has failed.
+    Contain(ContainArguments),
+    /// End the containment of devices.
+    Release(DevicesArguments),
+    /// Revoke devices permanently: flows, identity and new data keys; their archive stays readable.
+    ///
+    /// Asks for confirmation at a terminal.
+    Revoke(RevokeArguments),
+    /// Set for how long gateways that cannot reach the KMS serve a device.
+    #[command(alias = "allowance")]
+    OfflineAllowance(AllowanceArguments),
+    /// Let a device's connections go to its server in plain text while no core can forward them.
+    /// Another operator must approve it.
+    ///
+    /// Applies only to routes with `plain` in their edge's gateway.toml. Repeat exactly the same
+    /// command once it is approved.
+    #[command(alias = "plain")]
+    AllowPlaintext(PlainArguments),
+}
+
+impl DeviceVerb {
+    /// The devices that were named, for orders that take several.
+    fn devices(&self) -> Option<&DevicesArguments> {
+        let (Self::Contain(ContainArguments { devices, .. })
+        | Self::Release(devices)
+        | Self::Retire(RetireArguments { devices, .. })
+        | Self::Revoke(RevokeArguments { devices, .. })) = self
+        else {
+            return None;
+        };
+        Some(devices)
+    }
+
+    /// Whether more than one device was named.
+    pub(crate) fn names_several(&self) -> bool {
+        self.devices().is_some_and(|devices| devices.ids.len() > 1)
+    }
+
+    /// What one argument alone does not show to be wrong.
+    pub(crate) fn conflict(&self) -> Option<String> {
+        if let Some(problem) = self.devices()?.conflict() {
+            return Some(problem);
+        }
+        let Self::Contain(contain) = self else {
+            return None;
+        };
+        match (contain.level == Level::Restrict, contain.service.is_empty()) {
+            (true, true) => Some(
+                "--level restrict needs a --service that stays open; to close all, isolate"
+                    .to_owned(),
+            ),
+            (false, false) => Some("--service goes with --level restrict alone".to_owned()),
+            (true, false) | (false, true) => None,
+        }
+    }
+}
 
 /// Does what was typed after `ward device`.
 pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), Failure> {
@@ -66,7 +192,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
 }
 
 /// Enrols a device. Warns if its gateway does not exist yet, since any other one is refused.
-async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<DeviceView, Failure> {
+async fn enroll(client: &Client, arguments: EnrollArguments) -> Result<DeviceView, Failure> {
     let replace_revoked = arguments.replace_revoked;
     let (changes, fields) = (arguments.inventory.changes(), arguments.inventory.fields());
     edit::check(&changes)?;
@@ -109,7 +235,7 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
     Ok(DeviceView::from(device).with_row(&row))
 }
 
-fn new_device(arguments: NewDeviceArguments, inventory: Inventory) -> NewDevice {
+fn new_device(arguments: EnrollArguments, inventory: Inventory) -> NewDevice {
     NewDevice {
         id: arguments.id.to_string(),
         inventory,

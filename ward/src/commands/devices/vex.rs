@@ -8,8 +8,8 @@ use findings::vex::{self, Publisher, Subjects, Vex};
 use kms_client::Client;
 use serde::Serialize;
 
-use super::known::known;
 use crate::error::{Failure, Reason};
+use crate::known_device::known;
 use crate::output::{Format, Output, print, print_note, stored};
 use crate::route::DeviceName;
 

@@ -5,7 +5,7 @@ use collector_api::v1::{Host, ListHostsRequest};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
-use crate::commands::collector::connect;
+use crate::client::connect;
 use crate::error::Failure;
 use crate::listing::count_line;
 use crate::output::{Output, print};

@@ -1,21 +1,18 @@
 //! `ward discovery …`: hosts whose traffic does not pass Ward.
 
-pub(super) mod import;
 mod list;
-mod parts;
-mod summary;
 
 use clap::{Args, Subcommand};
 use common::networks::parse_network;
 use ipnet::IpNet;
 
-use self::import::ImportArguments;
 use self::list::ListArguments;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::error::Failure;
 use crate::host::discovery_rules;
 use crate::output;
+use crate::sightings::import::{self, ImportArguments};
 
 /// What to do.
 #[derive(Debug, Subcommand)]

@@ -15,9 +15,9 @@ use serde::Serialize;
 use strum::IntoEnumIterator;
 
 use super::values::{FindingView, day, shortened};
-use crate::commands::devices::known::known;
 use crate::duration::span;
 use crate::error::{Failure, Reason};
+use crate::known_device::known;
 use crate::listing::{count_line, is_in_location};
 use crate::output::{Format, Output, print};
 use crate::text::Table;

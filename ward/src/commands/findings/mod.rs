@@ -15,11 +15,11 @@ use self::decisions::DecisionsArguments;
 use self::history::HistoryArguments;
 use self::list::ListArguments;
 use self::values::FindingNumber;
-use super::devices::notices::print_notices;
-use super::discovery::import::{self, ImportArguments};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
+use crate::notices::print_notices;
+use crate::sightings::import::{self, ImportArguments};
 
 /// What to do with findings.
 #[derive(Debug, Subcommand)]

@@ -1,7 +1,10 @@
 //! `ward gateway status` and others: they send requests to a running gateway's admin socket.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use clap::Args;
+use common::error::Error;
 use common::text::counted;
 use gateway_proxy::admin::{
     self, AdminResponse, Fault, MemoryState, ReportingStatus, Request, RoutesState, Status,
@@ -9,17 +12,80 @@ use gateway_proxy::admin::{
 use gateway_proxy::config::{ChangeKind, ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
-use gateway_proxy::limits::UPGRADE_DRAIN_TIMEOUT;
+use gateway_proxy::limits::{UPGRADE_DRAIN_MAX, UPGRADE_DRAIN_TIMEOUT};
 use gateway_proxy::undone;
 use serde::Serialize;
 
-use super::serve::load;
-use crate::commands::gateway_socket::{Running, flows_of};
-use crate::commands::{DiffArguments, DrainArguments, UpgradeArguments};
-use crate::duration::written;
+use crate::duration::{self, written};
 use crate::error::{Failure, Reason};
+use crate::gateway_socket::{Running, flows_of};
+use crate::host::gateway_file::load;
 use crate::output::{Format, Output, line, print, print_note};
 use crate::text::Table;
+
+/// Which gateway.
+#[derive(Args, Debug)]
+pub(crate) struct GatewayArguments {
+    /// Its settings, gateway.toml.
+    ///
+    /// Only the gateway's user and root may ask, through `admin.sock` in its state_dir.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+}
+
+/// What to compare.
+#[derive(Args, Debug)]
+pub(crate) struct DiffArguments {
+    /// The new settings.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Compare with these, and not with the gateway that runs on the same state_dir.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) with: Option<PathBuf>,
+}
+
+/// How long to wait.
+#[derive(Args, Debug)]
+pub(crate) struct DrainArguments {
+    #[command(flatten)]
+    pub(crate) gateway: GatewayArguments,
+    /// Stop waiting after this time; no flow is cut.
+    #[arg(
+        long,
+        alias = "within",
+        value_name = "TIME",
+        default_value = "5m",
+        value_parser = drain_time
+    )]
+    pub(crate) timeout: Duration,
+}
+
+/// How long the former process may last.
+#[derive(Args, Debug)]
+pub(crate) struct UpgradeArguments {
+    #[command(flatten)]
+    pub(crate) gateway: GatewayArguments,
+    /// Reset what is still open after this time, 1h unless given; not for a core with an archive.
+    #[arg(long, alias = "within", value_name = "TIME", value_parser = upgrade_time)]
+    pub(crate) timeout: Option<Duration>,
+}
+
+fn drain_time(text: &str) -> Result<Duration, Error> {
+    timeout(text, Duration::from_secs(7 * 24 * 60 * 60))
+}
+
+fn upgrade_time(text: &str) -> Result<Duration, Error> {
+    timeout(text, UPGRADE_DRAIN_MAX)
+}
+
+fn timeout(text: &str, longest: Duration) -> Result<Duration, Error> {
+    duration::read(text, "smhd", longest).ok_or_else(|| {
+        let longest = duration::written(longest, "dh");
+        Error::invalid(format!(
+            "write a whole number and s, m, h or d, at most {longest}"
+        ))
+    })
+}
 
 /// Shows the gateway's status, with the former processes that still drain their flows.
 pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {

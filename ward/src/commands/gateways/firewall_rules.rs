@@ -1,17 +1,41 @@
 //! `ward gateway firewall-rules`: prints, follows or prunes the rules of a gateway's host.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::Args;
 use gateway_proxy::config::{Config, SavedRoutes};
 use gateway_proxy::firewall::{Rule, RuleSet, rules_of};
 use serde::Serialize;
 
-use super::serve::load;
-use crate::commands::RulesArguments;
 use crate::error::Failure;
 use crate::host::firewall::{Loader, recording_script};
+use crate::host::gateway_file::load;
 use crate::output::{Format, Output, line, print};
 use crate::progress;
+
+/// For which gateway.
+#[derive(Args, Debug)]
+pub(crate) struct RulesArguments {
+    /// Its settings, gateway.toml.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Also redirect what others send to the same servers through this host to the gateway, which
+    /// refuses it; without this option that traffic passes as before, in plain text.
+    #[arg(long)]
+    pub(crate) closed: bool,
+    /// Load the rules, and each second those that are missing, until stopped. Removes none: the
+    /// device of a removed route stays refused. Needs root.
+    #[arg(long, group = "load")]
+    pub(crate) follow: bool,
+    /// Remove the rules that no route needs any more: their devices then pass in plain text. Add
+    /// --closed if servers are to stay closed. Needs root.
+    #[arg(long, group = "load")]
+    pub(crate) prune: bool,
+    /// With --follow or --prune: save the loaded rules as this script, for the next boot.
+    #[arg(long, alias = "save", value_name = "FILE", requires = "load")]
+    pub(crate) out: Option<PathBuf>,
+}
 
 pub(crate) fn run(arguments: &RulesArguments, format: Format) -> Result<(), Failure> {
     let file = load(&arguments.config)?.meant;

@@ -1,11 +1,8 @@
 //! `ward gateway`: one gateway, the same as the program `gateway-proxy`.
 
-use std::path::Path;
-
-use gateway_proxy::config::LoadedConfig;
-
-use crate::commands::ServeGatewayArguments;
 use crate::error::Failure;
+use crate::host::gateway_file::load;
+use crate::serve_arguments::ServeGatewayArguments;
 
 /// Runs until it is stopped.
 pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Result<(), Failure> {
@@ -21,9 +18,4 @@ pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Res
         take_over: arguments.take_over,
         machine: arguments.machine.clone(),
     })?)
-}
-
-/// The error lists all problems, so that they can be fixed at once.
-pub(crate) fn load(path: &Path) -> Result<LoadedConfig, Failure> {
-    LoadedConfig::load(path).map_err(|problems| Failure::with_reason("INVALID_ARGUMENT", &problems))
 }

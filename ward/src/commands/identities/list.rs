@@ -9,11 +9,11 @@ use kms_client::Client;
 use kms_client::model::{KnownIdentity, OperatorRole};
 use serde::Serialize;
 
-use super::{name, roles_text};
 use crate::duration::{self, approximate};
 use crate::error::Failure;
 use crate::listing::{self, count_line};
 use crate::output::{Format, Output, print};
+use crate::roles::roles_text;
 use crate::text::Table;
 use crate::time::local;
 
@@ -158,3 +158,8 @@ impl Output for IdentityList<'_> {
 const ACTIVE: &str = "active";
 const EXPIRED: &str = "expired";
 const REVOKED: &str = "revoked";
+
+/// As it is typed: `app:portal`.
+pub(crate) fn name(identity: &KnownIdentity) -> String {
+    format!("{}:{}", identity.role.as_str(), identity.id)
+}

@@ -2,20 +2,21 @@
 
 mod list;
 
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use common::text::nearest;
 use kms_client::Client;
-use kms_client::model::{KnownIdentity, OperatorRole};
+use kms_client::model::OperatorRole;
 use net::identity::Role;
 use serde::Serialize;
 
+use self::list::name;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::confirm;
-use crate::commands::gateways::revoke::{self, RevokeGatewayArguments};
+use crate::confirm;
 use crate::error::{Failure, Reason};
+use crate::gateway_revocation::{self, RevokeGatewayArguments};
 use crate::output::{Output, print};
+use crate::roles::{role, roles_text};
 
 /// What to do with identities.
 #[derive(Debug, Subcommand)]
@@ -73,7 +74,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: IdentityVerb) -> Result<()
             let identity = format!("{}:{id}", role.as_str());
             let before = client.policies_naming(role, &id).await.unwrap_or_default();
             if role == Role::Gateway {
-                revoke::run(
+                gateway_revocation::run(
                     global,
                     &RevokeGatewayArguments {
                         id: id.clone(),
@@ -110,29 +111,6 @@ async fn check_known(client: &Client, role: Role, id: &str) -> Result<(), Failur
     };
     let sentence = format!("there is no {typed}: `ward identity list` shows who has joined{meant}");
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
-}
-
-/// As it is typed: `app:portal`.
-fn name(identity: &KnownIdentity) -> String {
-    format!("{}:{}", identity.role.as_str(), identity.id)
-}
-
-/// Reads a role of a person; `--help` shows what each is for.
-pub(super) fn role() -> impl TypedValueParser<Value = OperatorRole> {
-    let described = |role: OperatorRole| {
-        PossibleValue::new(role.as_str()).help(match role {
-            OperatorRole::Viewer => "sees devices, routes, keys and the cluster",
-            OperatorRole::ClinicalEngineer => "connects and retires devices, reads what they sent",
-            OperatorRole::Security => "contains devices, revokes identities, reads audit logs",
-            OperatorRole::Auditor => "reads audit logs, policies and identities",
-            OperatorRole::Administrator => "may do everything",
-        })
-    };
-    PossibleValuesParser::new(OperatorRole::ALL.map(described)).try_map(|name| name.parse())
-}
-
-pub(super) fn roles_text(roles: &[OperatorRole]) -> String {
-    Vec::from_iter(roles.iter().map(|role| role.as_str())).join(", ")
 }
 
 fn operator_id(text: &str) -> Result<String, &'static str> {

@@ -6,22 +6,82 @@
 use std::io::Read;
 use std::path::PathBuf;
 
+use clap::Args;
+use common::error::Error;
 use kms_client::{JoinToken, join};
 use kms_server::{Config, NodeError};
 use net::identity::{IdentityDir, Role};
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use super::init::{no_host, seal_path};
+use super::token::TokenRole;
 use crate::arguments::GlobalOptions;
-use crate::commands::{EnrollArguments, GATEWAY_PORT, NODE_PORT};
 use crate::error::{Failure, Reason};
+use crate::first_node::{NODE_PORT, first_port, host, no_host, seal_path};
 use crate::host::gateway_file::GatewayFile;
 use crate::host::join_node::join_node;
 use crate::host::node_file::NodeFile;
 use crate::host::{ProcessFolder, not_utf8};
 use crate::output::{Output, print};
 use crate::progress;
+use crate::sha256::Sha256;
+
+/// How to enter.
+#[derive(Args)]
+pub(crate) struct EnrollArguments {
+    /// The join listener of any node, HOST:PORT.
+    #[arg(long, value_name = "HOST:PORT", value_parser = endpoint)]
+    pub(crate) endpoint: String,
+    /// SHA-256 of the cluster's authority, as `ward token add` shows it.
+    #[arg(long, value_name = "HEX")]
+    pub(crate) ca_sha256: Sha256,
+    /// The token, or - to read it from standard input.
+    #[arg(long, value_name = "TOKEN", value_parser = wiped)]
+    pub(crate) token: Zeroizing<String>,
+    /// The folder of the new identity; its key is generated there and stays there.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: PathBuf,
+    /// The role that the token is for; a gateway must specify edge or core.
+    #[arg(long, value_name = "ROLE", value_enum)]
+    pub(crate) role: Option<TokenRole>,
+    /// Node: the name or address by which others reach this host.
+    #[arg(long, value_name = "HOST", value_parser = host)]
+    pub(crate) host: Option<String>,
+    /// Node and gateway: the first of its ports [default: 7100 for a node, 7200 for a gateway].
+    #[arg(long, value_name = "N", value_parser = first_port())]
+    pub(crate) port: Option<u16>,
+    /// Node: where the root seal is [default: DIR/seal/root].
+    #[arg(long, value_name = "FILE")]
+    pub(crate) seal: Option<PathBuf>,
+}
+
+impl std::fmt::Debug for EnrollArguments {
+    /// Without the token.
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("EnrollArguments")
+            .field("endpoint", &self.endpoint)
+            .field("out", &self.out)
+            .finish_non_exhaustive()
+    }
+}
+
+fn wiped(text: &str) -> Result<Zeroizing<String>, std::convert::Infallible> {
+    Ok(Zeroizing::new(text.to_owned()))
+}
+
+/// As typed, once it is an address with a port that is not 0.
+fn endpoint(text: &str) -> Result<String, Error> {
+    match net::typed_address::parse(text)
+        .map_err(|error| Error::invalid(error.to_string()))?
+        .port()
+    {
+        0 => Err(Error::invalid("the port cannot be 0")),
+        _ => Ok(text.to_owned()),
+    }
+}
+
+/// The default for the first of a gateway's ports.
+pub(crate) const GATEWAY_PORT: u16 = 7200;
 
 /// Enters the cluster as whatever the token is for.
 pub(crate) async fn run(
@@ -125,7 +185,9 @@ async fn gateway(
     arguments: &EnrollArguments,
     token: &JoinToken,
 ) -> Result<EnrollView, Failure> {
-    let side = arguments.role.and_then(crate::commands::TokenRole::side);
+    let side = arguments
+        .role
+        .and_then(crate::commands::join::token::TokenRole::side);
     let role = side.ok_or_else(|| Failure::new(Reason::INTERNAL, "a gateway without a side"))?;
     let settings = home.join("gateway.toml");
     let file = GatewayFile {

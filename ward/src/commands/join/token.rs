@@ -1,18 +1,90 @@
 //! `ward token add`: an invitation, and the command that whoever is invited types.
 
+use std::time::Duration;
+
+use clap::{Args, Subcommand, ValueEnum};
 use common::time::rfc3339_or_unknown;
 use kms_client::Client;
-use kms_client::model::OperatorRole;
+use kms_client::model::{GatewayRole, OperatorRole};
 use net::identity::Role;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::identities::roles_text;
-use crate::commands::{TokenArguments, TokenRole};
+use crate::duration::join_ttl;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
+use crate::roles::{role, roles_text};
 use crate::time::local;
+
+/// What to do with join tokens.
+#[derive(Debug, Subcommand)]
+pub(crate) enum TokenVerb {
+    /// Invite one node, gateway, application or operator, and print its enrolment command.
+    #[command(alias = "create")]
+    Add(TokenArguments),
+}
+
+/// Whom to invite.
+#[derive(Args, Debug)]
+pub(crate) struct TokenArguments {
+    /// The role of the new identity.
+    #[arg(long, value_name = "ROLE", value_enum)]
+    pub(crate) role: TokenRole,
+    /// Its id: 1 to 64 of a-z 0-9 - . _; a node gets its own from the cluster.
+    #[arg(long, value_name = "ID")]
+    pub(crate) id: Option<String>,
+    /// With --role operator: what the person may do; may be repeated [default: administrator, or
+    /// the roles that this operator has already].
+    #[arg(long = "as", value_name = "ROLE", value_delimiter = ',',
+          value_parser = role())]
+    pub(crate) roles: Vec<OperatorRole>,
+    /// How long the token can be used: 30s, 10m, 2h; at most 24h.
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = join_ttl)]
+    pub(crate) ttl: Duration,
+}
+
+/// Who can be invited.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum TokenRole {
+    /// A node of the KMS.
+    Node,
+    /// A gateway on the devices' side.
+    Edge,
+    /// A gateway on the servers' side.
+    Core,
+    /// An application that uses keys.
+    App,
+    /// A person or script; --as says what it may do.
+    Operator,
+}
+
+impl TokenRole {
+    /// What it is to the cluster; edge and core are told apart when they announce themselves.
+    pub(crate) fn role(self) -> Role {
+        match self {
+            Self::Node => Role::Node,
+            Self::Edge | Self::Core => Role::Gateway,
+            Self::App => Role::App,
+            Self::Operator => Role::Operator,
+        }
+    }
+
+    /// Which half of a pair it is.
+    pub(crate) fn side(self) -> Option<GatewayRole> {
+        match self {
+            Self::Edge => Some(GatewayRole::Edge),
+            Self::Core => Some(GatewayRole::Core),
+            Self::Node | Self::App | Self::Operator => None,
+        }
+    }
+
+    /// The word that is typed.
+    pub(crate) fn name(self) -> &'static str {
+        self.side()
+            .map_or_else(|| self.role().as_str(), GatewayRole::as_str)
+    }
+}
 
 /// Makes the token and shows it, once.
 pub(crate) async fn create(

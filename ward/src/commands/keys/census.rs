@@ -5,8 +5,7 @@ use kms_client::Client;
 use kms_client::model::{Census, KeySelector, KnownArchive, LostVersion};
 use serde::Serialize;
 
-use super::rewrap;
-use crate::commands::CensusArguments;
+use super::rewrap::{self, CensusArguments};
 use crate::duration;
 use crate::error::Failure;
 use crate::output::{Format, Output, print};

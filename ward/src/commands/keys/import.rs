@@ -16,7 +16,7 @@ use rustls_pki_types::PrivatePkcs8KeyDer;
 use rustls_pki_types::pem::PemObject;
 use zeroize::Zeroizing;
 
-use super::KeyTypeArgument;
+use super::key_type::KeyTypeArgument;
 use crate::duration::join_ttl;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};

@@ -7,9 +7,8 @@ use kms_client::Client;
 use kms_client::model::{Key, KeyState};
 use serde::Serialize;
 
-use super::KeyTypeArgument;
-use super::aliases::Label;
-use super::aliases::gather_labels;
+use super::aliases::{Label, gather_labels};
+use super::key_type::KeyTypeArgument;
 use crate::duration;
 use crate::error::Failure;
 use crate::listing::{self, count_line};

@@ -4,32 +4,32 @@ pub(crate) mod aliases;
 pub(crate) mod census;
 mod destruction;
 pub(crate) mod import;
+mod key_type;
 mod list;
 mod old_keys;
 pub(crate) mod public_key;
 pub(crate) mod rewrap;
 pub(crate) mod rotation;
-pub(crate) mod sha256;
 
 use std::time::Duration;
 
-use clap::builder::PossibleValue;
-use clap::{Args, Subcommand, ValueEnum};
-use common::signature::KeyType;
+use clap::{Args, Subcommand};
 use envelope::id::KeyVersion;
-use kms_client::model::{Key, Labels, NewKey};
+use kms_client::model::{Key, NewKey};
 
 use self::aliases::{AliasVerb, Label, LabelArguments, gather_labels};
 use self::destruction::{DestroyArguments, DestructionArguments};
 use self::import::{ImportArguments, ParametersArguments, WrappedArguments};
+use self::key_type::KeyTypeArgument;
 use self::list::ListKeysArguments;
+use self::old_keys::RotateArguments;
+use self::public_key::PublicKeyArguments;
 use self::rewrap::{CensusArguments, RewrapArguments};
 use self::rotation::{RotationArguments, period};
 use crate::arguments::GlobalOptions;
+use crate::backup_wait;
 use crate::client::client;
-use crate::commands::backup_wait;
-use crate::duration;
-use crate::error::{Failure, Reason};
+use crate::error::Failure;
 use crate::output::{Output, print, print_change};
 use crate::time::local;
 
@@ -245,68 +245,6 @@ pub(crate) struct CreateKeyArguments {
     /// Let the cluster rotate it after this time: 12h, 90d, 2y; one hour to ten years.
     #[arg(long, value_name = "TIME", value_parser = period)]
     pub(crate) rotate_every: Option<Duration>,
-}
-
-/// A type of key, by the word that the cluster's answers have.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct KeyTypeArgument(pub(crate) KeyType);
-
-impl ValueEnum for KeyTypeArgument {
-    fn value_variants<'a>() -> &'a [Self] {
-        const ALL: [KeyTypeArgument; 4] = [
-            KeyTypeArgument(KeyType::ALL[0]),
-            KeyTypeArgument(KeyType::ALL[1]),
-            KeyTypeArgument(KeyType::ALL[2]),
-            KeyTypeArgument(KeyType::ALL[3]),
-        ];
-        &ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        let help = match self.0 {
-            KeyType::Aes256Gcm => "encrypts and wraps data keys: encrypt, decrypt",
-            KeyType::HmacSha256 => "authenticates messages: mac, verify-mac",
-            KeyType::Ed25519 | KeyType::EcdsaP256 => "signs messages: sign, verify",
-        };
-        Some(PossibleValue::new(self.0.as_str()).help(help))
-    }
-}
-
-/// Whose public key.
-#[derive(Args, Debug)]
-pub(crate) struct PublicKeyArguments {
-    /// The key's name.
-    #[arg(value_name = "NAME")]
-    pub(crate) name: String,
-    /// Of this version [default: the primary].
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-    pub(crate) version: Option<u32>,
-}
-
-/// Which key to rotate.
-#[derive(Args, Debug)]
-pub(crate) struct RotateArguments {
-    /// Its name, or an alias; a device's key is `device/ID`.
-    #[arg(value_name = "NAME", required_unless_present = "older_than",
-          conflicts_with_all = ["older_than", "prefix", "dry_run"])]
-    name: Option<String>,
-    /// Only if this version is the primary now, so that two operators do not rotate twice.
-    #[arg(long, value_name = "N", conflicts_with = "older_than",
-          value_parser = clap::value_parser!(u32).range(1..))]
-    expected_primary: Option<u32>,
-    /// Rotate every key whose primary version is older than this: 12h, 90d, 2y. Disabled keys and
-    /// those of revoked or retired devices are skipped.
-    ///
-    /// Signing keys are rotated too. If a rotation fails, the exit status is 1, and the same
-    /// command rotates the rest.
-    #[arg(long, value_name = "TIME", value_parser = duration::span)]
-    older_than: Option<Duration>,
-    /// With --older-than: only keys whose names begin with this.
-    #[arg(long, value_name = "TEXT")]
-    prefix: Option<String>,
-    /// With --older-than: show which keys would be rotated, and change nothing.
-    #[arg(long)]
-    dry_run: bool,
 }
 
 /// What to enable or disable.

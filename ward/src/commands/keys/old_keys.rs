@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use clap::Args;
 use common::reason::Reason as KmsReason;
 use common::text::{counted, grouped};
 use futures::{StreamExt, stream};
@@ -11,13 +12,38 @@ use kms_client::Client;
 use kms_client::model::{DeviceState, Key, KeyState, KeyType};
 use serde::Serialize;
 
-use super::RotateArguments;
 use super::list::age;
-use crate::commands::backup_wait;
-use crate::duration::approximate;
+use crate::backup_wait;
+use crate::duration::{self, approximate};
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
 use crate::text::Table;
+
+/// Which key to rotate.
+#[derive(Args, Debug)]
+pub(crate) struct RotateArguments {
+    /// Its name, or an alias; a device's key is `device/ID`.
+    #[arg(value_name = "NAME", required_unless_present = "older_than",
+          conflicts_with_all = ["older_than", "prefix", "dry_run"])]
+    pub(super) name: Option<String>,
+    /// Only if this version is the primary now, so that two operators do not rotate twice.
+    #[arg(long, value_name = "N", conflicts_with = "older_than",
+          value_parser = clap::value_parser!(u32).range(1..))]
+    pub(super) expected_primary: Option<u32>,
+    /// Rotate every key whose primary version is older than this: 12h, 90d, 2y. Disabled keys and
+    /// those of revoked or retired devices are skipped.
+    ///
+    /// Signing keys are rotated too. If a rotation fails, the exit status is 1, and the same
+    /// command rotates the rest.
+    #[arg(long, value_name = "TIME", value_parser = duration::span)]
+    pub(super) older_than: Option<Duration>,
+    /// With --older-than: only keys whose names begin with this.
+    #[arg(long, value_name = "TEXT")]
+    prefix: Option<String>,
+    /// With --older-than: show which keys would be rotated, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+}
 
 /// Rotates the old keys, and prints what became of each. Fails when any rotation did.
 pub(super) async fn rotate(

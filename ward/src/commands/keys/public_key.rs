@@ -1,13 +1,24 @@
 //! `ward key public-key`: what verifies a key's signatures elsewhere.
 
+use clap::Args;
 use common::signature::PublicKey;
 use envelope::id::KeyVersion;
 use kms_client::Client;
 use serde::Serialize;
 
-use crate::commands::PublicKeyArguments;
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
+
+/// Whose public key.
+#[derive(Args, Debug)]
+pub(crate) struct PublicKeyArguments {
+    /// The key's name.
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+    /// Of this version [default: the primary].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) version: Option<u32>,
+}
 
 /// Shows the public key of a version.
 pub(super) async fn run(

@@ -1,16 +1,61 @@
 //! `ward policy explain`: how a request would be decided, and by which policies.
 
+use clap::Args;
 use common::decision::{Decision, DecisionOutcome};
 use kms_client::model::{AccessQuery, Resource};
 use net::identity::Role;
 use serde::Serialize;
 
-use super::known_services;
+use super::arguments::{DraftArguments, PrincipalArgument, TimeArgument, pair};
+use super::file::read;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::{DraftArguments, ExplainArguments, policies};
 use crate::error::Failure;
+use crate::known_services;
 use crate::output::{Output, print};
+
+/// A hypothetical request.
+#[derive(Args, Debug)]
+pub(crate) struct ExplainArguments {
+    /// The caller: `app:portal`, `operator:alice`, `gateway:edge-1`, `device:mon-1`, `node:1`.
+    #[arg(value_name = "ROLE:ID")]
+    pub(crate) identity: PrincipalArgument,
+    /// The action, as policies name it: `Decrypt`.
+    #[arg(value_name = "ACTION")]
+    pub(crate) action: String,
+    /// On this key, by its name or an alias [default: on the cluster].
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["device", "service"])]
+    pub(crate) key: Option<String>,
+    /// On this device.
+    #[arg(long, value_name = "ID", conflicts_with = "service")]
+    pub(crate) device: Option<String>,
+    /// For Connect: the service that a device's flow goes to or comes from.
+    ///
+    /// The answer also says what the gateways' settings allow.
+    #[arg(long, value_name = "NAME", requires = "protocol")]
+    pub(crate) service: Option<String>,
+    /// For Connect: the protocol, as a gateway's settings name it: hl7, dicom, tcp, …
+    #[arg(long, value_name = "NAME", requires = "service")]
+    pub(crate) protocol: Option<String>,
+    /// A pair of the encryption context, those that begin with `ward:` too; repeatable. For a
+    /// document: kind=KIND. For a secret: secret=NAME and reason=TEXT.
+    #[arg(long, value_name = "K=V", value_parser = pair)]
+    pub(crate) context: Vec<(String, String)>,
+    /// How many data keys.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    pub(crate) count: u32,
+    /// For CreateJoinToken: the role of the identity invited.
+    #[arg(long, value_name = "ROLE")]
+    pub(crate) invites: Option<Role>,
+    /// As if a second operator had approved it.
+    #[arg(long)]
+    pub(crate) approved: bool,
+    /// At this moment, such as 2026-12-24T18:00:00Z [default: now].
+    #[arg(long, value_name = "TIME")]
+    pub(crate) at: Option<TimeArgument>,
+    #[command(flatten)]
+    pub(crate) draft: DraftArguments,
+}
 
 /// Shows how the cluster would decide; a denial is no failure.
 pub(super) async fn run(
@@ -61,9 +106,7 @@ pub(super) fn resource(
 /// The id and the text of a policy that is tried, if one is.
 pub(super) fn draft(arguments: DraftArguments) -> Result<Option<(String, String)>, Failure> {
     let DraftArguments { draft, draft_id } = arguments;
-    draft
-        .map(|file| policies::read(&file, draft_id))
-        .transpose()
+    draft.map(|file| read(&file, draft_id)).transpose()
 }
 
 #[derive(Serialize)]

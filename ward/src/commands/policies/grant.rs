@@ -1,13 +1,41 @@
 //! `ward policy grant`: a permission that ends by itself, as a policy like any other.
 
+use std::time::Duration;
+
+use clap::Args;
 use kms_client::Client;
 use kms_client::model::Policy;
 use net::identity::Role;
 use ring::digest::{SHA256, digest};
 
+use super::arguments::{PrincipalArgument, pair};
 use crate::arguments::GlobalOptions;
-use crate::commands::{GrantArguments, policies};
 use crate::error::{Failure, Reason};
+use crate::new_policy::{put_text, quoted, ttl};
+
+/// Who gets which permission, and for how long.
+#[derive(Args, Debug)]
+pub(crate) struct GrantArguments {
+    /// Who gets the permission: `app:portal`, `operator:alice`.
+    #[arg(value_name = "ROLE:ID")]
+    pub(crate) to: PrincipalArgument,
+    /// The action, as policies name it, such as Decrypt; repeatable.
+    #[arg(long, value_name = "ACTION", required = true)]
+    pub(crate) action: Vec<String>,
+    /// Only on this key, by its own name [default: on everything].
+    #[arg(long, value_name = "NAME")]
+    pub(crate) key: Option<String>,
+    /// Only under this pair of the encryption context; repeatable.
+    #[arg(long, value_name = "K=V", value_parser = pair)]
+    pub(crate) context: Vec<(String, String)>,
+    /// The duration: 90s, 5m, 8h or 2d, at most 366d.
+    #[arg(long = "for", value_name = "TIME", value_parser = ttl)]
+    pub(crate) ttl: Duration,
+    /// The id of the policy; it replaces one of this id [default: derived from the grant, so that
+    /// repeating a grant restarts its duration].
+    #[arg(long, value_name = "ID")]
+    pub(crate) id: Option<String>,
+}
 
 /// Puts the policy, and answers it.
 pub(super) async fn run(
@@ -20,7 +48,7 @@ pub(super) async fn run(
         None => own_id(&arguments)?,
     };
     let text = text(&id, &arguments)?;
-    policies::put_text(global, client, &id, &text, Some(arguments.ttl)).await
+    put_text(global, client, &id, &text, Some(arguments.ttl)).await
 }
 
 /// An id derived from the grant: the same grant starts its time again, and other grants to the same
@@ -79,16 +107,6 @@ fn text(id: &str, grant: &GrantArguments) -> Result<String, Failure> {
     ))
 }
 
-/// A string as Cedar writes it.
-pub(crate) fn quoted(text: &str) -> String {
-    let escaped = text.chars().map(|letter| match letter {
-        '"' | '\\' => format!("\\{letter}"),
-        letter if letter.is_control() => letter.escape_unicode().to_string(),
-        letter => letter.to_string(),
-    });
-    format!("\"{}\"", escaped.collect::<String>())
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
@@ -96,7 +114,7 @@ mod tests {
     use kms_server::policy::{PolicySet, PolicyText};
 
     use super::*;
-    use crate::commands::PrincipalArgument;
+    use crate::commands::policies::arguments::PrincipalArgument;
 
     fn grant(key: Option<&str>, context: &[(&str, &str)]) -> GrantArguments {
         let pair = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());

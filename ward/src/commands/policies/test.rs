@@ -1,21 +1,32 @@
 //! `ward policy test`: compares expected decisions in a file with those that would be made.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::Args;
 use common::decision::DecisionOutcome;
 use common::error::Error;
 use kms_client::model::AccessQuery;
 use net::identity::Role;
 use serde::{Deserialize, Serialize};
 
+use super::arguments::{DraftArguments, PrincipalArgument, TimeArgument};
 use super::explain::{because, draft, resource};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::{PrincipalArgument, TestArguments, TimeArgument};
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
 use crate::text::Table;
+
+/// Which decisions.
+#[derive(Args, Debug)]
+pub(crate) struct TestArguments {
+    /// Cases in TOML.
+    #[arg(value_name = "FILE")]
+    pub(crate) cases: PathBuf,
+    #[command(flatten)]
+    pub(crate) draft: DraftArguments,
+}
 
 /// Compares the cluster's decision of each case with the expected one.
 pub(super) async fn run(global: &GlobalOptions, arguments: TestArguments) -> Result<(), Failure> {

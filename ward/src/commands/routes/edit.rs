@@ -12,8 +12,8 @@ use routes::fields::Field;
 use routes::{EntryName, Route, values};
 
 use super::outcome::{Edit, Editor, Entry};
-use super::rollout::WaitArgument;
 use crate::error::{Failure, Reason};
+use crate::rollout::{WaitArgument, all_sources, sources};
 
 /// A new route.
 #[derive(Args, Debug)]
@@ -258,16 +258,6 @@ impl RouteOptions {
         let timeout = &mut route.tcp_user_timeout_seconds;
         *timeout = self.tcp_user_timeout_seconds.or(*timeout);
     }
-}
-
-/// The value of one `--from`.
-pub(crate) fn sources(text: &str) -> Result<String, Error> {
-    Ok(values::from(text)?.join(" "))
-}
-
-/// The values of all `--from`.
-pub(crate) fn all_sources(typed: &[String]) -> Result<Vec<String>, Failure> {
-    values::from(&typed.join(" ")).map_err(|error| Failure::from(error).of("--from"))
 }
 
 fn option(text: &str) -> Result<Field, Error> {

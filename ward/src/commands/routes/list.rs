@@ -11,11 +11,11 @@ use routes::{Route, values};
 use serde::Serialize;
 
 use super::edit::RouteName;
-use super::rollout::warn_of_unconfirmed_rules;
 use super::status::{Shown, State, explain_pending};
 use crate::error::Failure;
 use crate::listing::{self, count_line, is_in_location};
 use crate::output::{Format, Output, print};
+use crate::rollout::warn_of_unconfirmed_rules;
 use crate::table_file::WriteArguments;
 use crate::text::Table;
 

@@ -4,7 +4,6 @@ pub(super) mod edit;
 mod import;
 mod list;
 mod outcome;
-pub(super) mod rollout;
 pub(super) mod services;
 mod status;
 

@@ -9,9 +9,9 @@ use routes::{EntryName, Route, Service};
 use serde::Serialize;
 use sys::terminal::visible_value;
 
-use super::rollout::{WaitArgument, roll_out};
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
+use crate::rollout::{WaitArgument, roll_out};
 
 /// A route or a service.
 #[derive(Serialize)]

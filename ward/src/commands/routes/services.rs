@@ -9,13 +9,13 @@ use serde::Serialize;
 
 use super::edit::check_revision;
 use super::outcome::{Edit, Editor, Entry};
-use super::rollout::{WaitArgument, warn_of_unconfirmed_rules};
 use super::status::{Shown, explain_pending};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
 use crate::output::{Output, print};
+use crate::rollout::{WaitArgument, warn_of_unconfirmed_rules};
 use crate::text::Table;
 
 /// What to do with services.

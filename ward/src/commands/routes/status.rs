@@ -12,7 +12,7 @@ use routes::fields::Fields;
 use serde::{Serialize, Serializer};
 use sys::terminal::visible_value;
 
-use crate::commands::gateways::health;
+use crate::gateway_health;
 use crate::output::print_note;
 use crate::text::identity;
 
@@ -88,9 +88,9 @@ pub(super) async fn explain_pending<T>(client: &Client, entries: &[(T, EntryStat
     let pending = entries.iter().flat_map(|(_, status)| &status.pending);
     let pending: BTreeSet<_> = pending.map(String::as_str).collect();
     if !pending.is_empty()
-        && let Some(report) = health::report_if_prompt(client).await
+        && let Some(report) = gateway_health::report_if_prompt(client).await
     {
-        let status = health::summary(pending.into_iter(), &report.gateways);
+        let status = gateway_health::summary(pending.into_iter(), &report.gateways);
         if !status.is_good() {
             print_note(format!("not confirmed by {status}"));
         }

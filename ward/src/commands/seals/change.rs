@@ -1,19 +1,54 @@
 //! `ward seal add`, `prove`, `remove` and `rotate`.
 
+use clap::Args;
 use kms_client::Client;
 use kms_client::model::{KeyRingStatus, NewSeal, PendingSeal, ProvedSeal, Seal, SealKind, Seals};
 use kms_server::seal::Share;
 use serde::Serialize;
 
 use super::old_backups::OldBackups;
+use super::rotation;
 use super::status::description;
-use super::{ProveArguments, RemoveArguments, RotationOptions, rotation};
 use crate::arguments::GlobalOptions;
-use crate::commands::confirm::is_at_terminal;
+use crate::confirm::is_at_terminal;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
 use crate::shares;
+
+/// Which seal to prove.
+#[derive(Args, Debug)]
+pub(crate) struct ProveArguments {
+    /// Its name in `ward seal status`.
+    #[arg(value_name = "NAME")]
+    name: String,
+    #[command(flatten)]
+    options: RotationOptions,
+}
+
+/// Which seal to remove.
+#[derive(Args, Debug)]
+pub(crate) struct RemoveArguments {
+    /// Its name in `ward seal status`.
+    #[arg(value_name = "NAME")]
+    name: String,
+    /// Remove it also if a node would then need people with shares to start.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    options: RotationOptions,
+}
+
+/// What happens after a rotation has begun.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct RotationOptions {
+    /// Return when the rotation has begun; `ward seal status` shows its progress.
+    #[arg(long, global = true)]
+    no_wait: bool,
+    /// Delete the backups that a removed seal still opens, without asking.
+    #[arg(long, global = true)]
+    delete_backups: bool,
+}
 
 /// Adds a seal and proves it.
 pub(super) async fn add(

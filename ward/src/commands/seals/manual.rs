@@ -4,7 +4,7 @@ use kms_client::Client;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
-use crate::commands::confirm::confirm_seal;
+use crate::confirm::confirm_seal;
 use crate::error::Failure;
 use crate::output::{Output, print};
 

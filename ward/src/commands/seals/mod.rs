@@ -10,6 +10,7 @@ pub(super) mod unseal;
 use clap::{Args, Subcommand};
 use kms_client::model::NewSeal;
 
+use self::change::{ProveArguments, RemoveArguments, RotationOptions};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -65,29 +66,6 @@ enum SealKindArguments {
     },
 }
 
-/// Which seal to prove.
-#[derive(Args, Debug)]
-struct ProveArguments {
-    /// Its name in `ward seal status`.
-    #[arg(value_name = "NAME")]
-    name: String,
-    #[command(flatten)]
-    options: RotationOptions,
-}
-
-/// Which seal to remove.
-#[derive(Args, Debug)]
-struct RemoveArguments {
-    /// Its name in `ward seal status`.
-    #[arg(value_name = "NAME")]
-    name: String,
-    /// Remove it also if a node would then need people with shares to start.
-    #[arg(long)]
-    force: bool,
-    #[command(flatten)]
-    options: RotationOptions,
-}
-
 /// What to rotate.
 #[derive(Args, Debug)]
 struct RotateArguments {
@@ -106,17 +84,6 @@ enum RotationSubject {
     Term,
     #[command(flatten)]
     Seal(SealKindArguments),
-}
-
-/// What happens after a rotation has begun.
-#[derive(Args, Clone, Copy, Debug, Default)]
-struct RotationOptions {
-    /// Return when the rotation has begun; `ward seal status` shows its progress.
-    #[arg(long, global = true)]
-    no_wait: bool,
-    /// Delete the backups that a removed seal still opens, without asking.
-    #[arg(long, global = true)]
-    delete_backups: bool,
 }
 
 impl SealArguments {

@@ -7,8 +7,8 @@ use kms_client::Client;
 use kms_client::model::Backup;
 use serde::Serialize;
 
-use crate::commands::backups::delete::delete;
-use crate::commands::confirm::is_at_terminal;
+use crate::backup_file::delete;
+use crate::confirm::is_at_terminal;
 use crate::error::Failure;
 use crate::output::{print_note, prompt};
 use crate::time::shown;

@@ -10,9 +10,8 @@ use kms_client::model::Policy;
 use ring::digest::{SHA256, digest};
 
 use crate::arguments::GlobalOptions;
-use crate::commands::policies::grant::quoted;
-use crate::commands::policies::{put_text, ttl};
 use crate::error::{Failure, Reason};
+use crate::new_policy::{put_text, quoted, ttl};
 
 /// Who may read which secrets, and for how long.
 #[derive(Args, Debug)]

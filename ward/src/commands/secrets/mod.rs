@@ -16,10 +16,10 @@ use kms_client::model::SecretWritten;
 
 use self::rules::RuleArguments;
 use self::view::{DeletedView, ListView, SecretView, WrittenView};
-use super::confirm::confirm_secret;
 use crate::arguments::GlobalOptions;
+use crate::backup_wait;
 use crate::client::client;
-use crate::commands::backup_wait;
+use crate::confirm::confirm_secret;
 use crate::duration;
 use crate::error::Failure;
 use crate::output::print;

@@ -15,7 +15,7 @@ use serde::Serialize;
 use sys::terminal::visible_value;
 use tokio::time::{sleep, timeout};
 
-use super::ReplayArguments;
+use super::arguments::ReplayArguments;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, json, line_at_once, print_note};
 use crate::time::local;

@@ -7,7 +7,7 @@ use net::external::Trust;
 use net::tls::pem_file::{certificates, private_key};
 use rustls_pki_types::ServerName;
 
-use super::ReplayArguments;
+use super::arguments::ReplayArguments;
 use crate::error::{Failure, Reason};
 
 /// Whom to trust, and as whom to connect.

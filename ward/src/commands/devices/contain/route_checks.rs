@@ -7,9 +7,9 @@ use kms_client::model::{ContainLevel, ContainOrder, RouteList};
 
 use crate::arguments::GlobalOptions;
 use crate::commands::devices::impact::CLUSTER_WAIT;
-use crate::commands::gateways::health::firewall_warnings;
-use crate::commands::policies::known_services;
 use crate::error::{Failure, Reason};
+use crate::gateway_health::firewall_warnings;
+use crate::known_services;
 use crate::output::print_note;
 
 /// Warns of services that the devices do not have.

@@ -11,8 +11,8 @@ use inventory::{Declared, Field};
 use kms_client::Client;
 use spreadsheet::{Origin, Sheet};
 
-use crate::commands::devices::notices::print_plain;
 use crate::error::{Failure, Reason};
+use crate::notices::print_plain;
 use crate::output::{print_note, prompt};
 use crate::table_file::{self, ReadArguments};
 use crate::text::Table;

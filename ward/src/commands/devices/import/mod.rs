@@ -13,9 +13,10 @@ use kms_client::Client;
 
 use self::file::{DeviceFile, MapArguments};
 use self::view::ImportView;
-use super::notices::{print_notices, print_plain};
-use crate::commands::{backup_wait, confirm};
+use crate::backup_wait;
+use crate::confirm;
 use crate::error::{Failure, Reason};
+use crate::notices::{print_notices, print_plain};
 use crate::output::{Format, print};
 use crate::table_file::ReadArguments;
 

@@ -16,9 +16,9 @@ use route_changes::import::{Plan, check, table};
 use route_changes::rollout::Change;
 
 use self::report::ImportView;
-use super::rollout::{WaitArgument, roll_out};
 use crate::error::Failure;
 use crate::output::{Format, print, print_note};
+use crate::rollout::{WaitArgument, roll_out};
 use crate::table_file::{self, ReadArguments};
 
 /// Which file.

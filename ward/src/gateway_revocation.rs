@@ -4,7 +4,7 @@ use clap::Args;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::confirm;
+use crate::confirm;
 use crate::error::Failure;
 use crate::output::print_note;
 

@@ -15,14 +15,6 @@ pub(crate) enum ServeOrManage<V, S = ServeArguments> {
     Verb(V),
 }
 
-/// What to look at.
-#[derive(Args, Debug)]
-pub(crate) struct DoctorArguments {
-    /// Also check these settings, of a node, gateway or collector, and the disk they are on.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) config: Option<PathBuf>,
-}
-
 /// How to run one process.
 #[derive(Args, Debug)]
 pub(crate) struct ServeArguments {

@@ -5,26 +5,26 @@ use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 use encoding_rs::{Decoder, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use flate2::read::MultiGzDecoder;
 
-pub(super) struct Parts {
-    pub(super) charset: &'static Encoding,
-    pub(super) is_gzip: bool,
+pub(crate) struct Parts {
+    pub(crate) charset: &'static Encoding,
+    pub(crate) is_gzip: bool,
     /// Whether the compressed data has ended too early.
-    pub(super) is_cut_off: bool,
+    pub(crate) is_cut_off: bool,
     /// The line feeds in the parts so far.
-    pub(super) lines: u64,
+    pub(crate) lines: u64,
     input: BufReader<Box<dyn Read>>,
     /// A log's latest `#fields` line.
     header: Vec<u8>,
 }
 
-pub(super) struct Part {
-    pub(super) content: Vec<u8>,
-    pub(super) line_offset: u64,
-    pub(super) is_last: bool,
+pub(crate) struct Part {
+    pub(crate) content: Vec<u8>,
+    pub(crate) line_offset: u64,
+    pub(crate) is_last: bool,
 }
 
 impl Parts {
-    pub(super) fn open(input: Box<dyn Read>) -> io::Result<Self> {
+    pub(crate) fn open(input: Box<dyn Read>) -> io::Result<Self> {
         let (mut head, mut input) = peek(input)?;
         let is_gzip = head == [0x1f, 0x8b];
         if is_gzip {
@@ -54,7 +54,7 @@ impl Parts {
     }
 
     /// Reads about `bytes`, to the end of a line. A log's `#fields` line is repeated in each part.
-    pub(super) fn read(&mut self, bytes: u64) -> io::Result<Part> {
+    pub(crate) fn read(&mut self, bytes: u64) -> io::Result<Part> {
         let mut content = self.header.clone();
         let line_offset = self.lines.saturating_sub(u64::from(!content.is_empty()));
         let is_last = match self.append(&mut content, bytes) {
@@ -89,7 +89,7 @@ impl Parts {
 
 impl Part {
     /// Whether its last line is a whole entry of a log, so that the next part begins with one.
-    pub(super) fn ends_with_entry(&self) -> bool {
+    pub(crate) fn ends_with_entry(&self) -> bool {
         let Some(content) = self.content.strip_suffix(b"\n") else {
             return false;
         };
@@ -137,7 +137,7 @@ impl Read for Transcoder {
 }
 
 /// An alert of Suricata may have a packet and its payload.
-pub(super) const LINE_BYTES_MAX: u64 = 1 << 20;
+pub(crate) const LINE_BYTES_MAX: u64 = 1 << 20;
 const TEXT_BYTES: usize = 16 << 10;
 
 #[cfg(test)]

@@ -68,7 +68,7 @@ pub(crate) fn check(
 
 /// What routes and the settings of gateways say of a flow that policies permit: they decide it
 /// besides.
-pub(super) async fn settings_of(
+pub(crate) async fn settings_of(
     global: &GlobalOptions,
     client: &Client,
     device_id: &str,
@@ -92,7 +92,7 @@ pub(super) async fn settings_of(
 }
 
 /// Says which services a policy names that neither the cluster nor the core here has.
-pub(super) async fn check_policy(global: &GlobalOptions, client: &Client, text: &str) {
+pub(crate) async fn check_policy(global: &GlobalOptions, client: &Client, text: &str) {
     let text = PolicyText { name: "", text };
     let Ok(set) = PolicySet::with(&[text], 0) else {
         return;

@@ -3,13 +3,22 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::Args;
 use common::status::Status;
 use rustix::process::{Resource, getrlimit};
 
-use super::{collector, gateway, node, running};
-use crate::commands::DoctorArguments;
+use crate::checks::{collector, gateway, node, running};
+use crate::host::settings_kind::{is_collector, is_gateway};
 use crate::report::Report;
 use crate::time::shown;
+
+/// What to look at.
+#[derive(Args, Debug)]
+pub(crate) struct DoctorArguments {
+    /// Also check these settings, of a node, gateway or collector, and the disk they are on.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: Option<PathBuf>,
+}
 
 /// Checks the host, and one process's settings if they are named. `warnings` come from the
 /// hardening of this process: core dumps, swap.
@@ -135,21 +144,6 @@ fn slowest_write(dir: &Path) -> std::io::Result<Duration> {
     }
     std::fs::remove_file(&path)?;
     Ok(slowest)
-}
-
-/// Only a gateway has a role.
-pub(crate) fn is_gateway(config: &Path) -> bool {
-    let text = sys::text::read(config).unwrap_or_default();
-    text.lines()
-        .any(|line| line.trim_start().starts_with("role"))
-}
-
-/// A node's `listen` is a table.
-pub(crate) fn is_collector(config: &Path) -> bool {
-    let table = sys::text::read(config)
-        .unwrap_or_default()
-        .parse::<toml::Table>();
-    table.is_ok_and(|table| table.get("listen").is_some_and(toml::Value::is_str))
 }
 
 /// Where docs/start/install.md keeps everything.

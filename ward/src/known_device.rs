@@ -19,7 +19,7 @@ pub(crate) async fn known<T, E: Into<Failure>>(
 }
 
 /// The failure; if it is that none has this id, with the most similar one.
-pub(super) async fn with_nearest(client: &Client, id: &str, failure: Failure) -> Failure {
+pub(crate) async fn with_nearest(client: &Client, id: &str, failure: Failure) -> Failure {
     let unknown = [KmsReason::DeviceNotFound, KmsReason::InvalidArgument];
     if !unknown.iter().any(|it| failure.reason().is(*it)) {
         return failure;

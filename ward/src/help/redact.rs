@@ -4,17 +4,19 @@
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{Arg, CommandFactory};
+use clap::{Arg, Command};
 use envelope::token::PREFIX;
-
-use super::Cli;
 
 /// Removes from an error the arguments that contain a join token, and those of `encrypt` and other
 /// commands whose data belongs on standard input and may have been passed as an argument instead.
-pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error {
+pub(crate) fn redact(
+    mut refusal: clap::Error,
+    mut root: Command,
+    args: &[OsString],
+) -> clap::Error {
     let args: Vec<String> = args.iter().map(|it| it.display().to_string()).collect();
     let reads = |arg: &str| READERS.contains(&arg);
-    let data = match verb(&args).filter(|arg| Cli::command().find_subcommand(arg).is_some()) {
+    let data = match verb(&root, &args).filter(|arg| root.find_subcommand(arg).is_some()) {
         // Of a key, only what may be its material.
         Some("key") => args.iter().any(|arg| arg == "import"),
         Some("secret") => takes_value(&args),
@@ -23,9 +25,9 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
         None => args.iter().any(|arg| reads(arg)),
     };
     let is_surplus = [ErrorKind::UnknownArgument, ErrorKind::TooManyValues];
-    if verb(&args) == Some("secret") && data && is_surplus.contains(&refusal.kind()) {
+    if verb(&root, &args) == Some("secret") && data && is_surplus.contains(&refusal.kind()) {
         // A value may begin with `-`, or follow an option that does not exist.
-        return Cli::command().error(refusal.kind(), VALUE_IS_NO_ARGUMENT);
+        return root.error(refusal.kind(), VALUE_IS_NO_ARGUMENT);
     }
     let is_data = |text: &str| data && !text.starts_with('-') && args.iter().any(|it| it == text);
     let quoted: Vec<(ContextKind, String)> = refusal
@@ -43,10 +45,10 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
     if refusal.use_stderr() && args.iter().any(|arg| has_share(arg)) {
         // Its groups may be arguments of their own.
         let problem = "a share is never an argument: the command reads it from standard input";
-        return Cli::command().error(ErrorKind::InvalidValue, problem);
+        return root.error(ErrorKind::InvalidValue, problem);
     }
     if refusal.to_string().contains(PREFIX) {
-        Cli::command().error(
+        root.error(
             refusal.kind(),
             "a join token was given as the wrong \
             argument",
@@ -71,8 +73,7 @@ fn has_share(arg: &str) -> bool {
 
 /// The word in the verb's place: the first that is neither an option of the whole tool nor the
 /// value of one.
-fn verb(args: &[String]) -> Option<&str> {
-    let command = Cli::command();
+fn verb<'a>(root: &Command, args: &'a [String]) -> Option<&'a str> {
     let takes_next = |arg: &str| {
         let known = |option: &&Arg| {
             let long = option
@@ -83,7 +84,7 @@ fn verb(args: &[String]) -> Option<&str> {
                 .is_some_and(|name| arg == format!("-{name}"));
             long || short
         };
-        let option = command.get_arguments().find(known);
+        let option = root.get_arguments().find(known);
         option.is_some_and(|option| option.get_action().takes_values())
     };
     let mut args = args.iter().skip(1);
@@ -114,6 +115,7 @@ const QUOTED: [ContextKind; 3] = [
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::commands::Cli;
 
     fn refusal(line: &str) -> String {
         let args = line.split_whitespace().map(OsString::from);

@@ -11,6 +11,6 @@ pub(crate) fn print_notices(notices: &[String], format: Format) {
 }
 
 /// Prints a line to standard error that may have text which a device or a file chose.
-pub(super) fn print_plain(line: impl AsRef<str>) {
+pub(crate) fn print_plain(line: impl AsRef<str>) {
     print_note(sys::terminal::visible_value(line.as_ref()));
 }

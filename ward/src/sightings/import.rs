@@ -19,8 +19,7 @@ use net::identity::IdentityDir;
 use super::parts::{LINE_BYTES_MAX, Parts};
 use super::summary::{REFUSED, Summary, counts};
 use crate::arguments::GlobalOptions;
-use crate::client::call_kms;
-use crate::commands::collector::connect;
+use crate::client::{call_kms, connect};
 use crate::error::{Failure, Reason};
 use crate::output::{self, Format, print, print_note};
 use crate::progress;
@@ -42,7 +41,7 @@ pub(crate) struct ImportArguments {
     config: Option<PathBuf>,
 }
 
-pub(super) fn run(global: &GlobalOptions, arguments: &ImportArguments) -> Result<(), Failure> {
+pub(crate) fn run(global: &GlobalOptions, arguments: &ImportArguments) -> Result<(), Failure> {
     match &arguments.config {
         Some(_) => runtime::block_on(send_files(global, arguments)),
         None => call_kms(global, send_files(global, arguments)),
@@ -81,7 +80,7 @@ pub(crate) async fn send_files(
 
 /// The gateway's identity is only read: the gateway renews it.
 fn of_gateway(path: &Path) -> Result<CollectorClient, Failure> {
-    let config = crate::commands::gateways::serve::load(path)?.meant;
+    let config = crate::host::gateway_file::load(path)?.meant;
     let Some(collector) = config.collector else {
         let sentence = format!("{} has no [collector]: add it first", path.display());
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));

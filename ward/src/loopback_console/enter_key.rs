@@ -10,7 +10,7 @@ use rustix::termios::tcgetpgrp;
 use tokio::sync::mpsc::{self, Receiver, Sender};
 
 /// The channel closes at the end of the input. The thread ends with the process.
-pub(super) fn presses() -> Receiver<()> {
+pub(crate) fn presses() -> Receiver<()> {
     let (sender, receiver) = mpsc::channel(1);
     let thread = std::thread::Builder::new().name("enter-key".to_owned());
     drop(thread.spawn(move || forward(&sender)));

@@ -8,21 +8,21 @@ use std::time::Duration;
 use common::status::Status;
 use sys::terminal::visible_value;
 
-pub(super) fn gateway(config: &Path) -> Status {
+pub(crate) fn gateway(config: &Path) -> Status {
     match gateway_proxy::config::file::ConfigFile::load(config) {
         Ok(file) if gateway_proxy::is_running(&file.state_dir) => readiness(file.ops.listen),
         Ok(_) | Err(_) => Status::unknown(NOT_RUNNING),
     }
 }
 
-pub(super) fn node(config: &Path) -> Status {
+pub(crate) fn node(config: &Path) -> Status {
     match kms_server::config::ConfigFile::load(config) {
         Ok(file) if super::node::is_running(&file.data_dir) => readiness(&file.listen.ops),
         Ok(_) | Err(_) => Status::unknown(NOT_RUNNING),
     }
 }
 
-pub(super) fn collector(config: &Path) -> Status {
+pub(crate) fn collector(config: &Path) -> Status {
     match collector::Config::load(config) {
         Ok(file) if sys::file::Lock::is_held(&file.data_dir.join(collector::LOCK_FILE)) => {
             let no_page = || Status::unknown("it runs, and cannot be asked without `[ops] listen`");

@@ -7,12 +7,12 @@ use serde::Serialize;
 use crate::output::Output;
 
 #[derive(Serialize)]
-pub(super) struct Summary<'a> {
-    pub(super) file: String,
+pub(crate) struct Summary<'a> {
+    pub(crate) file: String,
     #[serde(flatten)]
-    pub(super) answer: &'a ImportSightingsResponse,
+    pub(crate) answer: &'a ImportSightingsResponse,
     #[serde(skip)]
-    pub(super) is_one_of_several: bool,
+    pub(crate) is_one_of_several: bool,
 }
 
 impl Output for Summary<'_> {
@@ -43,7 +43,7 @@ impl Output for Summary<'_> {
     }
 }
 
-pub(super) fn counts(account: &ImportAccount) -> String {
+pub(crate) fn counts(account: &ImportAccount) -> String {
     let noun = if account.read == 1 { "row" } else { "rows" };
     format!(
         "{} {noun} read: {} taken, {} skipped, {} refused",
@@ -108,5 +108,5 @@ fn line_range(run: &[&ImportRows]) -> String {
     }
 }
 
-pub(super) const REFUSED: &str = "refused";
+pub(crate) const REFUSED: &str = "refused";
 const RANGES_SHOWN: usize = 50;

@@ -7,6 +7,7 @@ pub(crate) mod hints;
 #[cfg(test)]
 mod manual_tests;
 mod overview;
+pub(crate) mod redact;
 pub(crate) mod spellings;
 #[cfg(test)]
 mod tests;

@@ -10,7 +10,7 @@ use gateway_proxy::socket::{self, SocketKind};
 use net::identity::{IdentityDir, Role as SpiffeRole};
 
 use super::tls;
-use crate::commands::gateway_socket::Running;
+use crate::gateway_socket::Running;
 use crate::host::checks::{self, Process};
 use crate::report::Report;
 

@@ -12,7 +12,7 @@ use crate::error::{Failure, Reason};
 use crate::output::{print_note, prompt};
 
 /// Confirms that devices are revoked.
-pub(super) async fn confirm_devices(
+pub(crate) async fn confirm_devices(
     global: &GlobalOptions,
     client: &Client,
     ids: &[String],
@@ -29,7 +29,7 @@ pub(super) async fn confirm_devices(
 }
 
 /// Confirms that devices are retired.
-pub(super) async fn confirm_retirement(
+pub(crate) async fn confirm_retirement(
     global: &GlobalOptions,
     client: &Client,
     ids: &[String],
@@ -46,7 +46,7 @@ pub(super) async fn confirm_retirement(
 }
 
 /// Confirms that an operator or application, `ROLE:ID`, is revoked.
-pub(super) fn confirm_identity(name: &str) -> Result<(), Failure> {
+pub(crate) fn confirm_identity(name: &str) -> Result<(), Failure> {
     if !is_at_terminal() {
         return Ok(());
     }
@@ -57,7 +57,7 @@ pub(super) fn confirm_identity(name: &str) -> Result<(), Failure> {
 }
 
 /// Confirms that the cluster is sealed by hand.
-pub(super) fn confirm_seal() -> Result<(), Failure> {
+pub(crate) fn confirm_seal() -> Result<(), Failure> {
     if !is_at_terminal() {
         return Ok(());
     }
@@ -75,7 +75,7 @@ pub(super) fn confirm_seal() -> Result<(), Failure> {
 }
 
 /// Confirms that a secret, or one of its versions, is deleted.
-pub(super) fn confirm_secret(name: &str, version: Option<u32>) -> Result<(), Failure> {
+pub(crate) fn confirm_secret(name: &str, version: Option<u32>) -> Result<(), Failure> {
     if !is_at_terminal() {
         return Ok(());
     }
@@ -107,7 +107,7 @@ async fn describe_devices(global: &GlobalOptions, client: &Client, ids: &[String
 }
 
 /// Confirms that a gateway is revoked.
-pub(super) async fn confirm_gateway(
+pub(crate) async fn confirm_gateway(
     global: &GlobalOptions,
     client: &Client,
     id: &str,
@@ -137,7 +137,7 @@ pub(super) async fn confirm_gateway(
 }
 
 /// Asks before orders stop waiting for the former host of a gateway.
-pub(super) fn confirm_host_off(id: &str) -> Result<(), Failure> {
+pub(crate) fn confirm_host_off(id: &str) -> Result<(), Failure> {
     if !is_at_terminal() {
         return Ok(());
     }
@@ -149,13 +149,13 @@ pub(super) fn confirm_host_off(id: &str) -> Result<(), Failure> {
 }
 
 /// Whether a person can be asked.
-pub(super) fn is_at_terminal() -> bool {
+pub(crate) fn is_at_terminal() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 
 /// The flows of a gateway of this machine's `ward up`; none where it does not answer.
 fn flows_here(data_dir: &Path, gateway: &str) -> Option<Vec<FlowState>> {
-    crate::commands::gateway_socket::flows_of(&data_dir.join(gateway).join("gateway.toml")).ok()
+    crate::gateway_socket::flows_of(&data_dir.join(gateway).join("gateway.toml")).ok()
 }
 
 fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> bool) -> String {

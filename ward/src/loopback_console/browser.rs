@@ -13,11 +13,11 @@ use ring::rand::{SecureRandom, SystemRandom};
 use crate::output::print_note;
 
 /// That file; removed when this is dropped.
-pub(super) struct LaunchFile(PathBuf);
+pub(crate) struct LaunchFile(PathBuf);
 
 impl LaunchFile {
     /// Starts `program`. A failure is only a note: the address is printed too.
-    pub(super) fn open(program: &Path, url: &str) -> Option<Self> {
+    pub(crate) fn open(program: &Path, url: &str) -> Option<Self> {
         let opened = Self::write(url).and_then(|file| start(program, &file.0).map(|()| file));
         let failed = |error: &io::Error| {
             let program = program.display();

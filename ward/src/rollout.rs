@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use clap::Args;
+use common::error::Error;
 use kms_client::Client;
 use kms_client::model::RouteList;
 use route_changes::contained::{self, Stage};
 use route_changes::rollout::{Change, Rollout, RolloutError, Wait, has_profiles, listed, problem};
+use routes::values;
 use sys::terminal::visible_value;
 
-use crate::commands::backup_wait;
-use crate::commands::gateways::health::firewall_warnings;
+use crate::backup_wait;
 use crate::error::{Failure, Reason};
+use crate::gateway_health::firewall_warnings;
 use crate::output::{Output, print_note};
 
 /// How long to wait for the gateways, and what they do with open connections.
@@ -37,7 +39,7 @@ pub(crate) struct WaitArgument {
     /// nothing when a gateway cannot apply the change, and exits with 1 unless the gateways report
     /// that none is left.
     #[arg(long)]
-    pub(super) end_connections: bool,
+    pub(crate) end_connections: bool,
 }
 
 /// Stores a change, warns of its consequences, and waits for the gateways.
@@ -66,7 +68,7 @@ pub(crate) async fn roll_out(
 }
 
 /// Qualifies `in force`.
-pub(super) async fn warn_of_unconfirmed_rules(client: &Client, list: &RouteList) {
+pub(crate) async fn warn_of_unconfirmed_rules(client: &Client, list: &RouteList) {
     if has_profiles(list) {
         warn_of_firewalls(client).await;
     }
@@ -109,4 +111,14 @@ impl From<RolloutError> for Failure {
         };
         Self::new(reason, error.to_string())
     }
+}
+
+/// The value of one `--from`.
+pub(crate) fn sources(text: &str) -> Result<String, Error> {
+    Ok(values::from(text)?.join(" "))
+}
+
+/// The values of all `--from`.
+pub(crate) fn all_sources(typed: &[String]) -> Result<Vec<String>, Failure> {
+    values::from(&typed.join(" ")).map_err(|error| Failure::from(error).of("--from"))
 }

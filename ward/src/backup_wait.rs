@@ -8,7 +8,7 @@ use kms_client::{Client, Error};
 use crate::output::print_note;
 
 /// After a rotation: waits for a backup of the client's last write, if the cluster has a schedule.
-pub(super) async fn wait_or_warn(client: &Client) {
+pub(crate) async fn wait_or_warn(client: &Client) {
     let coverage = match poll(client, WAIT_MAX).await {
         Coverage::Pending => Coverage::Failing("the target is slow".to_owned()),
         known @ (Coverage::Settled | Coverage::Failing(_) | Coverage::Unknown(_)) => known,
@@ -18,7 +18,7 @@ pub(super) async fn wait_or_warn(client: &Client) {
 
 /// After new keys or devices: warns if backups fail. It waits only as long as a target takes to
 /// refuse, since new keys share one increment a second and scripts make many.
-pub(super) async fn warn_if_failing(client: &Client) {
+pub(crate) async fn warn_if_failing(client: &Client) {
     warn(&poll(client, REFUSAL_WAIT).await, "the new key material");
 }
 

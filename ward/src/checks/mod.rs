@@ -1,0 +1,8 @@
+//! Checks of settings files and of running processes, for `--check` and `ward doctor`. They change
+//! nothing.
+
+pub(crate) mod collector;
+pub(crate) mod gateway;
+pub(crate) mod node;
+pub(crate) mod running;
+mod tls;
