@@ -17,7 +17,7 @@ pub(crate) fn around<T>(work: impl FnOnce() -> T) -> T {
     if !is_shown() {
         return work();
     }
-    state().silent_since = Some(sys::clock::monotonic());
+    state().idle_since = Some(sys::clock::monotonic());
     let (working, ended) = mpsc::sync_channel::<()>(0);
     thread::scope(|scope| {
         let drawing = thread::Builder::new().name("progress".to_owned());
@@ -47,7 +47,7 @@ pub(crate) fn report(message: String) {
 /// Erases the line for good.
 pub(crate) fn stop() {
     let mut state = state();
-    state.silent_since = None;
+    state.idle_since = None;
     state.erase();
 }
 
@@ -78,13 +78,13 @@ impl Drop for Pause {
     fn drop(&mut self) {
         let mut state = state();
         state.pauses -= 1;
-        state.silent_since = state.silent_since.map(|_| sys::clock::monotonic());
+        state.idle_since = state.idle_since.map(|_| sys::clock::monotonic());
     }
 }
 
 struct State {
     /// None when no progress is shown any more.
-    silent_since: Option<Instant>,
+    idle_since: Option<Instant>,
     pauses: usize,
     message: String,
     line: Option<ProgressBar>,
@@ -93,7 +93,7 @@ struct State {
 impl State {
     const fn new() -> Self {
         Self {
-            silent_since: None,
+            idle_since: None,
             pauses: 0,
             message: String::new(),
             line: None,
@@ -101,10 +101,7 @@ impl State {
     }
 
     fn is_due(&self, now: Instant) -> bool {
-        self.pauses == 0
-            && self
-                .silent_since
-                .is_some_and(|since| now >= since + SILENCE)
+        self.pauses == 0 && self.idle_since.is_some_and(|since| now >= since + DELAY)
     }
 
     fn draw(&mut self) {
@@ -116,7 +113,7 @@ impl State {
             let style = style.unwrap_or_else(|_| ProgressStyle::default_spinner());
             ProgressBar::new_spinner()
                 .with_style(style)
-                .with_elapsed(SILENCE)
+                .with_elapsed(DELAY)
         });
         line.set_message(match self.message.as_str() {
             "" => "working".to_owned(),
@@ -137,7 +134,7 @@ fn state() -> MutexGuard<'static, State> {
     STATE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-const SILENCE: Duration = Duration::from_secs(2);
+const DELAY: Duration = Duration::from_secs(2);
 const TICK: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
@@ -145,13 +142,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_line_needs_two_seconds_of_silence_and_no_pause() {
+    fn the_line_needs_two_idle_seconds_and_no_pause() {
         let (mut state, begun) = (State::new(), sys::clock::monotonic());
-        assert!(!state.is_due(begun + SILENCE));
-        state.silent_since = Some(begun);
+        assert!(!state.is_due(begun + DELAY));
+        state.idle_since = Some(begun);
         assert!(!state.is_due(begun + TICK));
-        assert!(state.is_due(begun + SILENCE));
+        assert!(state.is_due(begun + DELAY));
         state.pauses = 1;
-        assert!(!state.is_due(begun + SILENCE));
+        assert!(!state.is_due(begun + DELAY));
     }
 }

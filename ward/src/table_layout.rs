@@ -39,12 +39,12 @@ pub(crate) fn broken(cell: &str, columns: usize) -> String {
 /// The lines of a text that is broken at blanks. A longer word has a line of its own.
 pub(crate) fn wrapped(text: &str, columns_max: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
+    for part in text.split_whitespace() {
         match lines.last_mut() {
-            Some(line) if line.chars().count() + word.chars().count() < columns_max => {
-                line.extend([" ", word]);
+            Some(line) if line.chars().count() + part.chars().count() < columns_max => {
+                line.extend([" ", part]);
             }
-            Some(_) | None => lines.push(word.to_owned()),
+            Some(_) | None => lines.push(part.to_owned()),
         }
     }
     lines

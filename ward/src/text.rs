@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_fits_a_terminal_and_no_word_is_cut() {
+    fn a_table_fits_a_terminal_and_no_id_is_cut() {
         let text = |columns| {
             let mut table = Table::new(&["ID", "WHY"]);
             table.row(["monitor-17".into(), "it has no route".into()]);

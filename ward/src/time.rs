@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::str::FromStr;
 
+use common::error::Error;
 use common::local_time::{LOCAL_ZONE, SHOWN, formatted_in, zoned};
 pub(crate) use common::local_time::{formatted, local};
 use common::time::{parse_rfc3339, rfc3339_or_unknown, to_ms};
@@ -10,7 +11,7 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{SignedDuration, Span, Zoned};
 
-use crate::error::{Failure, Reason};
+use crate::error::Failure;
 use crate::screen;
 
 /// A time in text: as [`local`] on a screen, and as `in_pipe` otherwise.
@@ -82,14 +83,14 @@ impl Period {
         now_ms: u64,
     ) -> Result<Self, Failure> {
         Self::in_zone(from, to, &zoned(&LOCAL_ZONE, now_ms).unwrap_or_default())
-            .map_err(|sentence| Failure::new(Reason::INVALID_ARGUMENT, sentence))
+            .map_err(Failure::from)
     }
 
     fn in_zone(
         from: Option<&TypedTime>,
         to: Option<&TypedTime>,
         now: &Zoned,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Error> {
         let begins = from.map(|from| from.resolve(now, Clock::At(Time::midnight())));
         let begins = begins.transpose()?;
         let ends = to.map(|to| match from.zip(begins.as_ref()) {
@@ -99,13 +100,13 @@ impl Period {
         let ms = |time: Zoned| to_ms(time.timestamp()).unwrap_or(0);
         let (from_ms, to_ms) = (begins.map(ms), ends.transpose()?.map(ms));
         match from_ms.zip(to_ms) {
-            Some((from_ms, to_ms)) if to_ms <= from_ms => Err(format!(
+            Some((from_ms, to_ms)) if to_ms <= from_ms => Err(Error::invalid(format!(
                 "the period ends ({}) {} it begins ({}): correct one of them, and name the days \
                  if it passes midnight",
                 formatted_in(now.time_zone(), to_ms, SHOWN),
                 if to_ms < from_ms { "before" } else { "when" },
                 formatted_in(now.time_zone(), from_ms, SHOWN),
-            )),
+            ))),
             Some(_) | None => Ok(Self { from_ms, to_ms }),
         }
     }
@@ -131,7 +132,7 @@ impl TypedTime {
     }
 
     /// The instant; a day alone has the time `default`.
-    fn resolve(&self, now: &Zoned, default: Clock) -> Result<Zoned, String> {
+    fn resolve(&self, now: &Zoned, default: Clock) -> Result<Zoned, Error> {
         let date = match self.day.unwrap_or(Day::Today) {
             Day::Today => now.date(),
             Day::Yesterday => now.date().saturating_sub(Span::new().days(1)),
@@ -152,7 +153,7 @@ impl TypedTime {
     }
 
     /// This time of day as the end of a period: on the day of `begins`, or in the night after it.
-    fn after(&self, begins: &Zoned) -> Result<Zoned, String> {
+    fn after(&self, begins: &Zoned) -> Result<Zoned, Error> {
         let is_in_night = matches!(self.clock, Some(Clock::At(time))
             if begins.time().duration_since(time) >= NIGHT_MAX);
         let date = begins.date();
@@ -165,16 +166,16 @@ impl TypedTime {
     }
 
     /// Refuses a time that the clocks skip, and one that they repeat unless its zone is named.
-    fn instant(&self, civil: DateTime, zone: &TimeZone) -> Result<Zoned, String> {
+    fn instant(&self, civil: DateTime, zone: &TimeZone) -> Result<Zoned, Error> {
         let shown = civil.strftime("%Y-%m-%d %H:%M");
         let offsets = match zone.to_ambiguous_timestamp(civil).offset() {
             AmbiguousOffset::Unambiguous { offset } => vec![offset],
             AmbiguousOffset::Fold { before, after } => vec![before, after],
             AmbiguousOffset::Gap { .. } => {
-                return Err(format!(
+                return Err(Error::invalid(format!(
                     "{shown} does not exist, since the clocks were put forward: name a time \
                      before or after the change"
-                ));
+                )));
             }
         };
         let instants = offsets.iter().filter_map(|it| it.to_timestamp(civil).ok());
@@ -182,20 +183,20 @@ impl TypedTime {
         if let TypedZone::Abbreviation(name) = &self.zone {
             instants.retain(|it| it.strftime("%Z").to_string().eq_ignore_ascii_case(name));
             if instants.is_empty() {
-                return Err(format!(
+                return Err(Error::invalid(format!(
                     "{name} is not this machine's zone at {shown}: write an offset such as +01:00"
-                ));
+                )));
             }
         }
         match instants.as_slice() {
             [] => Err(out_of_range()),
             [only] => Ok(only.clone()),
-            [first, .., second] => Err(format!(
+            [first, .., second] => Err(Error::invalid(format!(
                 "{shown} exists twice, since the clocks were put back: write {} for the first, \
                  or {} for the second",
                 first.strftime("%Y-%m-%dT%H:%M%:z"),
                 second.strftime("%Y-%m-%dT%H:%M%:z"),
-            )),
+            ))),
         }
     }
 }
@@ -277,8 +278,8 @@ fn parse_zone(text: &str) -> Option<TypedZone> {
     Offset::from_seconds(seconds).ok().map(TypedZone::Offset)
 }
 
-fn out_of_range() -> String {
-    "the time is too far away: check its year".to_owned()
+fn out_of_range() -> Error {
+    Error::invalid("the time is too far away: check its year")
 }
 
 /// From 22:00 to 06:00 is a night; from 14:10 to 14:00 is a mistake, not nearly a day.
@@ -296,7 +297,8 @@ mod tests {
         let berlin = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
         let now = zoned(&berlin, parse_rfc3339("2026-12-24T14:00:00Z").unwrap()).unwrap();
         let typed = |text: &str| (!text.is_empty()).then(|| text.parse()).transpose();
-        let period = Period::in_zone(typed(from)?.as_ref(), typed(to)?.as_ref(), &now)?;
+        let period = Period::in_zone(typed(from)?.as_ref(), typed(to)?.as_ref(), &now);
+        let period = period.map_err(|error| error.to_string())?;
         let utc = |ms| formatted_in(&TimeZone::UTC, ms, "%m-%d %H:%M:%S%.f");
         let [from, to] = [period.from_ms, period.to_ms].map(|ms| ms.map(utc).unwrap_or_default());
         Ok(format!("{from}..{to}"))

@@ -76,6 +76,17 @@ const RESERVED: &[Reserved] = &[
         why: "`common::text::nearest` finds the name that was meant",
     },
     Reserved {
+        names: &["comfy_table"],
+        homes: &["ward/src/text.rs"],
+        why: "`text::Table` escapes its cells and fits the terminal",
+    },
+    Reserved {
+        names: &["indicatif"],
+        // The demo names each step while it waits.
+        homes: &["ward/src/progress.rs", "ward/src/demo/narration.rs"],
+        why: "`progress` draws the one line, and erases it before anything is printed",
+    },
+    Reserved {
         names: &["rusqlite"],
         homes: &["collector/src/store/", "collector/tests/"],
         why: "SQL stays in the collector's store",

@@ -189,7 +189,7 @@ impl Output for Vec<Approval> {
                 id.get(..8).unwrap_or(&id).to_owned(),
                 approval.proposer.clone(),
                 screen::choose(
-                    in_words(approval.request_name(), &approval.resource),
+                    request_text(approval.request_name(), &approval.resource),
                     approval.request_name().to_owned(),
                 ),
                 approval.resource.clone(),
@@ -202,11 +202,11 @@ impl Output for Vec<Approval> {
 }
 
 /// What a request would do, for the person who is to approve it.
-fn in_words(request: &str, resource: &str) -> String {
+fn request_text(request: &str, resource: &str) -> String {
     let kind = resource
         .strip_prefix("document/")
         .and_then(|rest| rest.split('/').next());
-    let words = match (request, kind) {
+    let text = match (request, kind) {
         ("PutDocument", Some("decision")) => "decide about a finding",
         ("PutDocument", Some(kind)) => return format!("store a record of the kind {kind}"),
         ("PutPolicy", _) if resource.starts_with(PLAIN_ORDER_PREFIX) => {
@@ -218,14 +218,14 @@ fn in_words(request: &str, resource: &str) -> String {
         ("SetOperatorRoles", _) => "change the roles of a person",
         ("ScheduleDestruction", _) => "destroy a key",
         _ => {
-            let words = request.chars().flat_map(|letter| {
+            let text = request.chars().flat_map(|letter| {
                 let blank = letter.is_uppercase().then_some(' ');
                 blank.into_iter().chain(letter.to_lowercase())
             });
-            return words.collect::<String>().trim_start().to_owned();
+            return text.collect::<String>().trim_start().to_owned();
         }
     };
-    words.to_owned()
+    text.to_owned()
 }
 
 impl Output for RequestView {
@@ -278,11 +278,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_named_in_words() {
+    fn a_request_is_named_for_people() {
         assert_eq!(
-            in_words("PutDocument", "document/decision/95"),
+            request_text("PutDocument", "document/decision/95"),
             "decide about a finding"
         );
-        assert_eq!(in_words("RotateKeyRing", "cluster"), "rotate key ring");
+        assert_eq!(request_text("RotateKeyRing", "cluster"), "rotate key ring");
     }
 }

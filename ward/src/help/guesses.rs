@@ -67,7 +67,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 34] = [
     (
         "approval",
         "approve accept",
-        "`ward approve ID` shows the request, and asks first",
+        "`ward approve` shows the request, and asks first",
     ),
     (
         "secret",

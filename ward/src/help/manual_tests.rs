@@ -12,8 +12,8 @@ fn the_manual_names_only_visible_commands_and_options() {
     let mut problems = String::new();
     for page in pages() {
         for line in code(&std::fs::read_to_string(&page).unwrap()) {
-            if let Some(word) = unknown_word(&root, &line) {
-                problems += &format!("{}: `{word}` in `{line}`\n", page.display());
+            if let Some(token) = unknown_name(&root, &line) {
+                problems += &format!("{}: `{token}` in `{line}`\n", page.display());
             }
         }
     }
@@ -41,7 +41,7 @@ fn hidden_and_mistyped_names_are_found() {
         ("```text\nward was here\n```", None),
     ] {
         let root = definition();
-        let found = code(page).iter().find_map(|it| unknown_word(&root, it));
+        let found = code(page).iter().find_map(|it| unknown_name(&root, it));
         assert_eq!(found.as_deref(), expected, "{page}");
     }
 }
@@ -78,28 +78,30 @@ fn code(page: &str) -> Vec<String> {
 }
 
 /// The first command or option after `ward` in a line of a shell that the help does not show.
-fn unknown_word(root: &Command, line: &str) -> Option<String> {
+fn unknown_name(root: &Command, line: &str) -> Option<String> {
     let unquoted: Vec<_> = line.split(['\'', '"']).step_by(2).collect();
     let line = format!(" {}", unquoted.join("QUOTED"));
     let line = line.split(" #").next()?;
     line.split(['|', ';', '&', '(', ')']).find_map(|command| {
-        let words: Vec<_> = command.split_whitespace().collect();
-        let at = words.iter().position(|word| !is_before_program(word))?;
-        let at = at + usize::from(words[at..].starts_with(&["ward", "ward"]));
-        let is_ward = words[at] == "ward" || words[at].ends_with("/ward");
-        is_ward.then(|| unknown_argument(root, &words[at + 1..]))?
+        let tokens: Vec<_> = command.split_whitespace().collect();
+        let at = tokens.iter().position(|token| !is_before_program(token))?;
+        let at = at + usize::from(tokens[at..].starts_with(&["ward", "ward"]));
+        let is_ward = tokens[at] == "ward" || tokens[at].ends_with("/ward");
+        is_ward.then(|| unknown_argument(root, &tokens[at + 1..]))?
     })
 }
 
-fn is_before_program(word: &str) -> bool {
-    ["$", "sudo", "-u", "do", "time"].contains(&word) || word.contains('=')
+fn is_before_program(token: &str) -> bool {
+    ["$", "sudo", "-u", "do", "time"].contains(&token) || token.contains('=')
 }
 
-fn unknown_argument(root: &Command, words: &[&str]) -> Option<String> {
+fn unknown_argument(root: &Command, tokens: &[&str]) -> Option<String> {
     let mut command = root;
-    let mut words = words.iter().map(|word| word.trim_matches(['[', ']', ',']));
-    while let Some(word) = words.next() {
-        if let Some(option) = word.strip_prefix("--") {
+    let mut tokens = tokens
+        .iter()
+        .map(|token| token.trim_matches(['[', ']', ',']));
+    while let Some(token) = tokens.next() {
+        if let Some(option) = token.strip_prefix("--") {
             let name = option.split(['=', '[']).next()?;
             let mut visible = command.get_arguments().filter(|it| !it.is_hide_set());
             let found = visible.find(|argument| {
@@ -110,17 +112,17 @@ fn unknown_argument(root: &Command, words: &[&str]) -> Option<String> {
                 return Some(format!("--{name}"));
             };
             if found.get_action().takes_values() && command.has_subcommands() && name == option {
-                words.next();
+                tokens.next();
             }
         } else if command.has_subcommands() {
-            match command.get_subcommands().find(|it| it.get_name() == word) {
+            match command.get_subcommands().find(|it| it.get_name() == token) {
                 Some(below) => command = below,
-                None if word == "demo" && !cfg!(feature = "demo") => return None,
+                None if token == "demo" && !cfg!(feature = "demo") => return None,
                 // Anything else is a placeholder.
                 None => {
-                    return word
+                    return token
                         .starts_with(char::is_lowercase)
-                        .then(|| word.to_owned());
+                        .then(|| token.to_owned());
                 }
             }
         }

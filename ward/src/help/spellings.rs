@@ -6,7 +6,7 @@ use crate::time::TypedTime;
 
 /// Turns `archive replay --to HOST:PORT` into `--receiver`; with a time, `--to` ends the period.
 pub(crate) fn modernize(args: &mut [OsString]) {
-    let has = |word: &str| args.iter().any(|arg| arg == word);
+    let has = |name: &str| args.iter().any(|arg| arg == name);
     let has_receiver = |arg: &OsString| arg.to_string_lossy().starts_with("--receiver");
     if !has("archive") || !has("replay") || args.iter().any(has_receiver) {
         return;
@@ -45,10 +45,10 @@ mod tests {
             ),
             ("list --to h:1", "list --to h:1"),
         ] {
-            let words = |line| format!("ward archive {line}");
-            let mut args: Vec<_> = words(typed).split(' ').map(OsString::from).collect();
+            let typed_line = |line| format!("ward archive {line}");
+            let mut args: Vec<_> = typed_line(typed).split(' ').map(OsString::from).collect();
             modernize(&mut args);
-            assert_eq!(args.join(std::ffi::OsStr::new(" ")), *words(expected));
+            assert_eq!(args.join(std::ffi::OsStr::new(" ")), *typed_line(expected));
         }
     }
 }

@@ -27,7 +27,7 @@ fn run(stack: &Stack, line: &str) -> std::process::Output {
 }
 
 #[test]
-fn a_terminal_gets_fitted_tables_changes_in_words_and_progress() {
+fn a_terminal_gets_fitted_tables_short_answers_and_progress() {
     let stack = Stack::up(&["--nodes", "1"]);
     assert_prints(run(&stack, "device add mon-1"), &["key id"]);
     let Some(edited) = screen(&stack, "", "device edit mon-1 --location ICU-2") else {

@@ -149,7 +149,7 @@ impl Tail {
             // Reading may begin in the middle of a line.
             let mut is_cut = tail.offset > 0;
             let (mut found, mut oldest) = (VecDeque::new(), None);
-            let keep = |record: Shown| {
+            let examine = |record: Shown| {
                 if std::mem::take(&mut is_cut) {
                     return;
                 }
@@ -161,7 +161,7 @@ impl Tail {
                     found.pop_front();
                 }
             };
-            tail.read(keep).await?;
+            tail.read(examine).await?;
             let is_full = found.len() == count;
             let oldest = found
                 .front()

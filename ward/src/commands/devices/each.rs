@@ -45,7 +45,7 @@ pub(super) async fn run<T>(
     let ids: Vec<_> = ids.iter().filter(|id| seen.insert(*id)).collect();
     let order = async |id: &String| match id.parse::<DeviceName>() {
         Ok(name) => order(name.as_str()).await,
-        Err(problem) => Err(known_device::no_id(problem.to_string())),
+        Err(problem) => Err(problem.into()),
     };
     let done = Cell::new(0);
     let follow = async |id: &String, given| {

@@ -8,6 +8,29 @@ use kms_client::Client;
 use super::arguments::DeviceArguments;
 use super::view::DeviceView;
 use crate::error::Failure;
+use crate::route::DeviceName;
+
+/// The device and what the inventory shall hold of it.
+#[derive(Args, Debug)]
+pub(crate) struct EnrollArguments {
+    /// Its id: 1 to 64 of a-z 0-9 - . _
+    #[arg(value_name = "ID")]
+    pub(crate) id: DeviceName,
+    #[command(flatten)]
+    pub(crate) inventory: InventoryArguments,
+    /// The edge gateway that serves it [default: any].
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) gateway: String,
+    /// Use the id of a retired or revoked device again, with a new version of its key.
+    ///
+    /// If the former key was destroyed, it is then named `device/ID/KEY_ID`.
+    #[arg(long = "anew")]
+    pub(crate) replace_revoked: bool,
+    /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400
+    /// [default: 3600].
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(0..=86_400))]
+    pub(crate) offline_allowance: Option<u32>,
+}
 
 /// An option for each field of a device.
 #[derive(Debug, Default)]
@@ -96,7 +119,7 @@ fn option(row: &FieldSpec) -> Arg {
     Arg::new(name)
         .long(&*name.replace('_', "-").leak())
         .value_name(&*name.to_uppercase().leak())
-        .visible_aliases(row.option_aliases)
+        .aliases(row.option_aliases)
         .help(help)
 }
 

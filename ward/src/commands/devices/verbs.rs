@@ -10,8 +10,7 @@ use kms_client::model::{Inventory, NewDevice};
 
 use super::absence::{self, AbsenceArguments};
 use super::arguments::{
-    AllowanceArguments, ContainArguments, DevicesArguments, EnrollArguments, Level,
-    RetireArguments, RevokeArguments,
+    AllowanceArguments, ContainArguments, DevicesArguments, Level, RetireArguments, RevokeArguments,
 };
 use super::contain;
 use super::describe::{self, AnyName};
@@ -21,7 +20,7 @@ use super::list::{self, ListArguments};
 use super::plaintext::{self, PlainArguments};
 use super::relocate::{self, MoveArguments};
 use super::report::{self, ReportArguments};
-use super::update::{self, UpdateArguments};
+use super::update::{self, EnrollArguments, UpdateArguments};
 use super::vex::{self, VexArguments};
 use super::view::DeviceView;
 use crate::arguments::GlobalOptions;

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use envelope::id::KeyVersion;
+use kms_client::Client;
 use kms_client::model::{Key, NewKey};
 
 use self::aliases::{AliasVerb, Label, LabelArguments, gather_labels};
@@ -198,15 +199,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
             None => client.enable_key(which.name).await?,
             Some(version) => client.enable_key_version(which.name, version).await?,
         },
-        KeyVerb::SetMinimumVersion(arguments) => {
-            let (encrypt, decrypt) = (
-                arguments.encrypt.map(KeyVersion),
-                arguments.decrypt.map(KeyVersion),
-            );
-            client
-                .set_key_minimum(arguments.name, encrypt, decrypt)
-                .await?
-        }
+        KeyVerb::SetMinimumVersion(arguments) => set_minimum(&client, arguments).await?,
         KeyVerb::SetRotation(arguments) => rotation::set(&client, arguments).await?,
     };
     if is_new {
@@ -220,6 +213,14 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         ),
         None => print(global.format(), &key),
     }
+}
+
+async fn set_minimum(client: &Client, arguments: MinimumArguments) -> Result<Key, Failure> {
+    let encrypt = arguments.encrypt.map(KeyVersion);
+    let decrypt = arguments.decrypt.map(KeyVersion);
+    Ok(client
+        .set_key_minimum(arguments.name, encrypt, decrypt)
+        .await?)
 }
 
 fn new_key(arguments: CreateKeyArguments) -> Result<NewKey, Failure> {

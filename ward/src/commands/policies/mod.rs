@@ -15,7 +15,7 @@ use kms_client::model::Policy;
 use serde::Serialize;
 
 use self::explain::ExplainArguments;
-use self::file::{named_by, read};
+use self::file::read;
 use self::grant::GrantArguments;
 use self::test::TestArguments;
 use crate::arguments::GlobalOptions;

@@ -21,6 +21,7 @@ use crate::text::Table;
 #[derive(Args, Debug)]
 pub(crate) struct MapArguments {
     #[arg(long, value_name = "COLUMN=FIELD", value_parser = assignment, help = map_help())]
+    #[arg(long_help = format!("{}\n\n{JOINED_HELP}", map_help()))]
     map: Vec<(String, Target)>,
 }
 
@@ -164,5 +165,8 @@ fn assignment(text: &str) -> Result<(String, Target), Error> {
         .map_err(|it| Error::invalid(it.to_string()))?;
     Ok((column.trim().to_owned(), target))
 }
+
+const JOINED_HELP: &str = "Several columns for location or contact are joined. Two columns of one \
+                           name with different values need this option.";
 
 const EXAMPLE_LETTERS_MAX: usize = 40;
