@@ -115,7 +115,7 @@ fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
     }
     let catalog = Catalog::new(documents);
     if catalog.advisories().is_empty() {
-        let sentence = "no advisory was read; name files in CSAF or OSV with --from";
+        let sentence = "no advisory was read; name files in CSAF or OSV with --file";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
     Ok((catalog, refused))

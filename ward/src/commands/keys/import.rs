@@ -115,7 +115,7 @@ pub(super) async fn wrapped(client: &Client, arguments: WrappedArguments) -> Res
 /// Reads a small file that may be secret: no copy of it is left behind, and neither its bytes nor
 /// its name, which may be material that was typed in the wrong place, are repeated.
 fn read(path: &Path) -> Result<SecretBytes, Failure> {
-    let what = "the file named by --from cannot be read";
+    let what = "the file named by --file cannot be read";
     let failed = |error| Failure::io(what, &error);
     // It never grows, for that would leave a copy.
     let mut bytes = Zeroizing::new(vec![0; FILE_BYTES_MAX + 1]);
@@ -128,9 +128,9 @@ fn read(path: &Path) -> Result<SecretBytes, Failure> {
         }
     }
     match len {
-        0 => Err(unfit("the file named by --from is empty")),
+        0 => Err(unfit("the file named by --file is empty")),
         len if len > FILE_BYTES_MAX => Err(unfit(
-            "the file named by --from is longer than any key; name one that holds the key alone",
+            "the file named by --file is longer than any key; name one that holds the key alone",
         )),
         len => Ok(SecretBytes::new(bytes[..len].to_vec())),
     }
@@ -146,7 +146,7 @@ fn der(file: SecretBytes) -> Result<SecretBytes, Failure> {
     match PrivatePkcs8KeyDer::from_pem_slice(&text) {
         Ok(key) => Ok(SecretBytes::new(key.secret_pkcs8_der().to_vec())),
         Err(_) => Err(unfit(
-            "the file named by --from is PEM without a PRIVATE KEY; `openssl pkcs8 -topk8 -nocrypt` \
+            "the file named by --file is PEM without a PRIVATE KEY; `openssl pkcs8 -topk8 -nocrypt` \
              makes one of another form",
         )),
     }
@@ -166,7 +166,7 @@ fn check_bytes(material: &SecretBytes, key_type: KeyType) -> Result<(), Failure>
         return Ok(());
     }
     Err(unfit(
-        "the file named by --from has the key as hexadecimal digits, not as bytes: `xxd -r -p` makes \
+        "the file named by --file has the key as hexadecimal digits, not as bytes: `xxd -r -p` makes \
          them of it",
     ))
 }
