@@ -75,7 +75,7 @@ fuzz seconds="60":
 fuzz-one target seconds="60":
     cargo +nightly fuzz run --fuzz-dir tools/fuzz {{ target }} -- -max_total_time={{ seconds }}
 
-# The tables and the plot of docs/reference/performance.md, with the program of the packages (over
+# The figures and the plot of docs/reference/performance.md, with the program of the packages (over
 # an hour).
 bench:
     deploy/package/compile

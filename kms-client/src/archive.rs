@@ -1,5 +1,6 @@
 //! Opens an archive: lists its objects, reads them with keys from the KMS, verifies it. See
-//! [`Archive`]; the reader itself is the crate `archive`.
+//! [`Archive`]; the reader itself is the crate `archive`. With the feature `s3`,
+//! `Archive::in_store` reads an archive in an S3-compatible store.
 
 pub use ::archive::reader::*;
 

@@ -9169,7 +9169,7 @@ pub struct Destruction {
     /// Whether the last stage is reached, and none of the two exceptions above applies.
     #[prost(bool, tag = "12")]
     pub irrecoverable: bool,
-    /// From LOG_PURGED on: the certificate, JSON (docs/keys/keys.md). Empty before.
+    /// From LOG_PURGED on: the certificate, JSON (docs/reference/formats.md). Empty before.
     #[prost(string, tag = "13")]
     pub certificate: ::prost::alloc::string::String,
     /// Its ECDSA P-256 signature by the cluster's authority, DER.

@@ -1061,7 +1061,7 @@ pub struct GetAuditHeadResponse {
     /// Ed25519, 32 bytes: signs the log's checkpoints.
     #[prost(bytes = "bytes", tag = "4")]
     pub public_key: ::prost::bytes::Bytes,
-    /// The signature of the public key by the node's certificate key (docs/keys/audit.md).
+    /// The signature of the public key by the node's certificate key (docs/reference/formats.md).
     #[prost(bytes = "bytes", tag = "5")]
     pub binding: ::prost::bytes::Bytes,
     /// The node's certificate.

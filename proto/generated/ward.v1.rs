@@ -6820,7 +6820,7 @@ pub struct ReadAuditAnchorsRequest {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct ReadAuditAnchorsResponse {
-    /// The anchors document, JSON (docs/keys/audit.md).
+    /// The anchors document, JSON (docs/reference/formats.md).
     #[prost(bytes = "bytes", tag = "1")]
     pub document: ::prost::bytes::Bytes,
 }

@@ -36,7 +36,7 @@ impl Client {
     }
 
     /// Gets what a node knows of every node's log, keys and anchors: a JSON document whose form
-    /// docs/keys/audit.md freezes.
+    /// docs/reference/formats.md freezes.
     ///
     /// # Errors
     ///

@@ -1,4 +1,5 @@
-//! An export: all evidence in one stream that needs nothing else (docs/keys/audit.md freezes it).
+//! An export: all evidence in one stream that needs nothing else (docs/reference/formats.md freezes
+//! it).
 //!
 //! A JSON line says what follows; where it names `bytes`, so many raw bytes and a newline follow.
 

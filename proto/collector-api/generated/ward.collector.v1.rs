@@ -210,7 +210,7 @@ pub struct PasswordSeen {
 #[derive(serde::Serialize)]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Fact {
-    /// One of the names in docs/operate/collector.md, such as `dicom.calling_ae`.
+    /// One of the names in docs/operate/collector.md, such as `dicom.ae_title`.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
     /// At most 256 bytes, without control characters. The device chose it: escape it for display.

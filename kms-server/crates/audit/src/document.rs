@@ -1,6 +1,6 @@
 //! The anchors document: what one node knows of every node's log by the replicated state.
 //!
-//! JSON, since auditors read it with their own tools (docs/keys/audit.md freezes it). A node
+//! JSON, since auditors read it with their own tools (docs/reference/formats.md freezes it). A node
 //! answers it to auditors and keeps a copy beside its log, so that a stopped cluster can be checked
 //! too.
 

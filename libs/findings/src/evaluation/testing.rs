@@ -1,9 +1,6 @@
 //! A site in memory, for tests: devices, advisories, decisions and a clock.
 
-#![cfg_attr(
-    not(test),
-    expect(clippy::unwrap_used, reason = "a test that panics has failed")
-)]
+#![allow(clippy::unwrap_used, reason = "a test that panics has failed")]
 
 use std::collections::HashSet;
 

@@ -227,7 +227,7 @@ fn a_containment_names_what_stops_and_whom_to_call() {
     }
 }
 
-/// With `--nocapture` it prints the times of docs/reference/performance.md.
+/// With `--nocapture` it prints the times.
 #[test]
 fn ten_thousand_devices_are_searched_filtered_and_sorted() {
     let mut site = Site::new();
