@@ -25,7 +25,7 @@ fn hidden_and_mistyped_names_are_found() {
     for (page, expected) in [
         ("Use `ward device\ndescribe ID`.", Some("describe")),
         (
-            "```sh\nsudo -u ward ward report \\\n  --pdf f\n```",
+            "```sh kms-1\nsudo -u ward ward report \\\n  --pdf f\n```",
             Some("--pdf"),
         ),
         ("`ward --data-dir d audit tail --lines=5`", Some("--lines")),
@@ -70,7 +70,9 @@ fn code(page: &str) -> Vec<String> {
         if index % 2 == 0 {
             let spans = part.split('`').skip(1).step_by(2);
             found.extend(spans.map(|span| span.replace('\n', " ")));
-        } else if let Some(block) = part.strip_prefix("sh\n") {
+        } else if let Some((info, block)) = part.split_once('\n')
+            && info.split(' ').next() == Some("sh")
+        {
             found.extend(block.replace("\\\n", " ").lines().map(str::to_owned));
         }
     }
