@@ -26,6 +26,16 @@ pub const FILTER: &str = "warn,ward=info,kms_server=info,kms_client=info,gateway
 /// Never logged, whatever the filter is: it quotes what a caller sent.
 const QUOTING: &str = "tonic::transport::service::grpc_timeout=off";
 
+/// Modules that have become crates: the target that released filters name, and the present one.
+const MOVED: [(&str, &str); 6] = [
+    ("kms_server::audit", "kms_server_audit"),
+    ("kms_server::policy", "kms_server_policy"),
+    ("kms_server::raft", "kms_server_raft"),
+    ("kms_server::seal", "kms_server_seal"),
+    ("kms_server::state", "kms_server_state"),
+    ("archive::reader::s3", "s3"),
+];
+
 /// Writes what is still waiting when it is dropped, at the end of `main`.
 #[must_use = "dropped at once, the lines at the end of the process are lost"]
 #[derive(Debug)]
@@ -96,7 +106,7 @@ fn parse(text: &str) -> (EnvFilter, Vec<&str>) {
     let mut filter = EnvFilter::default();
     let mut ignored = Vec::new();
     for term in text.split(',').filter(|term| !term.trim().is_empty()) {
-        match term.trim().parse::<Directive>() {
+        match with_present_target(term.trim()).parse::<Directive>() {
             Ok(directive) => filter = filter.add_directive(directive),
             Err(_) => ignored.push(term),
         }
@@ -107,6 +117,16 @@ fn parse(text: &str) -> (EnvFilter, Vec<&str>) {
     (filter, ignored)
 }
 
+/// The same directive for the target that a module of [`MOVED`] has now.
+fn with_present_target(directive: &str) -> String {
+    for (former, present) in MOVED {
+        if let Some(rest) = directive.strip_prefix(former) {
+            return format!("{present}{rest}");
+        }
+    }
+    directive.to_owned()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -115,6 +135,19 @@ mod tests {
     fn an_invalid_filter_is_named() {
         assert_eq!(parse(FILTER).1, Vec::<&str>::new());
         assert_eq!(parse("debug, kms_server=loud").1, [" kms_server=loud"]);
+    }
+
+    #[test]
+    fn a_released_target_names_the_crate_that_its_module_has_become() {
+        for (released, present) in [
+            ("kms_server::raft=debug", "kms_server_raft=debug"),
+            (" kms_server::audit::log=off", "kms_server_audit::log=off"),
+            ("archive::reader::s3=trace", "s3=trace"),
+            ("kms_server::api=debug", "kms_server::api=debug"),
+        ] {
+            let filter = parse(released).0.to_string();
+            assert!(filter.split(',').any(|it| it == present), "{filter}");
+        }
     }
 
     #[test]
