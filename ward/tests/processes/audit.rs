@@ -108,11 +108,9 @@ fn shows_records(stack: &Stack) {
         of_two.lines().all(|line| line.contains(" node-2 ")),
         "{of_two}"
     );
-    assert!(!of_two.contains("ReadAudit"), "{of_two}");
-    let readings = lines(&["audit", "tail", "--node", "2", "--action", "ReadAudit"]);
     assert!(
-        readings.contains("ReadAudit"),
-        "reading is recorded: {readings}"
+        of_two.contains("ReadAudit"),
+        "reading is recorded: {of_two}"
     );
 }
 

@@ -50,6 +50,11 @@ fn a_terminal_gets_fitted_tables_short_answers_and_progress() {
     assert!(!assert_prints(run(&stack, "policy list"), &["POLICY"]).contains('\x1b'));
     let listed = screen(&stack, "", "archive list").unwrap();
     assert!(listed.contains("0 objects"), "{listed}");
+    let records = screen(&stack, "", "audit tail --limit 1000").unwrap();
+    assert!(
+        records.contains("EnrollDevice") && !records.contains("ReadAudit"),
+        "{records}"
+    );
 
     let node = stack.pid("node-1").unwrap();
     kill_process(node, Signal::STOP).unwrap();

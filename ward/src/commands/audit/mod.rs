@@ -22,7 +22,8 @@ use crate::runtime;
 pub(crate) enum AuditVerb {
     /// Show the newest records of every node, or of --node: all, or by device, person and action.
     ///
-    /// Text leaves out your own readings of the log; `--action ReadAudit` and JSON have them.
+    /// At a terminal it leaves out your own readings of the log; `--action ReadAudit`, a pipe and
+    /// JSON have them.
     Tail(TailArguments),
     /// Show who read a device's archive, when, and why; also with `ward up` stopped.
     ///

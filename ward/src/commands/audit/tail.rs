@@ -39,8 +39,10 @@ pub(crate) struct TailArguments {
 /// Shows existing records, then new ones.
 pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;
-    let reader = client(global)?.id().to_string();
-    let reader = (global.format() == Format::Text).then_some(reader);
+    let reader = match screen::get() {
+        Some(_) => Some(client(global)?.id().to_string()),
+        None => None,
+    };
     let mut filter = Filter::new(arguments.filter, reader);
     let (mut tails, mut shown, mut extents) = (Vec::new(), Vec::new(), Vec::new());
     let mut missing = Ok(());
