@@ -14,6 +14,7 @@ use common::status::Status;
 pub(crate) struct Failure {
     reason: Reason,
     sentence: String,
+    is_wrong_usage: bool,
 }
 
 /// A machine-readable reason in SCREAMING_SNAKE_CASE. The KMS's own come from `kms_client`, a
@@ -98,7 +99,14 @@ impl Failure {
         Self {
             reason,
             sentence: sentence.into(),
+            is_wrong_usage: false,
         }
+    }
+
+    /// Makes it exit with 2: for wrong usage that the parser of the command line cannot see.
+    pub(crate) fn into_wrong_usage(mut self) -> Self {
+        self.is_wrong_usage = true;
+        self
     }
 
     /// Fails with what a status says unless it is good, so that exit code 0 needs evidence.
@@ -167,6 +175,8 @@ impl Failure {
     pub(crate) fn exit_code(&self) -> ExitCode {
         if self.reason == Reason::NODE_REMOVED {
             ExitCode::from(EXIT_REMOVED)
+        } else if self.is_wrong_usage {
+            ExitCode::from(2)
         } else {
             ExitCode::FAILURE
         }

@@ -84,10 +84,15 @@ fn devices_and_their_records_are_found_by_what_a_person_knows() {
         "mon-2"
     );
     assert_eq!(refused(&run(&stack, "device show S1")), "INVALID_ARGUMENT");
-    assert_eq!(
-        refused(&run(&stack, "device show ?192.0.2.1")),
-        "DEVICE_NOT_FOUND"
-    );
+    let unknown = run(&stack, "device show mon-3");
+    assert_eq!(refused(&unknown), "DEVICE_NOT_FOUND");
+    for line in [
+        "device describe UPPER",
+        "device diagnose UPPER",
+        "device show ?192.0.2.1",
+    ] {
+        assert_eq!(run(&stack, line).status.code(), Some(2), "{line}");
+    }
 
     let tail = "audit tail --device mon-1 --by operator --action enrolldevice --limit 1";
     let found = assert_prints(run(&stack, tail), &["EnrollDevice mon-1"]);

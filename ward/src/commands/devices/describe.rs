@@ -2,12 +2,13 @@
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use common::reason::Reason::DeviceNotFound;
+use common::reason::Reason::{Denied, DeviceNotFound};
 use common::text::{counted, first_of, size};
 use common::time::age;
 use inventory::containment::order_lines;
 use inventory::{Detail, Diagnosis, Field, Peer, Row, Snapshot, collector_client};
 use kms_client::Client;
+use routes::FROM_ANY;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -33,24 +34,26 @@ pub(crate) struct AnyName {
 impl AnyName {
     /// Reads what is known of the device. An id comes before every other name.
     async fn load(&self, client: &Client) -> Result<Detail, Failure> {
-        let by_id = if self.name.parse::<DeviceName>().is_ok() {
+        let is_id = self.name.parse::<DeviceName>().is_ok();
+        let by_id = if is_id {
             Detail::load(client, &self.name)
                 .await
                 .map_err(Failure::from)
         } else {
             let sentence = "no device or host has this name; see `ward device list`";
-            Err(Failure::new(
-                Reason::parse(DeviceNotFound.as_str()),
-                sentence,
-            ))
+            let reason = Reason::parse(DeviceNotFound.as_str());
+            Err(Failure::new(reason, sentence).into_wrong_usage())
         };
         let failure = match by_id {
             Err(failure) if failure.reason().is(DeviceNotFound) => failure,
             found => return found,
         };
-        // Without permission to list devices, only ids are known.
-        let Ok((declared, observed)) = Box::pin(Snapshot::load_halves(client)).await else {
-            return Err(failure);
+        let (declared, observed) = match Box::pin(Snapshot::load_halves(client)).await {
+            Ok(halves) => halves,
+            // Without permission to list devices, only ids are known.
+            Err(error) if is_id || error.reason() == Denied => return Err(failure),
+            // No node has said that there is no such device.
+            Err(error) => return Err(error.into()),
         };
         let snapshot = Snapshot::join(&declared, &observed);
         let rows = snapshot.rows.iter().filter(|row| is_named(row, &self.name));
@@ -76,6 +79,7 @@ fn is_named(row: &Row, name: &str) -> bool {
     let declared = [Field::AssetNumber, Field::Serial, Field::Mac].map(|it| row.declared.get(it));
     let sources = row.routes.iter().flat_map(|route| &route.from);
     let sources = sources.map(|source| source.trim_end_matches("/32"));
+    let sources = sources.filter(|source| *source != FROM_ANY);
     if name.starts_with('?') {
         return row.id == name;
     }
