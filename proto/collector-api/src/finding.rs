@@ -126,16 +126,6 @@ impl Occurrence {
             ..self
         }
     }
-
-    /// The version that patches are bound to: a device may state a new one only some time after its
-    /// installation.
-    #[must_use]
-    pub fn patch_version(&self) -> &str {
-        match &*self.main_version {
-            "" => released_main_version(&self.version),
-            main => main,
-        }
-    }
 }
 
 impl FindingAdvisory {
@@ -150,9 +140,10 @@ impl FindingAdvisory {
     }
 }
 
-/// The main version in an occurrence or a patch of a release that stored only the text of both.
+/// The main version in the text of both, which occurrences and stored patches have. Patches are
+/// bound to it: a device may state a new version only some time after its installation.
 #[must_use]
-pub fn released_main_version(text: &str) -> &str {
+pub fn main_version_in(text: &str) -> &str {
     text.split_once(BEFORE_STATED_VERSION)
         .map_or(text, |(main, _)| main)
 }

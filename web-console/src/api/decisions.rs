@@ -137,7 +137,7 @@ impl Patch {
         let entry = |occurrence: &Occurrence| PatchEntry {
             advisory: finding.decision_subject().to_owned(),
             device: occurrence.device_id.clone(),
-            version: occurrence.patch_version().to_owned(),
+            version: occurrence.version.clone(),
             state: self.state,
             due: self.due.clone(),
             work_order: self.work_order.trim().to_owned(),

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use collector_api::finding::released_main_version;
+use collector_api::finding::main_version_in;
 use collector_api::v1::{Occurrence, PatchStatus};
 use common::document::DocumentKind;
 use common::error::Error;
@@ -90,7 +90,7 @@ impl Patches {
                     author: stored.author.clone(),
                     written_ms: stored.written_ms,
                 };
-                let version = normal_version(released_main_version(&entry.version));
+                let version = normal_version(main_version_in(&entry.version));
                 latest.insert((entry.advisory, entry.device, version), status);
             }
         }
@@ -100,7 +100,7 @@ impl Patches {
     /// What people have recorded for this device and its version.
     #[must_use]
     pub fn status(&self, advisory: &str, on: &Occurrence) -> Option<&PatchStatus> {
-        let version = normal_version(on.patch_version());
+        let version = normal_version(main_version_in(&on.version));
         let found = self
             .0
             .get(&(advisory.to_owned(), on.device_id.clone(), version));
@@ -164,7 +164,8 @@ mod tests {
             version: BOTH.to_owned(),
             ..Occurrence::default()
         };
-        for occurrence in [current, released] {
+        let declared_as_shown = Occurrence::default().with_versions(BOTH, None);
+        for occurrence in [current, released, declared_as_shown] {
             for (version, applies) in [("2.1", true), (BOTH, true), ("9.0", false)] {
                 let is_found = planned(version).status("A", &occurrence).is_some();
                 assert_eq!(is_found, applies, "{version}");

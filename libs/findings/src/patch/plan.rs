@@ -239,7 +239,7 @@ impl<'a> Planner<'a> {
         let Reported::State(state) = Reported::parse(&after.state)? else {
             return Ok(false);
         };
-        let version = installed.map_or(&*item.patch_version, |it| it).to_owned();
+        let version = installed.map_or(&*item.version, |it| it).to_owned();
         self.push(answer.line, item, (state, after), version)
     }
 
@@ -421,4 +421,36 @@ fn version_changed(item: &WorkItem) -> Error {
     Error::invalid(format!(
         "the row is not for the version that {device} has now, {version:?}: export it again"
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use inventory::Fields;
+
+    use super::*;
+
+    #[test]
+    fn a_change_has_the_version_as_the_work_list_shows_it() {
+        let version = "2.1 (the device says 9.0)";
+        let item = WorkItem {
+            advisory: "A".to_owned(),
+            device: "ct-1".to_owned(),
+            version: version.to_owned(),
+            ..WorkItem::default()
+        };
+        let list = WorkList {
+            items: vec![item],
+            devices: HashMap::from([("ct-1".to_owned(), Fields::default())]),
+            warnings: Vec::new(),
+        };
+        let answer = Answer {
+            device: "ct-1".to_owned(),
+            advisory: "A".to_owned(),
+            version: Some(version.to_owned()),
+            state: Some("available".to_owned()),
+            ..Answer::default()
+        };
+        let plan = serde_json::to_value(Plan::new(&list, &[answer], None)).unwrap();
+        assert_eq!(plan["changes"][0]["version"], version, "{plan}");
+    }
 }

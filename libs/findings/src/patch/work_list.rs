@@ -48,9 +48,6 @@ pub struct WorkItem {
     pub model: String,
     /// For people; with the version that the device states, if that is another.
     pub version: String,
-    /// The version that a patch is bound to.
-    #[serde(skip)]
-    pub patch_version: String,
     /// The day on which the acceptance of the risk ends, or empty.
     pub accepted_until: String,
     /// The state of the fix.
@@ -147,7 +144,6 @@ impl WorkItem {
             vendor: on.vendor.clone(),
             model: on.model.clone(),
             version: on.version.clone(),
-            patch_version: on.patch_version().to_owned(),
             accepted_until: until.unwrap_or_default().chars().take(10).collect(),
             status: Status {
                 state: patch.state,
