@@ -11,7 +11,6 @@ use common::time::{HOUR_MS, is_future};
 use crate::cluster::view::{Absences, ClusterView};
 use crate::model::{ActiveHours, Changes, Device, Observations, duration_text, own_event};
 
-/// What a check needs to know.
 pub(crate) struct Check<'a> {
     pub(crate) observations: &'a Observations,
     pub(crate) view: &'a ClusterView,
@@ -19,7 +18,6 @@ pub(crate) struct Check<'a> {
     pub(crate) now_ms: u64,
 }
 
-/// Whether a check depends on the planned absences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum AbsencesNeeded {
     /// No device pauses for longer than usual.

@@ -24,7 +24,6 @@ pub(crate) struct Summaries<'a> {
 }
 
 impl<'a> Summaries<'a> {
-    /// Prepares what all summaries need.
     pub(crate) fn new(
         observations: &'a Observations,
         view: &'a ClusterView,

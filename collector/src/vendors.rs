@@ -40,7 +40,6 @@ impl Vendors {
         Ok(vendors)
     }
 
-    /// Whether no prefix is known.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()

@@ -65,7 +65,6 @@ pub enum Request {
     },
 }
 
-/// What comes of a request.
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AdminResponse<T> {
@@ -88,7 +87,6 @@ pub struct Status {
     /// `starting`, `ready`, `not_ready` or `stopping`, as in `/ready`.
     pub state: String,
     pub file: PathBuf,
-    /// For how long it has run.
     pub running_s: u64,
     pub flows: usize,
     /// Those of an edge that go in plain text.
@@ -99,7 +97,6 @@ pub struct Status {
     /// Of an edge: its cores.
     #[serde(default)]
     pub cores: Vec<CoreState>,
-    /// What waits in its flows.
     #[serde(default)]
     pub memory: MemoryState,
     /// How many devices its settings name.
@@ -152,7 +149,6 @@ impl TimeLeft {
     }
 }
 
-/// The cluster's routes and services at a gateway.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct RoutesState {
     /// Of the table that it has applied; none while it runs by the saved one.
@@ -198,11 +194,9 @@ impl Fault {
     }
 }
 
-/// How much memory flows have.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct MemoryState {
     pub bytes: usize,
-    /// How much they may have.
     pub max_bytes: usize,
     /// The device whose flows have most of it, if any has some.
     pub device: Option<String>,
@@ -229,9 +223,6 @@ pub fn send_request<T: DeserializeOwned>(
 }
 
 /// The sockets of processes that end their flows after an upgrade, those of a crash included.
-///
-/// # Errors
-/// The folder cannot be read.
 pub fn predecessors(state_dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(state_dir)? {
@@ -278,7 +269,6 @@ pub(crate) struct SocketPath {
 }
 
 impl SocketPath {
-    /// Of the socket at this path.
     pub(crate) fn of(path: &Path) -> io::Result<Self> {
         let (short, folder) = match (path.parent(), path.file_name()) {
             (Some(folder), Some(name)) if path.as_os_str().len() > ADDRESS_BYTES_MAX => {

@@ -52,7 +52,6 @@ impl Buffer {
         self.start == self.end
     }
 
-    /// How much is in it.
     pub fn len(&self) -> usize {
         self.end - self.start
     }

@@ -43,7 +43,6 @@ pub(crate) fn limit_to(limit: Option<usize>) {
     BUDGET.limit.store(limit, Ordering::Relaxed);
 }
 
-/// How much flows may have in all.
 pub(crate) fn limit() -> usize {
     BUDGET.limit.load(Ordering::Relaxed)
 }
@@ -90,7 +89,6 @@ impl MemoryUsage {
 }
 
 impl MemoryReservation {
-    /// Nothing yet, for a flow of this device.
     pub fn of(device: &Arc<MemoryUsage>) -> Self {
         BUDGET.share(device)
     }
@@ -117,7 +115,6 @@ impl MemoryReservation {
         is_there
     }
 
-    /// Sets how much it holds now.
     pub(crate) fn resize(&mut self, bytes: usize) {
         if bytes != self.bytes {
             self.device.change(self.bytes, bytes);

@@ -24,7 +24,6 @@ use crate::limits::{
     PEER_TIMEOUT_MIN, TUNNEL_IDLE_TIMEOUT, TUNNEL_USER_TIMEOUT,
 };
 
-/// What a listener's connections are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SocketKind {
     /// Tunnels of edges, or calls for metrics.
@@ -83,10 +82,6 @@ fn prepare(socket: &Socket, address: SocketAddr, kind: SocketKind) -> io::Result
     set_options(&socket, kind)
 }
 
-/// Connects to a core's tunnel listener.
-///
-/// # Errors
-/// The kernel's answer.
 pub async fn connect_tunnel(address: SocketAddr) -> io::Result<TcpStream> {
     let socket = new_socket(address)?;
     let options = SockRef::from(&socket);
@@ -288,7 +283,6 @@ pub enum DeliveryState {
     /// The peer has taken all the kernel could send. From here on keepalive finds a dead peer, and
     /// the kernel's own window probes one whose window is closed.
     Taken,
-    /// Some are on their way.
     InFlight,
     /// Some were sent and the peer has sent nothing for too long, not even an answer to a probe.
     Unanswered,
@@ -296,9 +290,6 @@ pub enum DeliveryState {
 
 /// Checks what has become of the bytes sent; a reader that stalls is not a dead peer, and neither
 /// is one that has sent nothing for less than `user_timeout`.
-///
-/// # Errors
-/// The kernel's answer.
 pub fn sent(tcp: &TcpStream, user_timeout: Duration) -> io::Result<DeliveryState> {
     let progress = sys::tcp::progress(tcp)?;
     Ok(if !progress.in_flight {

@@ -12,18 +12,15 @@ use protocols::filter::FilterViolation;
 
 use crate::memory;
 
-/// A core has a tunnel more.
 pub(crate) fn tunnel_opened() {
     counter!("ward_tunnels_opened_total").increment(1);
     gauge!("ward_tunnels").increment(1);
 }
 
-/// A core has a tunnel less.
 pub(crate) fn tunnel_closed() {
     gauge!("ward_tunnels").decrement(1);
 }
 
-/// A tunnel did not come about.
 pub(crate) fn tunnel_refused(reason: &'static str) {
     counter!("ward_tunnels_refused_total", "reason" => reason).increment(1);
 }
@@ -50,7 +47,6 @@ pub(crate) fn device_tls(version: &'static str, outcome: &'static str) {
     counter!("ward_device_tls_total", "tls" => version, "outcome" => outcome).increment(1);
 }
 
-/// Which TLS a service speaks.
 pub(crate) fn service_tls(version: &'static str) {
     counter!("ward_service_tls_total", "tls" => version).increment(1);
 }
@@ -66,7 +62,6 @@ pub(crate) fn observed_flow(device: &DeviceId, service: &ServiceName, event: &'s
     tracing::info!(%device, %service, event, "flow of an observed device");
 }
 
-/// How many devices are at this level.
 pub(crate) fn devices(level: ContainLevel, count: u32) {
     gauge!("ward_devices", "level" => level.as_str()).set(count);
 }
@@ -85,7 +80,6 @@ pub(crate) fn log_lines_dropped(count: u64) {
     counter!("ward_log_lines_dropped_total").absolute(count);
 }
 
-/// What came of asking for a lease.
 pub(crate) fn lease_requested(outcome: &'static str) {
     counter!("ward_leases_total", "outcome" => outcome).increment(1);
 }
@@ -106,7 +100,6 @@ pub(crate) fn offline_time_left(seconds: u64) {
     gauge!("ward_offline_time_left_seconds").set(seconds as f64);
 }
 
-/// What came of acknowledging an order.
 pub(crate) fn order_acknowledged(outcome: &'static str) {
     counter!("ward_containment_acknowledgements_total", "outcome" => outcome).increment(1);
 }
@@ -138,7 +131,6 @@ pub(crate) fn stale_frames(count: u64) {
     counter!("ward_stale_frames_total").increment(count);
 }
 
-/// The kernel refused to hand over a connection.
 pub(crate) fn accept_failed() {
     counter!("ward_accept_failures_total").increment(1);
 }
@@ -148,7 +140,6 @@ pub(crate) fn certificate_expires(not_after_ms: u64) {
     gauge!("ward_certificate_expires_seconds").set(not_after_ms as f64 / 1000.0);
 }
 
-/// What came of a reload.
 pub(crate) fn reloaded(taken: bool) {
     let outcome = if taken { "taken" } else { "refused" };
     counter!("ward_reloads_total", "outcome" => outcome).increment(1);

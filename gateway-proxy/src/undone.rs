@@ -21,9 +21,6 @@ pub fn path(state_dir: &Path) -> PathBuf {
 }
 
 /// Its lines; none where there is no file.
-///
-/// # Errors
-/// It cannot be read.
 pub fn load(state_dir: &Path) -> io::Result<Vec<String>> {
     match std::fs::read_to_string(path(state_dir)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),

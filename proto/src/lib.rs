@@ -47,7 +47,6 @@ pub mod documents {
 
 /// What nodes say to each other.
 pub mod peer {
-    /// Version 1 of what nodes say to each other.
     #[allow(
         missing_docs,
         clippy::all,

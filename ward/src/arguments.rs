@@ -40,7 +40,6 @@ pub(crate) struct GlobalOptions {
 pub(crate) const DATA_DIR: &str = "./ward-data";
 
 impl GlobalOptions {
-    /// The data directory that was typed.
     pub(crate) fn typed_data_dir(&self) -> Option<PathBuf> {
         self.data_dir_typed.then(|| self.data_dir.clone())
     }

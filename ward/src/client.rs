@@ -54,7 +54,6 @@ fn is_stopped(dir: &Path) -> bool {
     lock.exists() && !sys::file::Lock::is_held(&lock)
 }
 
-/// The identity folder in the data directory.
 pub(crate) fn identity_dir(global: &GlobalOptions) -> Result<IdentityDir, Failure> {
     let dir = &global.data_dir;
     for folder in [dir.clone(), dir.join("operator"), dir.join("tls")] {

@@ -45,7 +45,6 @@ pub(crate) struct EdgePorts {
     pub(crate) ops: u16,
 }
 
-/// The ports of the core.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CorePorts {
@@ -93,7 +92,6 @@ impl ClusterFile {
         self.nodes.get(index(number)?)
     }
 
-    /// The same, to be changed.
     pub(crate) fn node_mut(&mut self, number: u64) -> Option<&mut NodePorts> {
         self.nodes.get_mut(index(number)?)
     }

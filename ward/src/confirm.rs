@@ -11,7 +11,6 @@ use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
 use crate::output::{print_note, prompt};
 
-/// Confirms that devices are revoked.
 pub(crate) async fn confirm_devices(
     global: &GlobalOptions,
     client: &Client,
@@ -28,7 +27,6 @@ pub(crate) async fn confirm_devices(
     confirm("revoke", &ids.join(" "))
 }
 
-/// Confirms that devices are retired.
 pub(crate) async fn confirm_retirement(
     global: &GlobalOptions,
     client: &Client,
@@ -56,7 +54,6 @@ pub(crate) fn confirm_identity(name: &str) -> Result<(), Failure> {
     confirm("revoke", name)
 }
 
-/// Confirms that the cluster is sealed by hand.
 pub(crate) fn confirm_seal() -> Result<(), Failure> {
     if !is_at_terminal() {
         return Ok(());
@@ -106,7 +103,6 @@ async fn describe_devices(global: &GlobalOptions, client: &Client, ids: &[String
     }
 }
 
-/// Confirms that a gateway is revoked.
 pub(crate) async fn confirm_gateway(
     global: &GlobalOptions,
     client: &Client,

@@ -31,9 +31,7 @@ impl Reason {
     pub(crate) const NODES_FIXED: Self = Self::named("NODES_FIXED");
     /// The cluster has removed this node.
     pub(crate) const NODE_REMOVED: Self = Self::named("NODE_REMOVED");
-    /// A requested address is in use.
     pub(crate) const PORT_IN_USE: Self = Self::named("PORT_IN_USE");
-    /// A newer version wrote the data.
     pub(crate) const VERSION_NEWER: Self = Self::named("VERSION_NEWER");
     /// An argument is well formed and yet cannot be used.
     pub(crate) const INVALID_ARGUMENT: Self = Self::named("INVALID_ARGUMENT");
@@ -41,7 +39,6 @@ impl Reason {
     pub(crate) const CHECK_FAILED: Self = Self::named("CHECK_FAILED");
     /// A route or service is stored, and a gateway cannot apply it.
     pub(crate) const NOT_APPLIED: Self = Self::named("NOT_APPLIED");
-    /// Somebody else has changed it meanwhile.
     pub(crate) const CONFLICT: Self = Self::named("CONFLICT");
     /// A certificate has expired: the caller's, or a node's.
     pub(crate) const CERTIFICATE_EXPIRED: Self = Self::named("CERTIFICATE_EXPIRED");
@@ -49,18 +46,13 @@ impl Reason {
     pub(crate) const CERTIFICATE_FOREIGN: Self = Self::named("CERTIFICATE_FOREIGN");
     /// The token is none, or not for what it is used for.
     pub(crate) const TOKEN_INVALID: Self = Self::named("TOKEN_INVALID");
-    /// The directory belongs to a cluster already.
     pub(crate) const ALREADY_INITIALISED: Self = Self::named("ALREADY_INITIALISED");
     /// What was to be opened is not whole, not Ward's, or not for this key and context.
     pub(crate) const OPEN_FAILED: Self = Self::named("OPEN_FAILED");
     pub(crate) const STORAGE_FULL: Self = Self::named("STORAGE_FULL");
-    /// No audit record can be stored.
     pub(crate) const AUDIT_UNAVAILABLE: Self = Self::named("AUDIT_UNAVAILABLE");
-    /// An audit log does not hold.
     pub(crate) const AUDIT_BROKEN: Self = Self::named("AUDIT_BROKEN");
-    /// No process answers that could do it.
     pub(crate) const UNAVAILABLE: Self = Self::named("UNAVAILABLE");
-    /// The caller is not permitted to do it.
     pub(crate) const DENIED: Self = Self::named("DENIED");
     pub(crate) const DEADLINE: Self = Self::named("DEADLINE");
     pub(crate) const STORAGE: Self = Self::named("STORAGE");
@@ -81,7 +73,6 @@ impl Reason {
         Self(Cow::Owned(name.to_owned()))
     }
 
-    /// Whether it is this one of the KMS.
     pub(crate) fn is(&self, other: KmsReason) -> bool {
         self.0 == other.as_str()
     }
@@ -171,7 +162,6 @@ impl Failure {
             .is_some_and(|reason| reason.may_pass())
     }
 
-    /// What the process answers with.
     pub(crate) fn exit_code(&self) -> ExitCode {
         if self.reason == Reason::NODE_REMOVED {
             ExitCode::from(EXIT_REMOVED)

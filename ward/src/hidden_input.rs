@@ -48,7 +48,6 @@ impl HiddenInput {
         Ok(console)
     }
 
-    /// Whether a person types the input.
     pub(crate) fn is_terminal(&self) -> bool {
         self.original.is_some()
     }

@@ -14,10 +14,8 @@ use crate::error::Failure;
 /// Below the data directory; held for as long as `ward up` runs there.
 pub(crate) const LOCK_FILE: &str = "ward.lock";
 
-/// A process of the stack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum ProcessName {
-    /// The KMS node of this id.
     Node(u64),
     /// The gateway beside the devices.
     Edge,
@@ -38,7 +36,6 @@ impl fmt::Display for ProcessName {
     }
 }
 
-/// The paths below one data directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Layout {
     root: PathBuf,
@@ -80,7 +77,6 @@ impl Layout {
         self.root.join("routes.toml")
     }
 
-    /// The folder of the seal secret.
     pub(crate) fn seal_dir(&self) -> PathBuf {
         self.root.join("seal")
     }
@@ -126,7 +122,6 @@ impl Layout {
         self.root.join("run").join(format!("{process}.pid"))
     }
 
-    /// The log of a process.
     pub(crate) fn log(&self, process: ProcessName) -> PathBuf {
         self.root.join("log").join(format!("{process}.log"))
     }

@@ -48,14 +48,12 @@ pub(crate) fn warn_of_early_end(policy: &Policy, ttl: Option<Duration>) {
     }
 }
 
-/// Prints the warnings of the cluster.
 pub(crate) fn warn(warnings: &[String]) {
     for warning in warnings {
         print_note(format_args!("warning: {warning}"));
     }
 }
 
-/// Reads how long a policy is in force.
 pub(crate) fn ttl(text: &str) -> Result<Duration, Error> {
     let longest = Duration::from_secs(366 * 24 * 60 * 60);
     duration::read(text, "smhd", longest).ok_or_else(|| {

@@ -10,7 +10,6 @@ use net::identity::NodeId;
 use crate::cluster_file::ClusterFile;
 use crate::error::{Failure, Reason};
 
-/// Which node is called what.
 pub(crate) struct NodeNames(Option<ClusterFile>);
 
 impl NodeNames {

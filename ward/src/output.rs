@@ -32,7 +32,6 @@ pub(crate) trait Output: Serialize {
     fn text(&self) -> String;
 }
 
-/// Prints a result in the requested format.
 pub(crate) fn print(format: Format, answer: &impl Output) -> Result<(), Failure> {
     match format {
         Format::Text => write_data(screen::coloured(&visible(&answer.text())).as_bytes()),
@@ -141,7 +140,6 @@ pub(crate) fn stored(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Prints one line for people to standard output.
 pub(crate) fn line(line: impl std::fmt::Display) -> Result<(), Failure> {
     write_data(format!("{}\n", visible(&line.to_string())).as_bytes())
 }
@@ -268,7 +266,6 @@ fn cannot_write(error: &io::Error) -> Failure {
     Failure::io("cannot write to standard output", error)
 }
 
-/// A path as one word of a shell.
 pub(crate) fn shell_quoted(path: &Path) -> String {
     let text = path.to_string_lossy();
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-".contains(letter);

@@ -27,13 +27,11 @@ pub(crate) struct Check {
     remedy: Option<String>,
 }
 
-/// All of them, in order.
 #[derive(Debug, Default, Serialize)]
 #[serde(transparent)]
 pub(crate) struct Report(Vec<Check>);
 
 impl Report {
-    /// Adds a check that has passed just now.
     pub(crate) fn ok(&mut self, subject: impl Into<String>, finding: impl Into<String>) {
         self.status(&subject.into(), Status::observed_now(finding));
     }
@@ -80,7 +78,6 @@ impl Report {
         self.push(Level::Fail, subject.into(), finding, None);
     }
 
-    /// Puts another report behind this one.
     pub(crate) fn append(&mut self, mut other: Self) {
         self.0.append(&mut other.0);
     }
@@ -98,7 +95,6 @@ impl Report {
         Failure::unless_good(Reason::CHECK_FAILED, &status)
     }
 
-    /// How many things do not work.
     pub(crate) fn failures(&self) -> usize {
         let failed = |check: &&Check| check.level == Level::Fail;
         self.0.iter().filter(failed).count()

@@ -113,12 +113,10 @@ impl From<RolloutError> for Failure {
     }
 }
 
-/// The value of one `--from`.
 pub(crate) fn sources(text: &str) -> Result<String, Error> {
     Ok(values::from(text)?.join(" "))
 }
 
-/// The values of all `--from`.
 pub(crate) fn all_sources(typed: &[String]) -> Result<Vec<String>, Failure> {
     values::from(&typed.join(" ")).map_err(|error| Failure::from(error).of("--from"))
 }

@@ -8,7 +8,6 @@ use std::sync::OnceLock;
 
 use clap::builder::styling::{AnsiColor, Style};
 
-/// The terminal on standard output.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Screen {
     pub(crate) columns: usize,

@@ -54,7 +54,6 @@ impl ReadArguments {
 }
 
 impl WriteArguments {
-    /// Writes CSV to standard output.
     pub(crate) fn print(&self, csv: &str) -> Result<(), Failure> {
         let is_marked = match self.bom {
             Mark::Auto => !csv.is_ascii() && is_output_an_empty_file(),

@@ -1,7 +1,6 @@
 //! Fits a table to the width of a terminal. Lines are broken only at blanks, so that an id can
 //! always be copied whole.
 
-/// The blanks between two columns.
 pub(crate) const GAP: u16 = 2;
 
 /// The width of each column, with the widest narrowed first; none if the words alone are too wide.

@@ -6,7 +6,6 @@ use std::io::{self, Write};
 
 use sys::terminal::visible;
 
-/// A terminal that shows what it is given.
 pub(crate) struct Terminal<W> {
     out: W,
     /// Whether the last letter was a CR: with an LF behind it, it is one end of a line.

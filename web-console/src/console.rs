@@ -20,7 +20,6 @@ use crate::session::Sessions;
 use crate::site::Site;
 use crate::state::State;
 
-/// Who can use a console.
 #[derive(Clone, Debug)]
 pub enum Access {
     /// Whoever has its token, on this port of 127.0.0.1; 0 for a free one.
@@ -29,7 +28,6 @@ pub enum Access {
     Network(Box<NetworkOptions>),
 }
 
-/// How a console serves the network.
 #[derive(Clone, Debug)]
 pub struct NetworkOptions {
     pub listen: SocketAddr,
@@ -37,7 +35,6 @@ pub struct NetworkOptions {
     pub url: String,
     /// A PEM file with the certificate of that host, and its chain.
     pub certificate: PathBuf,
-    /// A PEM file with its private key.
     pub key: PathBuf,
     pub oidc: OidcOptions,
 }

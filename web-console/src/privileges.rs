@@ -78,7 +78,6 @@ impl Privileges {
         lock(&self.outage).clone()
     }
 
-    /// The id of the identity.
     pub(crate) fn name(&self) -> String {
         self.client.id().id().to_owned()
     }

@@ -35,7 +35,6 @@ impl Secret {
 }
 
 impl SecretHash {
-    /// The hash of what a browser presents.
     pub(crate) fn of(text: &str) -> Self {
         let mut hash = [0; 32];
         hash.copy_from_slice(digest(&SHA256, text.as_bytes()).as_ref());

@@ -14,7 +14,6 @@ pub(crate) struct Site {
     port: u16,
 }
 
-/// What a cookie is for.
 #[derive(Clone, Copy)]
 pub(crate) enum Cookie {
     Session,
@@ -91,7 +90,6 @@ impl Site {
         format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}")
     }
 
-    /// The values that a request has for a cookie.
     pub(crate) fn cookies<'a>(
         &self,
         cookie: Cookie,

@@ -18,7 +18,6 @@ use tokio::time::{sleep, sleep_until};
 use super::view::{Absences, ClusterView, Enrolled};
 use crate::limits::{CLUSTER_ANSWER_AGE_MAX, DIRECTORY_PAUSE_MIN, DIRECTORY_RETRY_MAX, ROUTES_TTL};
 
-/// The latest view of the cluster.
 pub(crate) struct Directory {
     client: Client,
     latest: Mutex<Latest>,

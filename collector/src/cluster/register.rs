@@ -10,12 +10,10 @@ use net::address::HostPort;
 use net::identity::SpiffeId;
 use serde::Serialize;
 
-/// A collector that is registered.
 #[derive(Debug, Serialize)]
 pub struct Registration {
     #[serde(flatten)]
     pub endpoint: CollectorEndpoint,
-    /// The id of its policy.
     pub policy: &'static str,
     /// Whether the policy lets it read the audit logs.
     pub audit: bool,

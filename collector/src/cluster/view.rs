@@ -53,7 +53,6 @@ impl ClusterView {
         device.is_some_and(|device| device.gateway.is_empty() || device.gateway == edge.as_str())
     }
 
-    /// Whether a device is enrolled and not revoked.
     pub(crate) fn is_in_service(&self, device_id: &str) -> bool {
         self.devices.get(device_id).is_some_and(|it| !it.is_revoked)
     }

@@ -7,7 +7,6 @@ use collector_api::v1::{ImportAccount, ImportAssumptions, ImportRows, ImportSigh
 
 use crate::limits::{ACCOUNT_RANGES_MAX, ACCOUNT_SINGLE_ROWS_MAX, IMPORT_WARNINGS_MAX};
 
-/// Why a row is not taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Omission {
     /// It was understood, and has nothing to store.

@@ -29,7 +29,6 @@ pub(crate) struct Known {
     routed: Routed,
 }
 
-/// A file that was read.
 #[derive(Default)]
 pub(crate) struct Import {
     hosts: HashMap<IpAddr, Host>,

@@ -57,7 +57,6 @@ pub(crate) enum Confidence {
     Possible,
 }
 
-/// The result for one host.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Match<'a> {
     pub(crate) device: Option<(&'a str, Confidence)>,

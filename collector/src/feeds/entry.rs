@@ -12,7 +12,6 @@ use ring::digest::{SHA256, digest};
 use super::limits::EPSS_COMPLETE_MIN;
 use crate::model::{Feed, FeedFile, Validators};
 
-/// What is in memory of one feed.
 #[derive(Clone)]
 pub(crate) struct Entry {
     pub(crate) feed: Feed,
@@ -34,7 +33,6 @@ pub(crate) struct Parsed {
     pub(crate) document: Document,
 }
 
-/// A file that has arrived.
 pub(crate) struct NewFile {
     pub(crate) name: String,
     pub(crate) validators: Validators,
@@ -183,7 +181,6 @@ pub(super) fn date_ms(document: &Document) -> u64 {
     }
 }
 
-/// Adds a document to the counts.
 pub(super) fn count(content: &mut FeedContent, document: &Document, is_skipped: bool) {
     let date_ms = date_ms(document);
     content.files += 1;

@@ -21,7 +21,6 @@ pub(crate) struct Fingerprint {
     pub(crate) former: Vec<FormerFingerprint>,
 }
 
-/// The fingerprint of a device.
 pub(crate) fn of(device: &Device) -> Fingerprint {
     let entry = |facts: &[Fact], since_ms, until_ms| FormerFingerprint {
         fingerprint: hash(facts),

@@ -74,7 +74,6 @@ impl Ingest<'_> {
         })
     }
 
-    /// Adds the traffic of an hour.
     pub(super) fn counters(&mut self, counters: &Counters) -> Result<(), Ignored> {
         if self.scope.role != GatewayRole::Edge || counters.conversations.len() > COUNTERS_MAX {
             return Err(Ignored::Malformed);

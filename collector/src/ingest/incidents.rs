@@ -84,7 +84,6 @@ impl Ingest<'_> {
         })
     }
 
-    /// Stores that flows were cut.
     pub(super) fn flows_cut(&mut self, device_id: &str, cut: &FlowsCut) -> Result<(), Ignored> {
         self.scope
             .relation(device_id, "", self.time.ms)

@@ -34,7 +34,6 @@ use crate::limits::{CLOCK_WRONG_MS, COUNT_MAX, OUTAGE_MS, REPEATED_EVENT_MS, SEQ
 use crate::model::{Changes, Device, Observations, Reporter, answers, duration_text};
 use crate::store::Store;
 
-/// A report, and who sent it when.
 pub(crate) struct Report {
     pub(crate) gateway: GatewayId,
     pub(crate) request: ReportRequest,
@@ -84,7 +83,6 @@ enum Ignored {
     Unserved,
 }
 
-/// Adds the records of a report to `changes`.
 pub(crate) fn records(
     (observations, store): (&Observations, &Store),
     (view, role): (&ClusterView, GatewayRole),

@@ -94,7 +94,6 @@ impl Ingest<'_> {
         self.push(self.event(EventKind::EventsLost, "", message), values);
     }
 
-    /// Records the start of a gateway.
     pub(super) fn started(&mut self, started: &GatewayStarted) {
         let (gateway, version) = (self.scope.gateway, validate::label(&started.version));
         let crash = if started.after_crash {

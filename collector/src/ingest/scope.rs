@@ -24,7 +24,6 @@ pub(super) enum Relation {
 }
 
 impl<'a> Scope<'a> {
-    /// The scope of a gateway in this role.
     pub(super) fn new(
         observations: &'a Observations,
         view: &'a ClusterView,

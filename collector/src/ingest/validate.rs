@@ -46,7 +46,6 @@ pub(super) fn mac(text: &str) -> Option<String> {
     is_mac.then(|| text.to_ascii_lowercase())
 }
 
-/// Whether this is so many hex digits.
 pub(super) fn is_hex(text: &str, digits: usize) -> bool {
     text.len() == digits && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }

@@ -63,7 +63,6 @@ pub(crate) struct Traffic {
 }
 
 impl Device {
-    /// The current value of a fact.
     pub(crate) fn fact(&self, name: &str) -> Option<&str> {
         let found = self.facts.iter().find(|fact| fact.name == name);
         found.map(|fact| fact.value.as_str())
@@ -75,7 +74,6 @@ impl Device {
         by_name.filter_map(<[_]>::first)
     }
 
-    /// The index of a conversation.
     pub(crate) fn find(&self, id: &ConversationId) -> Option<usize> {
         self.conversations.iter().position(|known| {
             known.service == id.service
@@ -84,7 +82,6 @@ impl Device {
         })
     }
 
-    /// Records that the conversation at `index` was active.
     pub(crate) fn mark_active(&mut self, index: usize, time_ms: u64) {
         let conversation = &mut self.conversations[index];
         conversation.first_seen_ms = conversation.first_seen_ms.min(time_ms);

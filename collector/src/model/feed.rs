@@ -19,7 +19,6 @@ pub(crate) struct Feed {
     pub(crate) status: FeedStatus,
 }
 
-/// How a feed is updated.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum FeedSource {
@@ -30,7 +29,6 @@ pub(crate) enum FeedSource {
     Address(FeedAddress),
 }
 
-/// The settings of an address.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FeedAddress {
     pub(crate) url: String,
@@ -103,7 +101,6 @@ pub(crate) struct Validators {
     pub(crate) listed: String,
 }
 
-/// A file as it was received.
 pub(crate) struct FeedFile {
     /// What it contains; a feed has one file for each key.
     pub(crate) key: String,

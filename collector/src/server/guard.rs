@@ -44,7 +44,6 @@ pub(super) struct GuardLayer {
     reads: KeyedLimiter<SpiffeId>,
 }
 
-/// The services behind the decision.
 #[derive(Clone)]
 pub(super) struct Guard<S> {
     layer: GuardLayer,

@@ -24,7 +24,6 @@ use crate::store::{Cursor, Cursors};
 /// Stores cursors of the destination with this name durably. It blocks.
 pub(crate) type SaveCursors = Arc<dyn Fn(&str, &Cursors) -> Result<(), Error> + Send + Sync>;
 
-/// The state of the task.
 pub(super) struct Delivery {
     destination: Arc<Destination>,
     save: SaveCursors,

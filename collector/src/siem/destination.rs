@@ -120,7 +120,6 @@ impl Destination {
     }
 }
 
-/// Sets the metrics of a destination to its status.
 pub(crate) fn update_metrics(status: &v1::SiemDestination) {
     let labels = [("destination", status.name.clone())];
     gauge!("ward_collector_siem_backlog_records", &labels).set(status.backlog as f64);

@@ -39,7 +39,6 @@ pub use self::record::Record;
 pub use self::sink::check_destination;
 use crate::store::Store;
 
-/// All destinations of a collector.
 pub(crate) struct Siem {
     destinations: Vec<Arc<Destination>>,
     audit_logs: Arc<AuditLogs>,

@@ -61,7 +61,6 @@ pub(super) enum Severity {
 }
 
 impl Record {
-    /// The record of a stored event.
     #[must_use]
     pub fn event(event: v1::Event) -> Self {
         Self {
@@ -72,7 +71,6 @@ impl Record {
         }
     }
 
-    /// The record of a change of a finding.
     #[must_use]
     pub fn change(change: v1::FindingChange) -> Self {
         Self {
@@ -98,7 +96,6 @@ impl Record {
         })
     }
 
-    /// Its number in its stream.
     #[must_use]
     pub fn number(&self) -> u64 {
         self.number

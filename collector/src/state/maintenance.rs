@@ -27,7 +27,6 @@ struct KnownAbsences {
 }
 
 impl Collector {
-    /// Runs for as long as the process does.
     pub(crate) async fn maintain(self: &Arc<Self>) -> Infallible {
         tokio::select! {
             never = Box::pin(self.follow_time()) => never,

@@ -7,7 +7,6 @@ use super::Collector;
 use crate::store::Cursors;
 
 impl Collector {
-    /// Runs for as long as the process does.
     pub(crate) async fn send_to_siem(self: &Arc<Self>) -> Infallible {
         let collector = Arc::clone(self);
         let save = move |name: &str, cursors: &Cursors| {

@@ -68,7 +68,6 @@ impl Collector {
         faults
     }
 
-    /// Sets the gauges to what is so now.
     pub(crate) fn update_gauges(&self) {
         let (status, view) = (self.status(), self.directory.view().unwrap_or_default());
         self.feeds.update_gauges(status.now_ms);

@@ -27,7 +27,6 @@ pub(super) struct Health {
 }
 
 impl Writer {
-    /// The writer of a store that was just opened.
     pub(super) fn new(store: Store) -> Self {
         Self {
             store,

@@ -12,7 +12,6 @@ use serde::Serialize;
 use super::sql::{failed, uint};
 use super::{STORE_FILE, check_store, connect, io_failed};
 
-/// A backup that was written.
 #[derive(Debug, Serialize)]
 pub struct Backup {
     pub file: PathBuf,

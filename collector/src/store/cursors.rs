@@ -24,7 +24,6 @@ pub(crate) struct Cursor {
     pub(crate) line: Option<LinePosition>,
 }
 
-/// A line of an audit log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct LinePosition {
     /// The number of the first line of its file.
@@ -61,7 +60,6 @@ impl Store {
 }
 
 impl Reader {
-    /// The cursors of a destination.
     pub(crate) fn cursors(&mut self, name: &str) -> Result<Cursors, Error> {
         self.read(|transaction| {
             let select = "SELECT stream, number, missing, delivered_ms, line

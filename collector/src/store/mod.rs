@@ -39,7 +39,6 @@ use self::sql::{failed, int, uint};
 use crate::limits::HOURS_RETENTION_MS;
 use crate::model::{Changes, Meta, Observations};
 
-/// The store's file in the data directory.
 pub const STORE_FILE: &str = "collector.db";
 /// Held in the data directory for as long as the collector runs.
 pub const LOCK_FILE: &str = "collector.lock";
@@ -51,7 +50,6 @@ pub(crate) struct Store {
     _lock: Lock,
 }
 
-/// A connection that only reads.
 pub(crate) struct Reader {
     connection: Connection,
 }

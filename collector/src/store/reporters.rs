@@ -18,7 +18,6 @@ impl Store {
         select.exists([int(log), int(sequence)]).map_err(failed)
     }
 
-    /// Whether this record was stored before.
     pub(crate) fn has_record(&self, key: RecordKey) -> Result<bool, Error> {
         let select = "SELECT 1 FROM records WHERE log = ? AND sequence = ? AND hash = ?";
         let mut select = self.connection.prepare_cached(select).map_err(failed)?;

@@ -17,7 +17,6 @@ use super::Store;
 use super::sql::{failed, int, uint};
 use crate::limits::{DISK_HEADROOM_BYTES, HOURS_RETENTION_MS, RESERVE_BYTES, RETENTION_MS};
 
-/// How much space the store uses.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Usage {
     /// Without the free pages of the file.
@@ -38,7 +37,6 @@ enum Detail {
 }
 
 impl Store {
-    /// How much space it uses now.
     pub(crate) fn usage(&self) -> Result<Usage, Error> {
         let select = "SELECT page_count * page_size AS file, freelist_count * page_size AS unused
                       FROM pragma_page_count, pragma_freelist_count, pragma_page_size";

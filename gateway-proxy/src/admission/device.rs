@@ -30,7 +30,6 @@ pub struct ContainmentState {
     pub revision: u64,
     /// Rises with each order; what is acknowledged.
     pub epoch: u64,
-    /// How far it is contained.
     pub level: ContainLevel,
     /// At level restrict, the services it may still reach.
     pub services: Vec<String>,
@@ -83,7 +82,6 @@ struct LiveFlow {
 }
 
 impl ContainmentState {
-    /// Whether a flow to this service may continue.
     pub fn allows(&self, service: &ServiceName) -> bool {
         match self.level {
             ContainLevel::None | ContainLevel::Observe => true,
@@ -115,7 +113,6 @@ impl DeviceAccess {
         }
     }
 
-    /// Memory that its flows have.
     pub(super) fn memory(&self) -> &Arc<MemoryUsage> {
         &self.memory
     }
@@ -377,7 +374,6 @@ impl DeviceAccess {
         containment.epoch >= epoch && flows.all(|live| containment.allows(&live.target.service))
     }
 
-    /// Whether an order waits to be acknowledged.
     pub(super) fn is_unacknowledged(&self) -> bool {
         let state = self.state();
         let containment = state.containment.as_ref();
@@ -404,7 +400,6 @@ pub struct FlowGuard {
     stop: Arc<StopSignal>,
 }
 
-/// The order to a flow to stop.
 #[derive(Debug, Default)]
 pub(super) struct StopSignal {
     reason: AtomicU8,
@@ -422,7 +417,6 @@ impl FlowGuard {
         Self { access, id, stop }
     }
 
-    /// Memory that the device's flows have.
     pub(crate) fn memory(&self) -> &Arc<MemoryUsage> {
         self.access.memory()
     }
@@ -472,7 +466,6 @@ impl FlowGuard {
         }
     }
 
-    /// Returns when the flow has to stop.
     pub async fn stopped(&self) -> DenyReason {
         poll_fn(|context| self.poll_stopped(context)).await
     }

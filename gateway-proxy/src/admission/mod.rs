@@ -43,7 +43,6 @@ use crate::telemetry;
 /// Decides whether flows may be opened. Shared by every data thread.
 #[derive(Clone, Debug)]
 pub struct Admission {
-    /// What is known of each device.
     pub devices: DeviceTable,
     /// The flows there are now.
     pub limits: FlowLimits,
@@ -70,9 +69,6 @@ impl Admission {
 
     /// Decides on a flow, in this order: the order against its device, policies and the lease; then
     /// `find_service`, for a gateway that has services; then the limits.
-    ///
-    /// # Errors
-    /// Why the flow is rejected.
     pub fn admit<T>(
         &self,
         device: &DeviceId,
@@ -88,7 +84,6 @@ impl Admission {
     }
 }
 
-/// Why a device's bytes are not forwarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DenyReason {
     Contained,
@@ -117,7 +112,6 @@ impl DenyReason {
 #[derive(Clone, Debug, Default)]
 pub struct DeviceTable(Arc<Shared>);
 
-/// Whether a device may be served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Leave {
     /// The KMS does not know it.
@@ -260,7 +254,6 @@ impl DeviceTable {
         self.find(device)?.containment()
     }
 
-    /// The containment of each device.
     pub fn containments(&self) -> Vec<(DeviceId, ContainmentState)> {
         let containment =
             |access: &Arc<DeviceAccess>| Some((access.device().clone(), access.containment()?));

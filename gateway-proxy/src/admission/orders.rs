@@ -12,7 +12,6 @@ use super::{ContainmentState, DeviceAccess, DeviceTable};
 /// Names one order. A restored cluster uses the epochs again that its backup lacks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OrderId {
-    /// The device that it is against.
     pub device: DeviceId,
     /// The generation of the cluster that has issued it.
     pub generation: Generation,

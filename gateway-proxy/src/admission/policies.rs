@@ -42,7 +42,6 @@ struct DecisionKey {
     target: FlowTarget,
 }
 
-/// The service and the protocol of a flow.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct FlowTarget {
     pub(super) service: ServiceName,

@@ -9,7 +9,6 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use crate::admission::DenyReason;
 use crate::limits::REFUSAL_LINES_MAX;
 
-/// A flow was not carried.
 pub(crate) fn flow_refused(reason: RejectReason) {
     counter!("ward_flows_refused_total", "reason" => reason.as_str()).increment(1);
 }
@@ -26,11 +25,9 @@ pub(crate) fn refusal_line(device: &str, reason: RejectReason) -> Option<Line> {
 #[derive(Debug)]
 pub(crate) struct RejectedFlow<C> {
     pub(crate) reason: RejectReason,
-    /// The connection that it came on.
     pub(crate) connection: C,
 }
 
-/// Why a flow is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RejectReason {
     DeviceContained,
@@ -38,12 +35,10 @@ pub enum RejectReason {
     NoLease,
     /// The device's certificate has expired since the tunnel was made.
     CertificateExpired,
-    /// No service of that name is here.
     ServiceUnknown,
     /// The device may not reach the service, or not with that protocol.
     Denied,
     Overloaded,
-    /// The service's host refused the connection.
     UpstreamRefused,
     /// The service's host did not answer, or has no address.
     UpstreamUnreachable,

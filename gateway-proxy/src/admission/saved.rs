@@ -21,7 +21,6 @@ use super::lease::nanoseconds;
 use super::{ContainmentState, DeviceTable};
 use crate::limits::CONTAINMENT_FILE_BYTES_MAX;
 
-/// The file of one gateway.
 #[derive(Clone, Debug)]
 pub struct SavedStateFile {
     path: PathBuf,
@@ -34,7 +33,6 @@ pub struct SavedState {
     pub generation: Generation,
     /// The end of the lease, where there was one in this run of the machine.
     pub until: Option<Duration>,
-    /// The containment of each device.
     pub containments: Vec<(DeviceId, ContainmentState)>,
     /// The policies that decide flows, if the KMS has sent any.
     pub policies: Option<Arc<[String]>>,

@@ -171,7 +171,6 @@ impl Bounds {
 }
 
 impl OwnAddress {
-    /// This port on every address of this host.
     pub(crate) fn local_port(port: u16) -> Self {
         SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)).into()
     }

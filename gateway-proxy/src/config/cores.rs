@@ -10,7 +10,6 @@ use common::ids::{DeviceId, GatewayId};
 use super::{ConfigError, Core, address, file, meaningless, parse};
 use crate::limits::CORES_MAX;
 
-/// Every `[[core]]` with its priority.
 #[derive(Clone, Debug)]
 pub(super) struct Cores(Vec<(u8, Core)>);
 

@@ -36,24 +36,19 @@ const LISTS: [(&str, &[&str], &str); 5] = [
 #[serde(transparent)]
 pub struct ConfigDiff(Vec<ConfigChange>);
 
-/// One entry or setting that differs.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct ConfigChange {
     pub kind: ChangeKind,
     pub subject: String,
     pub details: String,
-    /// Whether only a restart takes it up.
     pub needs_restart: bool,
 }
 
-/// What becomes of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ChangeKind {
-    /// It is there from then on.
     Added,
     Removed,
-    /// It is there, and not as before.
     Changed,
 }
 
@@ -76,7 +71,6 @@ impl ConfigDiff {
         changes
     }
 
-    /// Whether the two say the same.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -86,7 +80,6 @@ impl ConfigDiff {
         self.0.iter()
     }
 
-    /// What a running gateway cannot apply, by name.
     #[must_use]
     pub fn needing_restart(&self) -> Vec<&str> {
         let odd = self.0.iter().filter(|change| change.needs_restart);

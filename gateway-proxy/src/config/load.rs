@@ -23,9 +23,6 @@ pub struct ConfigErrors(Vec<ConfigError>);
 
 impl LoadedConfig {
     /// Reads and checks the file at `path`. Nothing is opened or bound.
-    ///
-    /// # Errors
-    /// All that is wrong with it.
     pub fn load(path: &Path) -> Result<Self, ConfigErrors> {
         let (written, raw) = read(path)?;
         let meant = Config::check(written).map_err(|first| match read(path) {
@@ -47,7 +44,6 @@ impl LoadedConfig {
         &self.raw
     }
 
-    /// What would change if `next` took its place.
     #[must_use]
     pub fn changes(&self, next: &Self) -> ConfigDiff {
         ConfigDiff::between(&self.raw, &next.raw)

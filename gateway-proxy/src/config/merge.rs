@@ -56,7 +56,6 @@ pub enum CoresState {
     Failed,
 }
 
-/// A route of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct RouteEntry {
     /// As the cluster has it.

@@ -50,18 +50,14 @@ use crate::limits::{
 #[derive(Clone, Debug)]
 pub struct Config {
     pub id: GatewayId,
-    /// Folder of the gateway's identity.
     pub identity_dir: PathBuf,
-    /// Folder for what the gateway keeps.
     pub state_dir: PathBuf,
-    /// Address of metrics and health.
     pub ops_listen: SocketAddr,
     pub threads: NonZeroUsize,
     /// How long flows may continue when the gateway is stopped.
     pub drain: Duration,
     /// Most bytes of memory for what waits in flows; `None` leaves it to how much there is.
     pub memory_max: Option<usize>,
-    /// What this half of the pair does.
     pub role: RoleConfig,
     /// What it provides for routes and services of the cluster.
     pub cluster: ClusterSettings,
@@ -69,7 +65,6 @@ pub struct Config {
     pub collector: Option<CollectorSettings>,
 }
 
-/// What one half of the pair does.
 #[derive(Clone, Debug)]
 pub enum RoleConfig {
     Edge(EdgeConfig),
@@ -160,7 +155,6 @@ pub struct Core {
 #[derive(Clone, Debug)]
 pub struct CoreConfig {
     pub tunnel_listen: SocketAddr,
-    /// The services behind this core.
     pub services: Vec<Service>,
     /// Listeners for connections of servers.
     pub reverse: Vec<Arc<ReverseListener>>,
@@ -168,7 +162,6 @@ pub struct CoreConfig {
     pub archive: Option<writer::WriterConfig>,
 }
 
-/// One service behind a core.
 #[derive(Clone, Debug)]
 pub struct Service {
     pub name: ServiceName,
@@ -194,26 +187,21 @@ pub struct Service {
     pub user_timeout: Duration,
 }
 
-/// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    /// The file cannot be read.
     #[error("cannot read {path}: {source}; give the path of a gateway.toml")]
     Unreadable {
         path: PathBuf,
         source: std::io::Error,
     },
-    /// The file is larger than any real configuration.
     #[error("{path} is larger than {CONFIG_BYTES_MAX} bytes; give the path of a gateway.toml")]
     TooLarge { path: PathBuf },
-    /// The file is not the TOML that is expected.
     #[error("{path} is not a gateway configuration: {message}")]
     Malformed {
         path: PathBuf,
         /// What the parser found, on one line.
         message: String,
     },
-    /// A value is well formed and cannot be meant.
     #[error("{field}: {message}")]
     Meaningless {
         /// The field, as written in the file.
@@ -301,7 +289,6 @@ impl Service {
         self.tls.is_some() || self.protocol == Protocol::Tls
     }
 
-    /// The addresses that this device may have.
     pub fn sources_of(&self, device: &DeviceId) -> &AllowedSources {
         self.from_by_device.get(device).unwrap_or(&self.from)
     }

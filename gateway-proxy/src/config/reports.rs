@@ -8,13 +8,11 @@ use net::address::HostPort;
 
 use super::{ConfigError, address, file, meaningless, parse};
 
-/// Where and how a gateway reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CollectorSettings {
     pub address: HostPort,
     /// The application id that its certificate must have.
     pub id: String,
-    /// The size of the event log.
     pub log_bytes_max: u64,
     /// How often traffic is logged while the collector answers.
     pub counters_interval: Duration,

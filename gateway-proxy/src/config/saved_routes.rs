@@ -31,9 +31,6 @@ impl SavedRoutes {
     }
 
     /// Reads the file; empty where there is none.
-    ///
-    /// # Errors
-    /// It cannot be read or understood.
     pub fn load(state_dir: &Path) -> io::Result<Self> {
         let path = Self::path(state_dir);
         let absent = [io::ErrorKind::NotFound, io::ErrorKind::NotADirectory];

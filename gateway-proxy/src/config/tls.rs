@@ -25,7 +25,6 @@ pub struct TlsProfile {
     pub weak: LegacyTls,
 }
 
-/// How a server that speaks TLS is verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerTls {
     pub trust: TrustAnchor,
@@ -33,7 +32,6 @@ pub struct ServerTls {
     pub name: ServerName<'static>,
     /// The gateway's own certificate for the server.
     pub certificate: Option<CertificateFiles>,
-    /// Whether TLS 1.2 is refused.
     pub only_tls13: bool,
     pub alpn: Option<&'static [u8]>,
 }

@@ -13,9 +13,6 @@ use crate::limits::CONFIG_BYTES_MAX;
 
 impl ConfigFile {
     /// Reads the file at `path`; its values are not checked yet.
-    ///
-    /// # Errors
-    /// When it cannot be read or is not the TOML that is expected.
     pub fn load(path: &std::path::Path) -> Result<Self, ConfigError> {
         let unreadable = |source| ConfigError::Unreadable {
             path: path.to_owned(),

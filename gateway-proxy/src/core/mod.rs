@@ -34,7 +34,6 @@ use crate::socket::tls::files::FilesError;
 use crate::timeouts::Timeouts;
 use crate::tunnel::Tunnel;
 
-/// What every data thread of a core shares.
 #[derive(Clone)]
 pub struct CoreContext {
     services: Arc<Services>,
@@ -50,7 +49,6 @@ pub struct CoreContext {
     timeouts: Timeouts,
 }
 
-/// A checked configuration, ready to be applied.
 pub struct PreparedServices {
     services: ServiceMap,
     reverse: Vec<Arc<ReverseListener>>,
@@ -58,9 +56,6 @@ pub struct PreparedServices {
 
 impl PreparedServices {
     /// Makes sure that every server that speaks TLS can be verified.
-    ///
-    /// # Errors
-    /// Certificate files cannot be used.
     pub fn check_tls(&self) -> Result<(), FilesError> {
         let mut verified = self.services.values().filter_map(|it| it.tls.as_ref());
         verified.try_for_each(|tls| tls.check())
@@ -68,7 +63,6 @@ impl PreparedServices {
 }
 
 impl CoreContext {
-    /// Puts together what a checked configuration says.
     pub fn new(
         config: &CoreConfig,
         tls: Arc<ArcSwap<ServerConfig>>,

@@ -30,7 +30,6 @@ pub(super) fn tunnel_refused(source: SocketAddr, error: &HandshakeError) {
     }
 }
 
-/// A flow of a device was not admitted.
 pub(super) fn not_admitted(services: &Services, device: &DeviceId, open: &Open, why: RejectReason) {
     reporting::refused(|| {
         let mut refusal = refusal_of(device, open, why.reported());
@@ -63,7 +62,6 @@ pub(super) fn not_connected(device: &DeviceId, open: &Open, failure: ConnectFail
     });
 }
 
-/// The server of a flow was reached.
 pub(super) fn connected(info: &FlowInfo, server: &LocalConnection) {
     if let Some(der) = server.tls().and_then(|tls| tls.peer_certificate()) {
         let used = CertificateUse {
@@ -88,7 +86,6 @@ pub(super) fn server_not_permitted(listener: &ReverseListener, accepted: &Incomi
     });
 }
 
-/// A server's connection to a device was refused.
 pub(super) fn server_refused(device: &DeviceId, open: &Open, reason: RejectReason) {
     reporting::refused(|| Refusal {
         listen: open.destination,

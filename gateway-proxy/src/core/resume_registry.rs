@@ -37,7 +37,6 @@ struct ResumableFlow {
 #[derive(Default)]
 struct CommandQueue(Mutex<(VecDeque<ResumeCommand>, Option<Waker>)>);
 
-/// What an edge wants of a flow.
 pub(super) enum ResumeCommand {
     /// To resume it on this tunnel.
     Resume(Box<ArrivedTunnel>),

@@ -66,7 +66,6 @@ pub(super) struct ServerFlow {
     pub(super) task: TaskTrackerToken,
 }
 
-/// Why a tunnel is not on offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OfferError {
     /// No listener is there for that device and service.
@@ -100,9 +99,6 @@ impl ReverseTunnels {
     }
 
     /// Takes a tunnel's offer.
-    ///
-    /// # Errors
-    /// Why it is of no use.
     pub(super) fn offer(
         &self,
         device: &DeviceId,
@@ -197,9 +193,6 @@ impl TunnelOffer {
 
 impl ServerFlow {
     /// Whether its flow may be opened. To be called right before that.
-    ///
-    /// # Errors
-    /// Why the flow has ended.
     pub(super) fn check(&self) -> Result<(), FlowEnd> {
         self.admitted.guard.check().map_err(FlowEnd::Revoked)?;
         self.local.check().map_err(FlowEnd::LocalLost)

@@ -34,7 +34,6 @@ pub(super) struct ResolvedService {
 }
 
 impl Services {
-    /// The services of a checked configuration.
     pub fn new(config: &CoreConfig) -> Self {
         Self(ArcSwap::from_pointee(by_name(config, &ServiceMap::new())))
     }
@@ -49,15 +48,11 @@ impl Services {
         self.0.store(Arc::new(next));
     }
 
-    /// The service of this name.
     pub(super) fn get(&self, name: &ServiceName) -> Option<Arc<Service>> {
         Some(Arc::clone(&self.0.load().get(name)?.service))
     }
 
     /// The service that a device may reach with this flow.
-    ///
-    /// # Errors
-    /// Why it may not.
     pub(super) fn find(
         &self,
         device: &DeviceId,
@@ -86,7 +81,6 @@ impl Services {
 }
 
 impl ResolvedService {
-    /// How to connect to the service for this flow.
     pub(super) fn target(
         &self,
         open: &Open,

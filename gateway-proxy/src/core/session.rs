@@ -59,7 +59,6 @@ pub(super) async fn establish(
     }
 }
 
-/// Serves a tunnel to its end.
 pub(super) async fn serve(
     shared: &CoreContext,
     tunnel: Box<Tunnel>,

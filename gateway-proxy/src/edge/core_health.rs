@@ -50,7 +50,6 @@ pub(super) struct Probe<'a> {
     is_settled: bool,
 }
 
-/// A PING on an idle tunnel.
 #[derive(Debug)]
 pub(super) struct Ping {
     token: [u8; 8],
@@ -61,7 +60,6 @@ pub(super) struct Ping {
 pub(super) struct ActiveFlow(Arc<CoreHealth>);
 
 impl CoreHealth {
-    /// Of a core that has not answered anything yet.
     pub fn new(core: Core) -> Arc<Self> {
         Self::with(core, HealthState::default())
     }
@@ -97,7 +95,6 @@ impl CoreHealth {
         self.failures.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// The core did not answer a PING.
     pub(super) fn record_timeout(&self, ping: &Ping) {
         telemetry::ping("no_answer");
         self.silent_since(ping.since, None);
@@ -113,7 +110,6 @@ impl CoreHealth {
         }
     }
 
-    /// The core has answered, to whatever request.
     pub(super) fn record_answer(&self) {
         let was_away = self.lock_state().answered(sys::clock::monotonic());
         if let Some(away) = was_away {
@@ -143,12 +139,10 @@ impl CoreHealth {
         self.lock_state().rank(turn, sys::clock::monotonic())
     }
 
-    /// Whether the core is to be probed now.
     pub(super) fn is_due(&self) -> bool {
         self.lock_state().is_due(sys::clock::monotonic())
     }
 
-    /// Whether the core has answered anything since then.
     pub(super) fn has_answered(&self, since: Instant) -> bool {
         self.lock_state().has_answered(since)
     }
@@ -265,7 +259,6 @@ impl Drop for ActiveFlow {
 }
 
 impl Ping {
-    /// Whether its answer is there, which is taken.
     pub(super) fn is_answered(&self, tunnel: &mut Tunnel) -> bool {
         let answered = tunnel.inbox.pong.take() == Some(self.token);
         if answered {
@@ -274,7 +267,6 @@ impl Ping {
         answered
     }
 
-    /// Whether its answer should have been there.
     pub(super) fn is_overdue(&self, now: Instant) -> bool {
         now.duration_since(self.since) > PING_TIMEOUT
     }
@@ -363,7 +355,6 @@ impl HealthState {
         false
     }
 
-    /// Whether it is to be probed now.
     pub(super) fn is_due(&self, now: Instant) -> bool {
         match (&self.away, self.last_answer) {
             (Some(away), _) => now >= away.again,
@@ -390,13 +381,11 @@ impl HealthState {
         Some(now.duration_since(away.since))
     }
 
-    /// Whether it has answered since then.
     pub(super) fn has_answered(&self, since: Instant) -> bool {
         self.last_answer
             .is_some_and(|last_answer| last_answer > since)
     }
 
-    /// How long ago it last answered.
     pub(super) fn since_last_answer(&self, now: Instant) -> Option<Duration> {
         Some(now.duration_since(self.last_answer?))
     }
@@ -511,7 +500,6 @@ pub(crate) fn core(state: &CoreState) {
     gauge!("ward_core_flows", "core" => state.id.clone()).set(state.flows as f64);
 }
 
-/// A core is none of this edge's any more.
 pub(crate) fn core_removed(id: &GatewayId) {
     for gauge in ["ward_core_up", "ward_core_flows"] {
         gauge!(gauge, "core" => id.to_string()).set(f64::NAN);

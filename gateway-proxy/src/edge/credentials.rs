@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use arc_swap::ArcSwapOption;
 use rustls::ClientConfig;
 
-/// A device's current certificate, ready to connect with.
 #[derive(Debug)]
 pub struct DeviceTls {
     /// Connects as the device, to one core.

@@ -64,7 +64,6 @@ struct DeviceCertificate {
     known_in: AtomicU32,
 }
 
-/// Devices that are about to be opened.
 pub(super) struct LoadingCertificates<'a> {
     state_dir: &'a Path,
     cores: &'a ExpectedPeer,

@@ -15,19 +15,15 @@ use crate::tunnel::Tunnel;
 use crate::tunnel::handshake::{self, HandshakeError};
 use net::address::HostPort;
 
-/// Why there is no tunnel.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DialError {
-    /// The device has no certificate yet.
     #[error("the device has no certificate yet")]
     NoCertificate,
     /// The device's other connections had no end of tunnels to make before this one.
     #[error("too many tunnels of the device were being made before this one")]
     Congested,
-    /// The core is not reached.
     #[error("the core gateway is unreachable")]
     Connect(#[from] io::Error),
-    /// The core did not answer in time.
     #[error("the core gateway did not answer in time")]
     TooSlow(#[from] Elapsed),
     /// The core is not the one it must be, or refuses the device's certificate.
@@ -35,7 +31,6 @@ pub(super) enum DialError {
     Handshake(#[from] HandshakeError),
 }
 
-/// Connects and makes the handshake, within this time.
 pub(super) async fn dial(
     core: &HostPort,
     tls: &DeviceTls,

@@ -30,7 +30,6 @@ use crate::socket::tls::device::DeviceTlsAcceptor;
 use crate::socket::{LocalConnection, LocalOptions};
 use crate::tunnel::frame::{FlowNumber, Open, ResumeKey};
 
-/// Forwards the connections of one route.
 pub(super) struct ForwardToCore {
     route: Arc<Route>,
     admission: Admission,

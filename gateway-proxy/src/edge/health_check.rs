@@ -47,7 +47,6 @@ impl HealthChecker {
         }
     }
 
-    /// The state of each core.
     #[must_use]
     pub fn states(&self) -> Vec<CoreState> {
         let cores = Arc::clone(&self.lock().cores);

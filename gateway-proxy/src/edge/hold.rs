@@ -37,7 +37,6 @@ impl<'a> Hold<'a> {
         }
     }
 
-    /// Whether the flow is held already.
     pub(super) fn has_begun(&self) -> bool {
         self.left.is_some()
     }

@@ -48,7 +48,6 @@ use crate::socket::listener::Listener;
 use crate::socket::tls::device::DeviceTlsAcceptor;
 use crate::timeouts::Timeouts;
 
-/// What every data thread of an edge shares.
 #[derive(Clone)]
 pub struct EdgeContext {
     admission: Admission,
@@ -78,7 +77,6 @@ pub(crate) struct DeviceConnection {
 }
 
 impl EdgeContext {
-    /// Its flows enter through this table.
     pub fn new(device_table: DeviceTable, timeouts: Timeouts) -> Self {
         Self {
             admission: Admission::new(device_table),
@@ -102,7 +100,6 @@ impl RouteContext {
         }
     }
 
-    /// Whether both are behind one listener.
     pub fn shares_listener(&self, other: &Self) -> bool {
         self.route.shares_listener(&other.route)
     }

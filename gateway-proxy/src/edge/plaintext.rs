@@ -87,9 +87,6 @@ pub(super) fn was_never_sent(report: &FlowResult) -> bool {
 
 /// Connects to the server itself and forwards the flow to its end. `pass` is the one for plain
 /// text.
-///
-/// # Errors
-/// The server was not reached.
 pub(super) async fn run(
     device: &mut LocalConnection,
     (source, server): (SocketAddr, &HostPort),

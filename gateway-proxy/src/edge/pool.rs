@@ -71,7 +71,6 @@ pub(super) struct TunnelGeneration {
     failures: u64,
 }
 
-/// A tunnel from the pool.
 pub(super) struct PooledTunnel {
     pub(super) tunnel: Box<Tunnel>,
     pub(super) made: TunnelGeneration,
@@ -101,7 +100,6 @@ impl CoreConnector {
         })
     }
 
-    /// What is known of its core.
     pub(super) fn health(&self) -> &Arc<CoreHealth> {
         &self.health
     }
@@ -226,12 +224,10 @@ impl TunnelPool {
         }
     }
 
-    /// How its core is reached.
     pub(super) fn connector(&self) -> &Arc<CoreConnector> {
         &self.connector
     }
 
-    /// Those of its tunnels and their flows.
     pub(super) fn timeouts(&self) -> &Timeouts {
         &self.connector.timeouts
     }

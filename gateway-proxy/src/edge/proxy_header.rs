@@ -22,7 +22,6 @@ pub(super) struct HeaderReader {
 }
 
 impl HeaderReader {
-    /// Each header may take `timeout`.
     pub(super) fn new(timeout: Duration) -> Self {
         Self {
             permits: Arc::new(Semaphore::new(PROXY_HEADERS_MAX)),

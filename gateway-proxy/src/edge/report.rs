@@ -48,7 +48,6 @@ pub(super) fn proxy_refused(proxy: IpAddr, listen: Option<SocketAddr>, reason: R
     });
 }
 
-/// A connection of a device was refused.
 pub(super) fn refused(route: &Route, connection: &mut DeviceConnection, reason: RejectReason) {
     let detail = connection.detail.take();
     reporting::refused(|| Refusal {
@@ -91,7 +90,6 @@ pub(super) fn core_answer(core: &GatewayId, report: &FlowResult) -> Option<Box<s
     Some(detail.into())
 }
 
-/// A server's connection to a device was refused.
 pub(super) fn server_refused(route: &ReverseRoute, reason: RejectReason, detail: String) {
     reporting::refused(|| Refusal {
         detail,

@@ -43,7 +43,6 @@ pub struct ReverseContext {
 }
 
 impl ReverseContext {
-    /// A reverse route, and how it reaches its core.
     pub fn new(route: ReverseRoute, connector: Arc<CoreConnector>) -> Self {
         Self {
             route: Arc::new(route),

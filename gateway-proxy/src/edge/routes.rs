@@ -105,9 +105,6 @@ impl EdgeRoutes {
     }
 
     /// Makes sure that devices can be shown a certificate wherever they are to be.
-    ///
-    /// # Errors
-    /// A segment's files cannot be used.
     pub fn check_segments(&self) -> Result<(), FilesError> {
         self.segments.check()
     }

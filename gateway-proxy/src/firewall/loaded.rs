@@ -58,10 +58,6 @@ pub(super) fn has_routing() -> bool {
         || read("ipv6_route").lines().any(is_local_default)
 }
 
-/// Reads a file of rules.
-///
-/// # Errors
-/// It is missing, unreadable, too long or malformed.
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
     let mut bytes = Vec::new();
     File::open(path)?

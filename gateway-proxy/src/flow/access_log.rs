@@ -18,7 +18,6 @@ pub struct FlowState {
     /// The flow's id, the same at both halves and in the archive.
     pub flow: String,
     pub device: String,
-    /// The service of the flow.
     pub service: String,
     pub protocol: String,
     /// Edge: the core gateway that forwards it.
@@ -32,11 +31,8 @@ pub struct FlowState {
     pub local_tls: Option<String>,
     /// Who has connected, where that is known.
     pub source: Option<SocketAddr>,
-    /// For how long it has been open.
     pub lasted_s: u64,
-    /// Bytes forwarded to the service.
     pub to_service: u64,
-    /// Bytes forwarded to the device.
     pub to_device: u64,
 }
 
@@ -50,7 +46,6 @@ impl OpenFlowGauge {
         Self(())
     }
 
-    /// Counts its end and its bytes.
     pub(crate) fn ended(self, report: &FlowResult) {
         flow_ended(&report.ending);
         counter!("ward_flow_bytes_total", "direction" => "to_tunnel").increment(report.sent);

@@ -44,7 +44,6 @@ pub(crate) enum LocalSide {
     Upstream,
 }
 
-/// The result of a flow.
 #[derive(Debug)]
 pub struct FlowResult {
     pub ending: FlowEnd,
@@ -162,7 +161,6 @@ impl LocalSide {
 }
 
 impl FlowResult {
-    /// A flow that was never opened.
     pub fn not_opened(number: FlowNumber, ending: FlowEnd) -> Self {
         Self {
             ending,
@@ -220,7 +218,6 @@ impl FlowResult {
 
 /// What is left of the tunnel that a flow has ended on.
 pub(crate) enum TunnelReuse {
-    /// It can carry the next flow.
     Usable(Box<Tunnel>),
     /// Nothing, and the peer knows how the flow has ended.
     Closed,
@@ -229,7 +226,6 @@ pub(crate) enum TunnelReuse {
 }
 
 impl TunnelReuse {
-    /// The tunnel, when it can carry the next flow.
     pub(crate) fn usable(self) -> Option<Box<Tunnel>> {
         match self {
             Self::Usable(tunnel) => Some(tunnel),

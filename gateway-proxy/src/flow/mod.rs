@@ -68,16 +68,13 @@ enum CopyState {
     Again,
 }
 
-/// What a flow is forwarded with.
 pub(crate) struct FlowParts<'a> {
     pub(crate) local: &'a mut LocalConnection,
     pub(crate) tunnel: &'a mut Tunnel,
-    /// The flow's number on the tunnel.
     pub(crate) number: FlowNumber,
     /// Asked right before each write.
     pub(crate) guard: &'a FlowGuard,
     pub(crate) replay_kib: u16,
-    /// Where the next tunnel comes from.
     pub(crate) next_tunnel: &'a mut dyn TunnelSource,
 }
 
@@ -90,7 +87,6 @@ pub(crate) struct OpenOptions {
     /// There are other cores: a device that is reset soon is served sooner than one that waits for
     /// a core that is not reached any more.
     pub(crate) has_others: bool,
-    /// How long the answer may take.
     pub(crate) timeout: Duration,
 }
 

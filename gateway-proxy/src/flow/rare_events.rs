@@ -82,7 +82,6 @@ impl Wake for CountingWaker {
 }
 
 impl Timer {
-    /// One that expires after this time.
     pub(super) fn after(time: Duration) -> Self {
         Self {
             sleep: Box::pin(tokio::time::sleep(time)),
@@ -90,13 +89,11 @@ impl Timer {
         }
     }
 
-    /// Lets it expire after this time from now.
     pub(super) fn restart(&mut self, time: Duration) {
         self.sleep.as_mut().reset(Instant::now() + time);
         self.pending = PendingSince::default();
     }
 
-    /// Ready when it has expired.
     pub(super) fn poll(&mut self, events: &mut RareEvents, context: &Context<'_>) -> Poll<()> {
         let Self { sleep, pending } = self;
         events.poll(context, pending, |context| sleep.as_mut().poll(context))

@@ -12,7 +12,6 @@ use crate::socket::ReadMode;
 use crate::tunnel::frame::ControlFrame;
 use crate::tunnel::receive::{ProtocolViolation, ReceivedFlow};
 
-/// The state of this direction.
 pub(super) struct ReceiveHalf {
     tap: Box<dyn Tap>,
     delivered: u64,

@@ -237,7 +237,6 @@ pub(crate) fn count() -> usize {
         .sum()
 }
 
-/// How many go in plain text.
 pub(crate) fn plain_count() -> usize {
     each()
         .filter(|live| live.plain.load(Ordering::Relaxed))

@@ -43,7 +43,6 @@ struct AssociationTap {
 }
 
 impl Rejecter {
-    /// Each refusal may take `timeout`.
     pub(crate) fn new(timeout: Duration) -> Self {
         Self {
             permits: Arc::new(Semaphore::new(REFUSALS_MAX)),
@@ -51,7 +50,6 @@ impl Rejecter {
         }
     }
 
-    /// Ends a connection that is rejected, for this reason.
     pub(crate) async fn refuse(
         &self,
         mut local: LocalConnection,
@@ -102,7 +100,6 @@ impl FirstBytes {
         }
     }
 
-    /// The taps of its flow.
     pub(crate) fn taps(&self) -> FlowTaps {
         let to_service: Box<dyn Tap> = match self {
             Self::Dicom(request) => Box::new(AssociationTap {

@@ -52,7 +52,6 @@ pub(crate) type NextTunnel<'a> =
 /// peer's stream.
 pub(crate) struct ResumedTunnel {
     pub(crate) tunnel: Box<Tunnel>,
-    /// The flow's number on it.
     pub(crate) number: FlowNumber,
     /// What the peer has delivered of our stream.
     pub(crate) delivered: u64,

@@ -15,7 +15,6 @@ use crate::socket::{LocalStream, ReadMode};
 use crate::tunnel::TunnelError;
 use crate::tunnel::frame::{self, ControlFrame, FlowNumber};
 
-/// The state of this direction.
 pub(super) struct SendHalf {
     tap: Box<dyn Tap>,
     read_size: ReadSize,

@@ -32,7 +32,6 @@ use net::address::HostPort;
 /// A flow that the peer of a tunnel has opened.
 pub(crate) struct OpenedFlow {
     pub(crate) tunnel: Box<Tunnel>,
-    /// The flow's number on it.
     pub(crate) number: FlowNumber,
     /// What the peer has requested.
     pub(crate) open: Open,
@@ -41,7 +40,6 @@ pub(crate) struct OpenedFlow {
 }
 
 impl OpenedFlow {
-    /// A flow as the tunnel has received it.
     pub(crate) fn new(tunnel: Box<Tunnel>, number: FlowNumber, open: Open) -> Box<Self> {
         Box::new(Self {
             tunnel,
@@ -183,7 +181,6 @@ pub(crate) fn not_opened(
     report
 }
 
-/// A flow that was served to its end.
 pub(crate) struct FinishedFlow {
     /// The tunnel that it ended on.
     tunnel: Box<Tunnel>,
@@ -243,7 +240,6 @@ pub(crate) fn reject(
     tunnel.queue(number, &rejected)
 }
 
-/// Why there is no connection for a flow.
 #[derive(Debug)]
 pub(crate) enum ConnectError {
     Rejected(RejectReason),
@@ -251,7 +247,6 @@ pub(crate) enum ConnectError {
     Abandoned(FlowEnd),
 }
 
-/// A server or a device was not reached.
 #[derive(Debug)]
 pub(crate) struct ConnectFailure {
     pub(crate) reason: RejectReason,
@@ -259,7 +254,6 @@ pub(crate) struct ConnectFailure {
     pub(crate) detail: String,
 }
 
-/// Where and how to connect for a flow.
 pub(crate) struct ConnectTarget<'a> {
     /// Whichever of this host's addresses answers first.
     pub(crate) address: &'a HostPort,
@@ -271,9 +265,7 @@ pub(crate) struct ConnectTarget<'a> {
     pub(crate) header: Vec<u8>,
     /// How the server is verified, where it speaks TLS.
     pub(crate) tls: Option<Arc<ServiceTlsConnector>>,
-    /// What the settings say of the connection.
     pub(crate) options: LocalOptions,
-    /// The time it may take.
     pub(crate) limit: Duration,
     /// Whether the flow has come back to this gateway.
     pub(crate) loop_check: LoopCheck,
@@ -302,9 +294,6 @@ impl<'a> ConnectTarget<'a> {
 /// Connects, for as long as the tunnel's peer waits and the device may be served. What that peer's
 /// local connection sent before it reset is delivered all the same, as it would be directly.
 /// `report` gets a failure to connect.
-///
-/// # Errors
-/// Why there is no connection.
 pub(crate) async fn connect_for_peer(
     target: ConnectTarget<'_>,
     tunnel: &mut Tunnel,

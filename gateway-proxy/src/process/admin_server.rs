@@ -35,7 +35,6 @@ use crate::limits::{
 use crate::memory;
 use crate::process::health::Health;
 
-/// What the gateway's own task is to do.
 pub(super) enum AdminCommand {
     Reload(AdminReply<ConfigDiff>),
     /// Accept nothing more; the reply is how many flows are left in the end.
@@ -58,7 +57,6 @@ impl From<RouteEvent> for AdminCommand {
 
 pub(super) type AdminReply<T> = oneshot::Sender<Result<T, Error>>;
 
-/// What the socket's tasks know.
 #[derive(Clone)]
 pub(super) struct AdminState {
     pub(super) file: Arc<ArcSwap<LoadedConfig>>,
@@ -73,9 +71,6 @@ pub(super) struct AdminState {
 }
 
 /// Serves until the task is dropped. The socket takes the place of one that was there.
-///
-/// # Errors
-/// It cannot be made.
 pub(super) fn serve(state_dir: &Path, admin_state: AdminState) -> io::Result<AbortOnDrop<()>> {
     let listener = bind(state_dir)?;
     let permits = Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX));

@@ -8,7 +8,6 @@ use super::listeners::{Listeners, NewListeners};
 use crate::config::{Config, LoadedConfig};
 use crate::socket::InheritedListeners;
 
-/// What a gateway starts with.
 pub(super) struct BoundConfig {
     pub(super) file: LoadedConfig,
     pub(super) routes: ClusterRoutes,

@@ -111,7 +111,6 @@ impl ContainmentSync {
         }
     }
 
-    /// What is known of each device.
     pub(super) fn device_table(&self) -> DeviceTable {
         self.state_writer.device_table.clone()
     }

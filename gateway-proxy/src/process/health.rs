@@ -99,7 +99,6 @@ enum Cause {
 }
 
 impl Health {
-    /// Of a gateway that is about to start.
     pub(crate) fn new(device_table: DeviceTable, devices: HashSet<DeviceId>) -> Self {
         Self(Arc::new(Shared {
             progress: Progress::default(),
@@ -119,7 +118,6 @@ impl Health {
         }))
     }
 
-    /// How far the process is.
     pub(crate) fn progress(&self) -> &Progress {
         &self.0.progress
     }

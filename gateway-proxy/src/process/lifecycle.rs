@@ -314,12 +314,10 @@ impl GatewayProcess {
         Ok(())
     }
 
-    /// Where it keeps what it keeps.
     pub(super) fn state_dir(&self) -> PathBuf {
         self.file.load().meant.state_dir.clone()
     }
 
-    /// How long flows may continue when it is stopped.
     pub(super) fn drain_timeout(&self) -> Duration {
         self.file.load().meant.drain
     }

@@ -14,7 +14,6 @@ use rustix::process::{Resource, getrlimit};
 use crate::config::{Config, CoreConfig, EdgeConfig, RoleConfig, Route};
 use crate::socket::{self, BoundListener, InheritedListeners, SocketKind};
 
-/// Every listener of a gateway.
 pub(super) struct Listeners {
     /// Of health and metrics; none once another process has them.
     pub(super) ops: Option<BoundListener>,

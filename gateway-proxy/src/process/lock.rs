@@ -29,7 +29,6 @@ pub(super) fn take(state_dir: &Path) -> Result<Option<Lock>, Error> {
     }
 }
 
-/// Whether a gateway runs on this state folder.
 #[must_use]
 pub fn is_running(state_dir: &Path) -> bool {
     Lock::is_held(&path(state_dir))

@@ -40,7 +40,6 @@ use self::successor::Predecessor;
 use crate::config::LoadedConfig;
 use crate::socket::InheritedListeners;
 
-/// How a gateway is started.
 pub struct StartOptions {
     pub file: LoadedConfig,
     pub handed: InheritedListeners,
@@ -52,7 +51,6 @@ pub struct StartOptions {
     pub machine: OneMachine,
 }
 
-/// What a gateway process does after a command.
 pub(super) enum NextAction {
     Serve,
     /// Another process accepts connections instead; flows may continue for this time.

@@ -36,9 +36,6 @@ pub(crate) fn ready(health: &Health) -> (StatusCode, String) {
 }
 
 /// Serves in the background, until the task is dropped.
-///
-/// # Errors
-/// The listener cannot be taken over.
 pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<AbortOnDrop<()>> {
     let listener = PageListener::new(Listener::new(listener)?, OPS_CONNECTIONS_MAX);
     let recorder = recorder();

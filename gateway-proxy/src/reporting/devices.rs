@@ -57,7 +57,6 @@ impl Devices {
         }
     }
 
-    /// The device is still active.
     pub(super) fn touch(&mut self, device: &DeviceId, at: Instant) {
         if let Some(address) = self.addresses.get_mut(device) {
             address.touch(at);

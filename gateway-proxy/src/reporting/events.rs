@@ -36,7 +36,6 @@ impl Events {
         (self.now_ms + ms(self.now, at)).saturating_sub(ms(at, self.now))
     }
 
-    /// Adds an event that happened `at`.
     pub(super) fn push(&mut self, device: Option<&DeviceId>, at: Instant, event: Event) {
         self.records.push(v1::Record {
             time_ms: self.wall_ms(at),

@@ -127,7 +127,6 @@ impl Flows {
         }
     }
 
-    /// Reads the next bytes of a flow.
     pub(super) fn read(
         &mut self,
         number: u64,
@@ -153,7 +152,6 @@ impl Flows {
         self.held_bytes += flow.held_bytes();
     }
 
-    /// A message of this kind has passed.
     pub(super) fn add_kind(&mut self, number: u64, kind: &str) {
         if let Some(flow) = self.live.get(&number)
             && flow.conversation.borrow_mut().add_kind(kind)
@@ -162,7 +160,6 @@ impl Flows {
         }
     }
 
-    /// A negative answer has passed.
     pub(super) fn add_rejection(&mut self, number: u64, purpose: Purpose, rejection: Rejection) {
         if let Some(flow) = self.live.get_mut(&number) {
             let (last, count) = flow.rejections[purpose as usize].get_or_insert((rejection, 0));

@@ -33,7 +33,6 @@ impl<T> Default for Latest<T> {
 }
 
 impl<T: Hash + PartialEq> Latest<T> {
-    /// The value, if there has been one.
     pub(super) fn get(&self) -> Option<&T> {
         self.0.as_ref().map(|observed| &observed.value)
     }

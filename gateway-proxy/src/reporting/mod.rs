@@ -115,7 +115,6 @@ impl Reporter {
         Ok(reporter)
     }
 
-    /// What it was started with.
     pub(crate) fn settings(&self) -> &CollectorSettings {
         &self.settings
     }

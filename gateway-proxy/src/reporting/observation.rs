@@ -38,9 +38,7 @@ pub(crate) struct FlowCounters {
     pub(crate) number: u64,
     /// Whether it has reached its server. One that has not is a refusal, and no conversation.
     pub(crate) is_accepted: AtomicBool,
-    /// Bytes forwarded to the service.
     pub(crate) to_service: AtomicU64,
-    /// Bytes forwarded to the device.
     pub(crate) to_device: AtomicU64,
     /// Answers of any kind, by [`Purpose`]. Only changes matter, so they may wrap.
     pub(crate) answers: [AtomicU32; 2],
@@ -51,7 +49,6 @@ pub(crate) struct FlowCounters {
 }
 
 impl FlowCounters {
-    /// The counter of a direction.
     pub(crate) fn of(&self, direction: Direction) -> &AtomicU64 {
         match direction {
             Direction::ToService => &self.to_service,
@@ -59,7 +56,6 @@ impl FlowCounters {
         }
     }
 
-    /// Which answer the flow waits for.
     pub(super) fn awaited(&self) -> Awaited {
         Awaited::ALL[usize::from(self.awaited.load(Ordering::Relaxed))]
     }
@@ -123,7 +119,6 @@ pub(crate) enum LocalPeer {
 }
 
 impl LocalPeer {
-    /// Whether the server has connected to the device.
     pub(crate) fn is_reverse(&self) -> bool {
         matches!(self, Self::ListeningDevice(_) | Self::ConnectingServer(_))
     }
@@ -154,7 +149,6 @@ pub(super) enum Incident {
     Lost(&'static str),
 }
 
-/// A connection or a message that was refused.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Refusal {
     pub(crate) reason: RefusalReason,
@@ -181,7 +175,6 @@ impl Refusal {
         }
     }
 
-    /// Of a flow of this device.
     pub(crate) fn of(device: &DeviceId, service: &ServiceName, reason: RefusalReason) -> Self {
         Self {
             device: Some(device.clone()),

@@ -18,7 +18,6 @@ use super::queue::QueueReceiver;
 use super::shared::Shared;
 use super::tallies::Tallies;
 
-/// What the observer is started with.
 pub(super) struct ObserverOptions {
     /// While the collector answers.
     pub(super) counters_interval: Duration,
@@ -53,7 +52,6 @@ struct Observer<'a> {
     announce_at: Option<Instant>,
 }
 
-/// Runs until the reporter is stopped.
 pub(super) fn run(shared: &Shared, queue: &QueueReceiver, options: ObserverOptions) {
     queue.attach();
     let mut events = Events::new();

@@ -42,7 +42,6 @@ pub(crate) fn flow_cut(device: &DeviceId, reason: RefusalReason) {
     count(1, || Incident::Cut(device.clone(), reason));
 }
 
-/// Reports bytes that the archive lacks.
 pub(crate) fn archive_gap(device: &str, cause: GapCause, bytes: u64) {
     let reason = match cause {
         GapCause::QueueFull => "queue-full",
@@ -121,7 +120,6 @@ impl QueueReceiver {
         Some(observation)
     }
 
-    /// How many observations were dropped since the last call.
     pub(super) fn take_dropped(&self) -> u64 {
         self.queue.dropped.swap(0, Ordering::Relaxed)
     }

@@ -7,13 +7,11 @@ use std::time::Instant;
 use metrics::{counter, gauge};
 use serde::{Deserialize, Serialize};
 
-/// How a gateway's reports to its collector are doing.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct ReportingStatus {
     pub collector: String,
     /// Events that the collector has not acknowledged.
     pub backlog: u64,
-    /// The size of the event log.
     pub log_bytes: u64,
     pub log_max_bytes: u64,
     /// Seconds since the collector last answered this process, if it has.
@@ -48,12 +46,10 @@ impl ReportingState {
         }
     }
 
-    /// Whether the last report failed.
     pub(super) fn is_failing(&self) -> bool {
         self.lock().0.error.is_some()
     }
 
-    /// A report was answered, or has failed.
     pub(super) fn set_outcome(&self, error: Option<String>) {
         let outcome = if error.is_some() { "failed" } else { "stored" };
         counter!("ward_reports_total", "outcome" => outcome).increment(1);
@@ -86,7 +82,6 @@ impl ReportingState {
         (status.backlog, status.log_bytes) = (backlog, log_bytes);
     }
 
-    /// Events are reported as lost.
     pub(super) fn add_lost(&self, reason: &str, count: u64) {
         counter!("ward_events_lost_total", "reason" => reason.to_owned()).increment(count);
         tracing::warn!(reason, count, "events for the collector were lost");

@@ -60,7 +60,6 @@ impl InheritedListeners {
         });
     }
 
-    /// Adds those of another set.
     pub fn append(&mut self, mut other: Self) {
         self.0.append(&mut other.0);
     }

@@ -34,9 +34,6 @@ pub(crate) struct IncomingConnection {
 
 impl Listener {
     /// Gives a listener to the runtime of the thread that calls.
-    ///
-    /// # Errors
-    /// The runtime does not take it.
     pub fn new(listening: BoundListener) -> io::Result<Self> {
         let BoundListener { tcp, early } = listening;
         let address = tcp.local_addr()?;
@@ -48,9 +45,6 @@ impl Listener {
     }
 
     /// Where it listens.
-    ///
-    /// # Errors
-    /// The kernel does not say.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.tcp.local_addr()
     }

@@ -36,7 +36,6 @@ pub struct LocalConnection {
     options: LocalOptions,
 }
 
-/// What the settings say of a local connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LocalOptions {
     /// How long its peer may send nothing before it is considered dead.
@@ -47,7 +46,6 @@ pub struct LocalOptions {
 }
 
 impl LocalOptions {
-    /// Those of a local connection that speaks this protocol.
     pub fn new(protocol: Protocol, user_timeout: Duration) -> Self {
         Self {
             user_timeout,
@@ -104,12 +102,10 @@ impl LocalConnection {
         message.filter(|_| self.tls.as_ref().is_none_or(|tls| !tls.has_unsent()))
     }
 
-    /// Its TLS, if it speaks any.
     pub(crate) fn tls(&self) -> Option<&TlsStream> {
         self.tls.as_deref()
     }
 
-    /// Which TLS it is in.
     pub fn tls_version(&self) -> Option<&'static str> {
         self.tls.as_ref().map(|tls| tls.version())
     }
@@ -125,9 +121,6 @@ impl LocalConnection {
     }
 
     /// Connects to a service.
-    ///
-    /// # Errors
-    /// The kernel's answer.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
         Self::connect_with(new_socket(address)?, address).await
     }
@@ -313,9 +306,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Looks what has become of the bytes sent, as [`super::sent`].
-    ///
-    /// # Errors
-    /// The kernel's answer.
     pub fn sent(&self) -> io::Result<DeliveryState> {
         if self.is_over() {
             Ok(DeliveryState::Taken)
@@ -344,9 +334,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Waits until there is something to read and says how much; zero is the end of the stream.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub fn poll_unread(
         &mut self,
         context: &mut Context<'_>,
@@ -360,9 +347,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Reads what is there, into several places. Zero is the end of the stream.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub fn poll_receive_vectored(
         &mut self,
         context: &mut Context<'_>,
@@ -386,9 +370,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Writes what the kernel takes. Until it is ready, call it again with the same bytes in front.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub fn poll_send(
         &mut self,
         context: &mut Context<'_>,
@@ -405,9 +386,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Writes the byte that the other side has marked as urgent.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub fn poll_send_urgent(
         &mut self,
         context: &mut Context<'_>,
@@ -421,9 +399,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Ends our direction of the stream.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub fn poll_end(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut self.tls {
             None => {
@@ -434,9 +409,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Reads what is there, outside of a flow.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub async fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         poll_fn(|context| {
             let buffers = &mut [io::IoSliceMut::new(buffer)];
@@ -446,9 +418,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Writes all of it, outside of a flow.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub async fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
         poll_fn(|context| {
             while !bytes.is_empty() {
@@ -461,9 +430,6 @@ impl<'a> LocalStream<'a> {
     }
 
     /// Ends our direction, outside of a flow.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub async fn end(&mut self) -> io::Result<()> {
         poll_fn(|context| self.poll_end(context)).await
     }

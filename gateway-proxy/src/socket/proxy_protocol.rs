@@ -21,26 +21,21 @@ use crate::config::file::ProxyVersion;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Addresses {
     pub source: SocketAddr,
-    /// The address it has connected to.
     pub destination: SocketAddr,
 }
 
 /// Why there is no header. The connection is reset.
 #[derive(Debug, thiserror::Error)]
 pub enum HeaderError {
-    /// It begins with something else.
     #[error("the connection begins with something else: check that the proxy sends the header")]
     Missing,
     /// It is longer than a header of version 1 can be.
     #[error("the header's line has more than {LINE_BYTES_MAX} bytes: check what the proxy sends")]
     TooLong,
-    /// It begins like one and continues differently.
     #[error("the header is malformed")]
     Malformed,
-    /// The connection has ended inside of it.
     #[error("the connection ended inside of the header")]
     Cut,
-    /// The rest of it did not come in time.
     #[error("the header did not arrive within {0:?}")]
     Late(Duration),
     #[error("the connection has failed")]
@@ -49,9 +44,6 @@ pub enum HeaderError {
 
 /// Takes the header off a connection, and not a byte behind it. `None` when the connection is the
 /// sender's own, as for a health check: it sends no addresses, or nothing at all.
-///
-/// # Errors
-/// Why there is none.
 pub(crate) async fn read_header(
     tcp: &TcpStream,
     timeout: Duration,
@@ -141,9 +133,6 @@ pub fn end(bytes: &[u8]) -> Result<Option<usize>, HeaderError> {
 }
 
 /// Reads a whole header.
-///
-/// # Errors
-/// It is malformed.
 pub fn parse(header: &[u8]) -> Result<Option<Addresses>, HeaderError> {
     let (source, destination) = match HeaderResult::parse(header) {
         HeaderResult::V1(Ok(header)) => match header.addresses {

@@ -124,7 +124,6 @@ impl ResumeKey {
         Self(*FlowId::random().as_bytes())
     }
 
-    /// The key that a frame contains.
     pub fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)
     }
@@ -154,7 +153,6 @@ impl fmt::Debug for ResumeKey {
     }
 }
 
-/// Asks to resume a flow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Resume {
     pub flow: FlowId,
@@ -169,10 +167,8 @@ pub struct Resume {
 pub enum FrameError {
     #[error("unknown frame type {0}")]
     UnknownType(u8),
-    /// Flags that the frame's type does not have.
     #[error("unknown flags {flags:#04x} on frame type {kind}")]
     UnknownFlags { kind: u8, flags: u8 },
-    /// A length outside the type's bounds.
     #[error("frame type {kind} cannot have {length} bytes")]
     BadLength {
         kind: u8,
@@ -232,7 +228,6 @@ pub fn delivered(flow: FlowNumber, offset: u64) -> [u8; RECEIPT_BYTES] {
     frame
 }
 
-/// Appends one frame to `out`.
 pub fn write(flow: FlowNumber, control: &ControlFrame, out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(&[0; FRAME_HEADER_BYTES]);

@@ -15,13 +15,10 @@ use super::{Tunnel, TunnelError};
 use crate::socket::ReadMode;
 use crate::socket::tls::session::TlsSession;
 
-/// Why a handshake made no tunnel.
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
-    /// The connection or the session failed.
     #[error(transparent)]
     Failed(#[from] TunnelError),
-    /// The peer was too slow.
     #[error("the handshake took longer than {0:?}")]
     TooSlow(Duration),
 }

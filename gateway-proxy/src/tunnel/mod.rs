@@ -55,10 +55,8 @@ pub enum TunnelRequest {
     Offer(ServiceName),
 }
 
-/// Why a tunnel cannot be used any more.
 #[derive(Debug, thiserror::Error)]
 pub enum TunnelError {
-    /// The connection was reset, or died.
     #[error("the tunnel's connection failed")]
     Connection(#[from] io::Error),
     /// The connection ended; inside a flow that is an abort.
@@ -67,7 +65,6 @@ pub enum TunnelError {
     /// The connection is open, but its peer does not answer; another tunnel may be better.
     #[error("the peer does not answer")]
     Silent,
-    /// The peer does not want it, and says why.
     #[error("the peer ended the tunnel: {0}")]
     Aborted(String),
     /// More of one record, or of one handshake message, than there can be.
@@ -75,13 +72,11 @@ pub enum TunnelError {
     Oversized,
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// The peer's bytes are not frames.
     #[error("the peer's bytes are not valid frames")]
     Frame(#[from] FrameError),
     /// It was lost, and its flow could not continue on another.
     #[error("the tunnel was lost, and its flow was not resumed: {why}")]
     NotResumed { why: ResumeError, source: Box<Self> },
-    /// The peer's frames break the rules.
     #[error("the peer violated the protocol of a flow")]
     Misbehaved(#[from] ProtocolViolation),
 }
@@ -212,7 +207,6 @@ impl Tunnel {
         )
     }
 
-    /// The connection, to watch it for errors.
     pub fn tcp(&self) -> &Arc<TcpStream> {
         &self.tcp
     }
@@ -295,7 +289,6 @@ impl Tunnel {
         !self.inbox.going_away && self.unread.is_empty() && socket::is_idle(&self.tcp)
     }
 
-    /// Whether the peer knows URGENT frames.
     pub fn knows_urgent(&self) -> bool {
         self.session.knows_urgent()
     }
@@ -328,9 +321,6 @@ impl Tunnel {
     }
 
     /// Sends what was sealed.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub fn poll_flush(&mut self, context: &mut Context<'_>) -> Poll<Result<(), TunnelError>> {
         while !self.out.is_empty() {
             ready!(self.poll_send(context))?;
@@ -339,9 +329,6 @@ impl Tunnel {
     }
 
     /// Sends once, as much as the kernel takes of what was encrypted.
-    ///
-    /// # Errors
-    /// The connection failed.
     pub fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<Result<(), TunnelError>> {
         let sent = ready!(socket::poll_send(&self.tcp, context, self.out.filled()))?;
         self.out.consume(sent);

@@ -155,7 +155,6 @@ pub(crate) fn approval_note(approval_id: &ApprovalId, approver: &str) -> String 
     format!("{} by operator/{approver}", resource(approval_id))
 }
 
-/// How audit records name an approval.
 pub(crate) fn resource(id: &ApprovalId) -> String {
     format!("approval/{}", hex::encode(id))
 }

@@ -8,9 +8,7 @@ use crate::state::{Role, SpkiHash};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Caller {
     pub(crate) id: SpiffeId,
-    /// Its role, in the state's terms.
     pub(crate) role: Role,
-    /// The hash of its public key.
     pub(crate) spki_sha256: SpkiHash,
     /// Whether its certificate has expired; then it can only be renewed.
     pub(crate) expired: bool,

@@ -57,13 +57,11 @@ pub(crate) struct NodeContext {
     pub(crate) backups: NodeBackups,
     /// What it must know before it deletes.
     pub(crate) retention: NodeRetention,
-    /// The shortest waiting period of a destruction, in seconds.
     pub(crate) destruction_wait_min_s: u32,
     /// Whether one operator may change a service that is in use.
     pub(crate) one_machine: bool,
     /// Locked while a change of routes is decided and proposed.
     pub(crate) route_changes: tokio::sync::Mutex<()>,
-    /// Decides who may do what.
     pub(crate) policies: policy::Engine,
     /// The recent uses at this node by identities with a quota.
     pub(crate) quotas: Quotas,
@@ -74,14 +72,12 @@ pub(crate) struct NodeContext {
     pub(crate) audit_readers: RecentReaders,
     /// The calls of identities that the cluster does not accept.
     pub(crate) refused_calls: RefusedCalls,
-    /// The connections to other nodes.
     pub(crate) peers: NodeClients,
     /// Executes what handlers forward to the leader, where this node leads.
     pub(crate) execute_forwarded: Execute,
     pub(crate) writes: WriteTasks,
     /// Which containments this node waits for, and since when.
     pub(crate) waits: PendingContainments,
-    /// The leases that it has granted.
     pub(crate) leases: Leases,
     /// What it has found out about its seals and about other generations.
     pub(crate) checks: NodeChecks,
@@ -101,7 +97,6 @@ pub(crate) struct NodeContext {
 }
 
 impl NodeContext {
-    /// Whether this node leads just now.
     pub(crate) fn leads(&self) -> bool {
         self.replica.status().role == ReplicaRole::Leader
     }
@@ -198,13 +193,11 @@ pub(crate) struct Api {
     pub(crate) node: Arc<NodeContext>,
 }
 
-/// Who leads, as this node sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Leader {
     Here,
     /// Another one, with this API address.
     Elsewhere(String),
-    /// This node knows of none.
     Unknown,
 }
 

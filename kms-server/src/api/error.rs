@@ -38,7 +38,6 @@ impl ApiError {
         }
     }
 
-    /// The request is malformed in this way.
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(Reason::InvalidArgument, message)
     }
@@ -49,7 +48,6 @@ impl ApiError {
         Self::new(Reason::Internal, "an error of this node; see its log")
     }
 
-    /// The caller's identity has ended.
     pub(crate) fn identity_ended(refusal: IdentityRefusal) -> Self {
         Self {
             identity: Some(refusal),

@@ -48,7 +48,6 @@ pub(crate) struct ForwardedCaller {
 }
 
 impl ForwardedCaller {
-    /// Vouches for a caller at this address.
     pub(crate) fn of(caller: &Caller, peer: Option<SocketAddr>) -> Self {
         let (uri, spki_sha256) = (caller.id.to_string(), caller.spki_sha256);
         Self {
@@ -95,7 +94,6 @@ pub(crate) struct Acknowledgement {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ReportedLedger(pub(crate) AnchorArchive);
 
-/// A request for a certificate.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct IssueRequest {
     /// PKCS#10, DER.
@@ -123,13 +121,11 @@ pub(crate) struct JoinAttempt {
     pub(crate) peer: Option<SocketAddr>,
 }
 
-/// The identity that a program got by joining.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct JoinResult {
     pub(crate) certificate: Certificate,
     pub(crate) node_id: Option<NodeId>,
 }
 
-/// What a gateway reports of its archive.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Report(pub(crate) ReportArchive);

@@ -53,7 +53,6 @@ enum VersionSelector {
 /// The result of a lookup of one version. The key is returned in both cases: it is authorized
 /// before the caller learns which versions it has.
 pub(crate) enum VersionLookup {
-    /// The key at this version.
     Found(ResolvedKey),
     /// The key at its primary version, and the version that it lacks.
     Missing(ResolvedKey, KeyVersion),

@@ -91,7 +91,6 @@ impl NodeBackups {
         Ok(())
     }
 
-    /// The location of a scheduled backup with this name.
     pub(crate) fn location(&self, name: &str) -> String {
         format!(
             "{}/{}",

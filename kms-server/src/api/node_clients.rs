@@ -23,7 +23,6 @@ use crate::raft::network::request_for;
 use crate::raft::peer::{LeaderFitness, PeerConnector};
 use crate::state::NodeId;
 
-/// The connections to other nodes.
 pub(crate) struct NodeClients {
     connector: Arc<dyn PeerConnector>,
     channels: Mutex<HashMap<NodeId, (Member, Channel)>>,
@@ -39,9 +38,6 @@ impl NodeClients {
     }
 
     /// Requests a member's status.
-    ///
-    /// # Errors
-    /// When it cannot be reached.
     pub(crate) async fn status(
         &self,
         node: NodeId,

@@ -38,9 +38,7 @@ pub(crate) fn refresh(node: &NodeContext) -> Result<(), ApiError> {
     })
 }
 
-/// Why a policy cannot be put.
 pub(crate) enum PutError {
-    /// It is not a valid policy.
     Refused(PolicyError),
     /// Together with the stored ones it is beyond a limit, which the text names.
     Full(CapacityError),

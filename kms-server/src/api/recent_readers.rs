@@ -20,7 +20,6 @@ impl RecentReaders {
             .is_some_and(|since| sys::clock::monotonic() - *since < REMEMBERED_FOR)
     }
 
-    /// Remembers that a record names the reader.
     pub(crate) fn remember(&self, reader: String) {
         let mut readers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = sys::clock::monotonic();

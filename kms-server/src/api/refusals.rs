@@ -39,7 +39,6 @@ pub(crate) async fn check_recorded(
     Err(refusal)
 }
 
-/// The cause in an error of `check_caller`.
 pub(crate) fn cause(refusal: &ApiError) -> Cause {
     refusal.identity.map_or(Cause::Unknown, Cause::Ended)
 }

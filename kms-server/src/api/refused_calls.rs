@@ -24,7 +24,6 @@ type Entries = HashMap<Option<(SpiffeId, &'static str)>, Entry>;
 /// One call with a certificate of this cluster.
 #[derive(Clone)]
 pub(crate) struct RefusedCall {
-    /// The identity in the certificate.
     pub(crate) id: SpiffeId,
     pub(crate) cause: Cause,
     /// The verb; the request is not decoded.

@@ -56,7 +56,6 @@ fn announced_role(node: &NodeContext, gateway: &str) -> Option<GatewayRole> {
 
 /// A request without its message.
 pub(crate) struct RequestContext {
-    /// The node that serves it.
     pub(crate) node: Arc<NodeContext>,
     pub(crate) caller: Caller,
     /// The caller's address; none for requests of the node itself.
@@ -340,7 +339,6 @@ impl RequestContext {
         }
     }
 
-    /// Begins the audit record of this request.
     pub(crate) fn record(&self, action: &str, resource: &str) -> AuditRecord {
         let now_ms = sys::clock::wall_ms();
         let mut record = AuditRecord::new(now_ms, &self.caller.id.to_string(), action, resource);

@@ -56,7 +56,6 @@ impl NodeRetention {
         }
     }
 
-    /// Stores the report of a core gateway.
     pub(crate) fn record(&self, gateway_id: &str, report: RetentionReport) {
         let report = (sys::clock::monotonic(), report);
         self.reports().insert(gateway_id.to_owned(), report);

@@ -47,7 +47,6 @@ pub(crate) fn decode<M: Message + Default>(message: &[u8]) -> Result<M, ApiError
     M::decode(message).map_err(|_| malformed())
 }
 
-/// The key of an entry in the state.
 pub(crate) fn key_of(name: &EntryName) -> RouteKey {
     let v1::EntryName { device_id, service } = name.into();
     RouteKey { device_id, service }
@@ -59,7 +58,6 @@ pub(crate) fn checked_key(v1::EntryName { device_id, service }: v1::EntryName) -
     is_name.then_some(RouteKey { device_id, service })
 }
 
-/// The name of a key in responses.
 pub(crate) fn name_of(key: &RouteKey) -> v1::EntryName {
     let RouteKey { device_id, service } = key.clone();
     v1::EntryName { device_id, service }

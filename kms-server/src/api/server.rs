@@ -75,7 +75,6 @@ pub(crate) async fn serve_join(
         .await
 }
 
-/// A server with the bounds of every connection.
 pub(crate) fn bounded() -> Server {
     Server::builder()
         .max_concurrent_streams(STREAMS_MAX)

@@ -9,7 +9,6 @@ use crate::api::write_tasks::blocking;
 use crate::seal::{KeyRing, RecordError, RootKey, SealError};
 use crate::state::{FIRST_ERASABLE_TERM, KeyRingRecord, SealKind, Sealed};
 
-/// Why a node is sealed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UnsealError {
     #[error("the root key could not be unsealed")]

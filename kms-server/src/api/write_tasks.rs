@@ -47,14 +47,12 @@ impl WriteTasks {
             .unwrap_or_else(|_| Err(ApiError::internal("a write's task ended without an answer")))
     }
 
-    /// Waits until no write runs.
     pub(crate) async fn finished(&self) {
         // The semaphore is never closed, so this cannot fail.
         drop(self.permits.acquire_many(WRITES_IN_FLIGHT_MAX).await);
     }
 }
 
-/// Runs blocking work off the runtime.
 pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match tokio::task::spawn_blocking(work).await {
         Ok(result) => result,

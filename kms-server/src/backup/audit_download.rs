@@ -9,9 +9,6 @@ use super::target::{Target, TargetSettings};
 use crate::audit::{LineStamp, Part, is_whole_file};
 
 /// Copies to `out/audit` the files that have each node's records since `since_ms`.
-///
-/// # Errors
-/// When the target cannot be read, or `out` cannot be written.
 pub fn download_audit_logs(
     target: &TargetSettings,
     out: &Path,

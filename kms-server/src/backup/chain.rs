@@ -71,7 +71,6 @@ impl Backup {
         Ok(backup)
     }
 
-    /// The header of its last file.
     #[must_use]
     pub fn last(&self) -> &Header {
         let last = self.increments.last();
@@ -294,9 +293,6 @@ impl Folder {
 }
 
 /// Copies the backups and increments of a target that the folder `out` lacks; returns their names.
-///
-/// # Errors
-/// When the target cannot be read, or `out` cannot be written.
 pub fn download(target: &TargetSettings, out: &Path) -> Result<Vec<String>, BackupError> {
     sys::file::create_dirs(out, 0o700)?;
     let from = Target::open(target)?;
@@ -314,9 +310,6 @@ pub fn download(target: &TargetSettings, out: &Path) -> Result<Vec<String>, Back
 
 /// The files that a store only hides, behind delete markers, and that are newer than its newest
 /// visible full backup. In a large bucket some may be missed.
-///
-/// # Errors
-/// When the target cannot be read, or its versions cannot be listed.
 pub fn hidden_files(target: &TargetSettings) -> Result<BTreeSet<String>, BackupError> {
     let target = Target::open(target)?;
     let visible = target.names()?;

@@ -7,10 +7,8 @@ use common::reason::Reason;
 
 use crate::seal::SealError;
 
-/// Why a backup cannot be written or read.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// It does not begin as one.
     #[error("this is no backup of Ward; name a .wbk file, or a folder that has one")]
     NotABackup,
     #[error("the backup is cut off; copy it again, or use another one")]
@@ -18,15 +16,12 @@ pub enum BackupError {
     /// A digest, the signature or the encryption does not match.
     #[error("the backup is damaged or was changed: {0}; use another copy")]
     Damaged(&'static str),
-    /// A newer program wrote it.
     #[error(
         "the backup has format {found}, this program knows up to {known}: run the newer version"
     )]
     Newer { found: u32, known: u32 },
-    /// An increment was named instead of its backup.
     #[error("this is an increment; name the .wbk file next to it, or the folder")]
     Increment,
-    /// A folder with backups of several clusters.
     #[error("{0} has backups of several clusters; name one .wbk file")]
     Ambiguous(PathBuf),
     /// Something newer is known than what can be restored.
@@ -59,7 +54,6 @@ pub enum BackupError {
     /// The node has not caught up with a rotation.
     #[error("the key ring is being rotated; try again")]
     Rotating,
-    /// The file system or the store.
     #[error("the backup cannot be read or written")]
     Io(#[source] io::Error),
 }

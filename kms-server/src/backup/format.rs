@@ -24,7 +24,6 @@ pub(super) const PART_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// What a file says before its body. It is authentic once the whole file was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
-    /// The format of the state in the body.
     pub state_format: u32,
     /// The cluster, lower-case hex.
     pub cluster_id: String,
@@ -42,7 +41,6 @@ pub struct Header {
     pub name: Option<String>,
     /// The cluster's count of changes.
     pub changes: u64,
-    /// The revision of the key ring.
     pub key_ring_revision: u64,
     /// The oldest term that records may be under.
     pub oldest_term: u32,
@@ -56,7 +54,6 @@ pub struct Header {
     pub(super) key: String,
 }
 
-/// A seal that opens a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealSummary {
     /// Its kind and fingerprint.
@@ -101,17 +98,11 @@ impl Header {
     }
 
     /// The cluster.
-    ///
-    /// # Errors
-    /// The header is damaged.
     pub fn cluster(&self) -> Result<ClusterId, BackupError> {
         self.cluster_id.parse().map_err(|_| MALFORMED)
     }
 
     /// The certificate of the authority that signed it, DER.
-    ///
-    /// # Errors
-    /// The header is damaged.
     pub fn authority_der(&self) -> Result<Vec<u8>, BackupError> {
         from_hex(&self.authority)
     }
@@ -120,7 +111,6 @@ impl Header {
         postcard::from_bytes(&from_hex(&self.wraps)?).map_err(|_| MALFORMED)
     }
 
-    /// The point of the state in it.
     pub(crate) fn point(&self) -> BackupPoint {
         BackupPoint {
             index: self.index,

@@ -56,7 +56,6 @@ impl GenerationSearch {
             .then_some(OtherGeneration::Later { generation, file })
     }
 
-    /// Searches the target of the schedule.
     pub(crate) fn in_target(
         &mut self,
         target: &Target,

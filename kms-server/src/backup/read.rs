@@ -16,7 +16,6 @@ use crate::state::{FORMAT_VERSION, RecordPath};
 /// A file that is whole, and signed by the authority in its header.
 #[derive(Clone, Debug)]
 pub struct Inspected {
-    /// What it says before its body.
     pub header: Header,
     pub manifest: Manifest,
     pub bytes: u64,

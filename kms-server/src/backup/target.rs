@@ -55,9 +55,6 @@ impl Target {
     }
 
     /// Begins a file that makes or replaces `name` when it is finished.
-    ///
-    /// # Errors
-    /// The target cannot be written.
     pub fn create(&self, name: &str) -> io::Result<Upload> {
         check_name(name)?;
         Ok(Upload(match &self.0 {
@@ -89,17 +86,11 @@ impl Target {
     }
 
     /// Lists the finished files at the top level, sorted.
-    ///
-    /// # Errors
-    /// The target cannot be read.
     pub fn names(&self) -> io::Result<Vec<String>> {
         self.list(false)
     }
 
     /// Lists the folders at the top level, sorted.
-    ///
-    /// # Errors
-    /// The target cannot be read.
     pub fn folders(&self) -> io::Result<Vec<String>> {
         self.list(true)
     }
@@ -178,9 +169,6 @@ impl Target {
 
     /// Removes what interrupted uploads left more than a day ago. Younger ones may be those of
     /// another node, and still be written.
-    ///
-    /// # Errors
-    /// The target cannot be read or written.
     pub fn remove_leftovers(&self) -> io::Result<()> {
         let before_ms = sys::clock::wall_ms().saturating_sub(LEFTOVER_AGE_MS);
         let dir = match &self.0 {

@@ -18,7 +18,6 @@ use crate::state::{
     RecordPath,
 };
 
-/// What a backup is made of.
 pub(crate) struct Source<'a> {
     pub(crate) replica: &'a Replica,
     pub(crate) ring: &'a KeyRing,

@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::{BackupSection, ConfigError};
 use crate::backup::TargetSettings;
 
-/// Where backups are written, and when.
 #[derive(Clone, Debug)]
 pub struct BackupSchedule {
     pub target: TargetSettings,

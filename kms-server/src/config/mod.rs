@@ -32,7 +32,6 @@ pub struct Config {
     pub advertise: Advertise,
     /// The seals that it opens by itself; without one it is sealed until people enter shares.
     pub seals: SealSettings,
-    /// Where backups are written, and when.
     pub backup: Option<BackupSchedule>,
     /// Where to look for other members first; once known, the membership in Raft counts.
     pub peers: Vec<PeerHint>,
@@ -78,17 +77,14 @@ pub struct PeerHint {
     pub address: HostPort,
 }
 
-/// Why a configuration is refused.
 #[derive(Debug, Error)]
 pub enum ConfigError {
-    /// The file cannot be read.
     #[error("the configuration {path} cannot be read: check that it exists and its owner")]
     Read {
         path: PathBuf,
         #[source]
         source: std::io::Error,
     },
-    /// The text is not what a node understands.
     #[error("the configuration {path} is not understood: {detail}")]
     Syntax {
         path: PathBuf,
@@ -137,18 +133,11 @@ pub enum ConfigError {
 }
 
 impl Config {
-    /// Reads and checks the file at `path`.
-    ///
-    /// # Errors
-    /// When it cannot be read, is not understood, or holds an unusable value.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         Self::from_file(ConfigFile::load(path)?)
     }
 
     /// Checks what was written.
-    ///
-    /// # Errors
-    /// When it holds an unusable value.
     pub fn from_file(file: ConfigFile) -> Result<Self, ConfigError> {
         let advertise = file.advertise.unwrap_or_default();
         Ok(Self {

@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 use ward_proto::peer::v1::HeardGateway;
 use ward_proto::v1::{GatewayCondition, GatewayHealth};
 
-/// The leases that this node has granted.
 #[derive(Default)]
 pub(crate) struct Leases(Mutex<BTreeMap<String, Granted>>);
 

@@ -17,7 +17,6 @@ pub(crate) struct Pending {
     pub(crate) remaining: Duration,
 }
 
-/// The waits of this node.
 pub(crate) struct PendingContainments {
     lease: Duration,
     begun: Mutex<TermWaits>,
@@ -39,7 +38,6 @@ struct Since {
 }
 
 impl PendingContainments {
-    /// Waits for leases that run for `lease`.
     pub(crate) fn new(lease: Duration) -> Self {
         Self {
             lease,
@@ -47,7 +45,6 @@ impl PendingContainments {
         }
     }
 
-    /// How long a lease runs.
     pub(crate) fn lease(&self) -> Duration {
         self.lease
     }

@@ -14,7 +14,6 @@ use super::encryption::refuse_reserved;
 use super::{CryptoEngine, CryptoError, DATA_KEYS_MAX, KeyHandle, UnauditedSecret};
 use crate::policy::{Action, Authorized};
 
-/// What a data key is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DataKeyKind {
     Object,
@@ -44,7 +43,6 @@ impl DataKeyKind {
     }
 }
 
-/// A new data key with its plaintext.
 pub struct DataKey {
     /// Its id, also in the context.
     pub id: DataKeyId,
@@ -63,7 +61,6 @@ pub struct WrappedDataKey {
     pub context: EncryptionContext,
 }
 
-/// A data key, opened again.
 pub struct UnwrappedDataKey {
     /// Its id, as its context says.
     pub id: DataKeyId,

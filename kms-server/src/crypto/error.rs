@@ -5,7 +5,6 @@ use envelope::id::{KeyId, KeyVersion};
 use crate::seal::RecordError;
 use crate::state::KeyUsage;
 
-/// Why the crypto engine refuses.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CryptoError {
     /// The node has no key ring.
@@ -20,19 +19,16 @@ pub enum CryptoError {
     /// The key is of another type than the verb needs.
     #[error("this key is for {}, nothing else; use one made with a fitting type", usage.description())]
     KeyUsage { usage: KeyUsage },
-    /// A message beyond what is signed or authenticated.
     #[error("a message has at most {MESSAGE_BYTES_MAX} bytes; pass a digest of it instead", MESSAGE_BYTES_MAX = super::MESSAGE_BYTES_MAX)]
     MessageTooLong,
     /// More random bytes than are made at once, or none.
     #[error("{requested} random bytes were asked for; ask for 1 to {RANDOM_BYTES_MAX}", RANDOM_BYTES_MAX = super::RANDOM_BYTES_MAX)]
     RandomCount { requested: u32 },
-    /// The operating system has no random bytes.
     #[error("the operating system of this node gives no random bytes; ask another node")]
     NoRandom,
     /// A plaintext or context beyond the limits of the format.
     #[error("{0}")]
     Format(envelope::FormatError),
-    /// A caller's pair uses Ward's own prefix.
     #[error("context keys that begin with `ward:` are Ward's own; choose another name")]
     ReservedContext,
     /// Moving a wrapped data key may not change what Ward wrote about it.
@@ -40,10 +36,8 @@ pub enum CryptoError {
         "a wrapped data key keeps its `ward:` pairs, and its device's key; pass them unchanged"
     )]
     ContextMoved,
-    /// Too many data keys at once, or none.
     #[error("{requested} data keys were asked for; ask for 1 to {DATA_KEYS_MAX}", DATA_KEYS_MAX = super::DATA_KEYS_MAX)]
     Count { requested: u32 },
-    /// An unknown kind of data key.
     #[error("a data key is for `object` or `stream`")]
     Kind,
     /// The proof of authorization is for something else: a fault of the caller inside the node.

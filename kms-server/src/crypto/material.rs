@@ -153,7 +153,6 @@ impl CryptoEngine {
     }
 }
 
-/// What an entry is found by.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct CacheKey {
     pub(super) key_id: KeyId,

@@ -68,7 +68,6 @@ impl CryptoEngine {
         }
     }
 
-    /// Uses `ring` from now on.
     pub fn unseal(&self, ring: KeyRing) {
         self.ring.store(Some(Arc::new(ring)));
     }

@@ -9,13 +9,11 @@ use super::encryption::refuse_reserved;
 use super::{CryptoEngine, CryptoError, KeyHandle};
 use crate::policy::{Action, Authorized};
 
-/// Where a blob comes from.
 pub struct Source<'a> {
     /// The proof for `ReEncryptFrom` on the key.
     pub authorized: &'a Authorized,
     /// The key and version that the blob names.
     pub key: KeyHandle<'a>,
-    /// What the blob was sealed under.
     pub context: &'a EncryptionContext,
     pub blob: &'a [u8],
 }
@@ -25,7 +23,6 @@ pub struct Destination<'a> {
     pub authorized: &'a Authorized,
     /// The key and its primary version.
     pub key: KeyHandle<'a>,
-    /// What the new blob is to be sealed under.
     pub context: &'a EncryptionContext,
 }
 

@@ -56,9 +56,7 @@ pub(crate) struct Acceptor {
     pub(crate) listener: TcpListener,
     /// Read at each handshake, so that the next one uses a renewed certificate.
     pub(crate) config: Arc<ArcSwap<ServerConfig>>,
-    /// How many connections there may be at once.
     pub(crate) connections_max: usize,
-    /// How many of them from one address.
     pub(crate) per_address_max: usize,
 }
 

@@ -17,7 +17,6 @@ pub(crate) struct Bound {
     pub(crate) address: HostPort,
 }
 
-/// Why a port was not bound.
 #[derive(Debug)]
 pub(crate) struct BindError {
     /// `api`, `peer`, `join` or `ops`.
@@ -27,10 +26,6 @@ pub(crate) struct BindError {
     pub(crate) source: io::Error,
 }
 
-/// Binds `address` for the listener called `name`.
-///
-/// # Errors
-/// The system's error.
 pub(crate) fn bind(name: &'static str, address: &HostPort) -> Result<Bound, BindError> {
     let failed = |source: io::Error| BindError {
         listener: name,

@@ -15,7 +15,6 @@ use crate::raft::Member;
 use crate::raft::peer::{PeerConnector, PeerStream};
 use crate::state::{NodeId, SpkiHash};
 
-/// Connects to peers with this node's identity.
 pub(crate) struct NodeConnector {
     identity: Arc<ArcSwap<Identity>>,
 }

@@ -16,22 +16,18 @@ use rustls_pki_types::{CertificateDer, UnixTime};
 
 use crate::state::{NodeId, SpkiHash};
 
-/// What this node knows of its peers' keys.
 pub(crate) trait KnownPeers: Send + Sync + fmt::Debug {
     /// The status of a node with this key.
     fn status_of(&self, node: NodeId, key: &SpkiHash) -> PeerStatus;
 }
 
-/// The status of a node id with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PeerStatus {
     /// It is a member, and has this key.
     Member,
     /// It is a member with another key.
     Refused,
-    /// It was removed from the cluster.
     Removed,
-    /// This node does not know the id.
     Unknown,
 }
 

@@ -41,12 +41,10 @@ use crate::seal::EraseKeys;
 use crate::state::{FORMAT_VERSION, Index, NodeId};
 use net::limiter::KeyedLimiter;
 
-/// A node whose parts are connected.
 pub(super) struct NodeParts {
     pub(super) node: Arc<NodeContext>,
     /// What the listeners present and demand.
     pub(super) configs: Arc<TlsConfigs>,
-    /// What is known of peers' keys.
     pub(super) known: Arc<dyn KnownPeers>,
 }
 

@@ -17,7 +17,6 @@ use crate::raft::{OpenError, StopError};
 pub enum NodeError {
     #[error("the node's settings are refused")]
     Config(#[from] ConfigError),
-    /// A listener's port is taken.
     #[error(
         "{address} for the {listener} listener is in use: stop what holds it, or choose another port in node.toml"
     )]
@@ -26,7 +25,6 @@ pub enum NodeError {
         listener: &'static str,
         address: HostPort,
     },
-    /// A listener cannot be bound for another reason.
     #[error(
         "{address} for the {listener} listener cannot be bound: check the address in node.toml"
     )]
@@ -37,20 +35,16 @@ pub enum NodeError {
         #[source]
         source: std::io::Error,
     },
-    /// The directory was written by a newer Ward.
     #[error("{path} has format {found}, this program knows up to {known}: run the newer version")]
     VersionNewer {
         path: PathBuf,
         found: u32,
         known: u32,
     },
-    /// The directory is no node's yet.
     #[error("{path} belongs to no cluster yet: initialise it or join it first")]
     NotInitialised { path: PathBuf },
-    /// The directory belongs to a node already.
     #[error("{path} belongs to a cluster already: choose an empty directory")]
     AlreadyInitialised { path: PathBuf },
-    /// The cluster has removed this node.
     #[error(
         "this node was removed from its cluster and takes no part any more: set {path} aside, or \
          delete it, before a node joins here with a new token"
@@ -66,7 +60,6 @@ pub enum NodeError {
         #[source]
         source: Option<std::io::Error>,
     },
-    /// Another process runs in the directory.
     #[error("{path} is in use by another process: stop that node first")]
     Locked { path: PathBuf },
     /// The identity's files, or a member that was asked.
@@ -74,10 +67,8 @@ pub enum NodeError {
     Client(#[from] common::error::Error),
     #[error(transparent)]
     Seal(#[from] crate::seal::SealError),
-    /// The backup that is restored.
     #[error(transparent)]
     Backup(#[from] crate::backup::BackupError),
-    /// A new record cannot be sealed.
     #[error("a new record cannot be sealed")]
     Record(#[source] crate::seal::RecordError),
     /// The authority, or a signing request.
@@ -97,12 +88,10 @@ pub enum NodeError {
     /// The signals or the supervisor's pipe cannot be taken over.
     #[error("the stop signal cannot be handled")]
     Shutdown(#[source] std::io::Error),
-    /// A listener's server ended by itself.
     #[error("the {listener} listener failed")]
     Serve { listener: &'static str },
 }
 
-/// A file that the file system refused.
 pub(crate) fn file_error(path: PathBuf, what: &'static str, source: std::io::Error) -> NodeError {
     NodeError::File {
         path,

@@ -8,9 +8,6 @@ use crate::node::layout::Layout;
 use crate::state::commands::Genesis;
 
 /// Writes it, durably.
-///
-/// # Errors
-/// When the file system refuses.
 pub(crate) fn store(layout: &Layout, genesis: &Genesis) -> Result<(), NodeError> {
     let path = layout.genesis();
     let bytes = postcard::to_stdvec(genesis).map_err(io::Error::other);
@@ -20,9 +17,6 @@ pub(crate) fn store(layout: &Layout, genesis: &Genesis) -> Result<(), NodeError>
 }
 
 /// Reads it; none when it was applied already, or this node is not the first.
-///
-/// # Errors
-/// When it is unreadable or damaged.
 pub(crate) fn load(layout: &Layout) -> Result<Option<Genesis>, NodeError> {
     let path = layout.genesis();
     let bytes = match std::fs::read(&path) {
@@ -37,9 +31,6 @@ pub(crate) fn load(layout: &Layout) -> Result<Option<Genesis>, NodeError> {
 }
 
 /// Removes it, once it is applied.
-///
-/// # Errors
-/// When the file system refuses.
 pub(crate) fn remove(layout: &Layout) -> Result<(), NodeError> {
     let path = layout.genesis();
     std::fs::remove_file(&path)

@@ -87,9 +87,6 @@ impl IdentityFile {
     }
 
     /// Writes the file of `data_dir`, durably.
-    ///
-    /// # Errors
-    /// When the file system refuses.
     pub(crate) fn store(&self, data_dir: &Path) -> Result<(), NodeError> {
         let path = data_dir.join(FILE);
         let text = format!(
@@ -102,7 +99,6 @@ impl IdentityFile {
             .map_err(|error| file_error(path, "cannot be written", Some(error)))
     }
 
-    /// The same node, removed from its cluster.
     pub(crate) fn removed(&self) -> Self {
         Self {
             initialised: true,

@@ -16,7 +16,6 @@ use crate::seal::{EraseKeys, FileSeal, NewKeyRing, SealError};
 use crate::state::commands::{FirstIdentity, Genesis};
 use crate::state::{FIRST_ERASABLE_TERM, FORMAT_VERSION, NodeId, NodeRecord, RecordPath};
 
-/// The options of a new cluster.
 #[derive(Debug)]
 pub struct InitOptions {
     /// The settings of its first node; the seal secret is made when the file does not exist.

@@ -20,9 +20,6 @@ impl Layout {
     }
 
     /// Makes the directory, for its owner alone.
-    ///
-    /// # Errors
-    /// When the file system refuses.
     pub(crate) fn create(&self) -> Result<(), NodeError> {
         sys::file::create_dirs(&self.root, 0o700)
             .map_err(|error| file_error(self.root.clone(), "cannot be made", error))

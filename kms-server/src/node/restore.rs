@@ -17,7 +17,6 @@ use crate::seal::{RootKey, SealSecret, SealSettings};
 use crate::state::restore::NewGeneration;
 use crate::state::{Index, KeyRingRecord, NodeId, SealKind, SealRecord};
 
-/// What is restored, and where.
 pub struct RestoreOptions {
     /// The settings of the first node. If they name a file seal and no seal of the backup opens
     /// here, that file becomes a seal; it is made when it does not exist.
@@ -42,7 +41,6 @@ pub struct Restored {
     pub index: u64,
     /// The time of that index, milliseconds since 1970-01-01 UTC.
     pub time_ms: u64,
-    /// How many keys it has.
     pub keys: u64,
     pub devices: u64,
     /// The name of the file seal that was added, if one was.

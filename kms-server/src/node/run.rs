@@ -29,9 +29,6 @@ use crate::node::{
 /// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
 ///
 /// With `supervised`, it stops at the end of standard input instead of at a signal.
-///
-/// # Errors
-/// When it cannot start; see [`NodeError`].
 #[inline(never)]
 pub fn run(config: Config, supervised: bool) -> LocalBoxFuture<'static, Result<(), NodeError>> {
     // An `async fn` is compiled in the crate that polls it. Boxed here, the node is compiled once,

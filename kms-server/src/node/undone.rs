@@ -42,7 +42,6 @@ pub struct UndoneChange {
     pub text: String,
 }
 
-/// What was read of one node's log.
 #[derive(Debug, Default, Serialize)]
 pub struct ReadLog {
     pub folder: PathBuf,

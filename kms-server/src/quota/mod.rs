@@ -81,9 +81,6 @@ pub(crate) struct Quotas {
 impl Quotas {
     /// Counts a use of a key against each limit of `quota`, or against none: what is refused is not
     /// counted. `nodes` is how many share the limits, `now` any clock that only runs forward.
-    ///
-    /// # Errors
-    /// Which limit it is beyond.
     pub(crate) fn charge(
         &self,
         who: (Role, &str),

@@ -32,7 +32,6 @@ impl Window {
         }
     }
 
-    /// How much is counted now.
     pub(super) fn count(&mut self, now: Duration) -> u64 {
         self.move_to(now);
         self.counts.iter().copied().map(u64::from).sum()

@@ -95,7 +95,6 @@ impl Advisory {
         self.id.eq_ignore_ascii_case(name) || self.qualified_id().eq_ignore_ascii_case(name)
     }
 
-    /// How many product entries it has.
     #[must_use]
     pub fn entry_count(&self) -> usize {
         self.content.entries.len()
@@ -107,7 +106,6 @@ impl Advisory {
         &self.content.revision
     }
 
-    /// Each product entry, and how it is read.
     pub fn entries(&self) -> impl Iterator<Item = EntrySummary> {
         self.content.entries.iter().map(Entry::summary)
     }
@@ -128,7 +126,6 @@ pub struct Content {
     pub(crate) checksum: u32,
 }
 
-/// One vulnerability of an advisory.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Vulnerability {
     /// Its CVE number, or else another id; never empty.
@@ -155,13 +152,9 @@ pub struct Remediation {
 pub enum RemediationKind {
     /// There is a fix; also where a publisher files the update under another category.
     VendorFix,
-    /// A configuration avoids the vulnerability.
     Workaround,
-    /// A measure reduces the risk.
     Mitigation,
-    /// There is no fix yet.
     NoneAvailable,
-    /// There will be no fix.
     NoFixPlanned,
 }
 
@@ -188,7 +181,6 @@ pub struct Epss {
 }
 
 impl Epss {
-    /// How many vulnerabilities have a score.
     #[must_use]
     pub fn len(&self) -> usize {
         self.scores.len()
@@ -199,7 +191,6 @@ impl Epss {
         self.scores.is_empty()
     }
 
-    /// The key of a CVE number in the scores.
     pub(crate) fn key(id: &str) -> Option<(u16, u32)> {
         let (prefix, rest) = id.split_once('-')?;
         let (year, number) = rest
@@ -217,7 +208,6 @@ pub struct Product {
     pub version: String,
 }
 
-/// Whether an advisory affects a product.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {

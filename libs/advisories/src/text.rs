@@ -86,7 +86,6 @@ pub(crate) fn month_named(name: &str) -> Option<u8> {
     months.find_map(|(month, number)| is_named(month).then_some(number))
 }
 
-/// Whether there is a digit in it.
 pub(crate) fn has_digit(text: &str) -> bool {
     text.bytes().any(|byte| byte.is_ascii_digit())
 }

@@ -10,9 +10,7 @@ use protocols::protocol::Protocol;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Direction {
-    /// From the device to the service.
     ToService,
-    /// From the service to the device.
     ToDevice,
 }
 
@@ -25,7 +23,6 @@ pub struct FlowInfo {
     pub device: DeviceId,
     /// The protocol the service is configured for.
     pub protocol: Protocol,
-    /// The service the flow goes to.
     pub service: ServiceName,
     /// Which of those that had their ids one after the other the device and its gateways are, where
     /// one of them is not the first.
@@ -34,9 +31,7 @@ pub struct FlowInfo {
 
 /// The two handles of one flow, one for each pump.
 pub struct FlowTaps {
-    /// Takes what was forwarded to the service.
     pub to_service: Box<dyn Tap>,
-    /// Takes what was forwarded to the device.
     pub to_device: Box<dyn Tap>,
 }
 

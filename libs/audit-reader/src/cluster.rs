@@ -10,7 +10,6 @@ use kms_server_audit::AnchorsDocument;
 use crate::error::{Error, broken};
 use crate::visitor::LogVisitor;
 
-/// Reads the logs of `nodes`.
 pub(super) async fn read(
     identity_dir: &Path,
     nodes: &[u64],

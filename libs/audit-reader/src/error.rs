@@ -15,7 +15,6 @@ pub enum Error {
     Io { what: String, source: io::Error },
     #[error(transparent)]
     Scan(#[from] ScanError),
-    /// A call of a node failed.
     #[error(transparent)]
     Kms(#[from] kms_client::Error),
     #[error("node-{node}: {error}; use its version")]

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Error, broken, io_error, unreadable};
 use crate::visitor::LogVisitor;
 
-/// Writes what it is handed.
 pub struct Exporter<W> {
     out: W,
     node: u64,

@@ -11,9 +11,6 @@ use crate::error::{Error, broken, unreadable};
 use crate::visitor::LogVisitor;
 
 /// Whose log this copy in a backup target has; none if `dir` is no such copy.
-///
-/// # Errors
-/// Its anchors cannot be read.
 pub fn node_of_copy(dir: &Path) -> Result<Option<u64>, Error> {
     if !is_copy(dir) {
         return Ok(None);

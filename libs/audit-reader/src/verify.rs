@@ -37,7 +37,6 @@ pub struct VerifyResult {
     pub logs: Vec<LogReport>,
     /// What is wrong with the anchors documents.
     pub problems: Vec<String>,
-    /// Logs that could not be read.
     pub missing: Vec<(u64, Error)>,
     /// Nodes that were removed from the cluster, and whose logs are not in the evidence.
     pub removed: Vec<u64>,

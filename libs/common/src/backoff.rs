@@ -13,7 +13,6 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Pauses from `first` up to `max`.
     #[must_use]
     pub fn new(first: Duration, max: Duration) -> Self {
         let last = None;
@@ -35,12 +34,10 @@ impl Backoff {
         self.first.saturating_mul(factor).min(self.max)
     }
 
-    /// Changes the limit of the next pauses.
     pub fn set_max(&mut self, max: Duration) {
         self.max = max;
     }
 
-    /// Begins again with the first pause, after a success.
     pub fn reset(&mut self) {
         self.last = None;
     }

@@ -24,7 +24,6 @@ impl Generation {
         Self(number.max(1))
     }
 
-    /// The generation that a log index belongs to.
     #[must_use]
     pub fn of_index(index: u64) -> Self {
         Self(u32::try_from(index / INDEXES + 1).unwrap_or(u32::MAX))

@@ -23,13 +23,10 @@ pub struct Name<K> {
 
 /// The kinds of a [`Name`]. The types have no values; they only distinguish the kinds.
 pub mod kind {
-    /// Marks the name of a device.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Device {}
-    /// Marks the name of a service.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Service {}
-    /// Marks the name of a gateway.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Gateway {}
 }
@@ -93,7 +90,6 @@ pub fn is_id(text: &str, bytes_max: usize) -> bool {
     (1..=bytes_max).contains(&text.len()) && text.bytes().all(allowed)
 }
 
-/// Longest device, service or gateway name.
 pub const NAME_BYTES_MAX: usize = 128;
 
 #[cfg(test)]

@@ -67,7 +67,6 @@ impl Status {
         }
     }
 
-    /// A failure that was seen.
     pub fn bad(cause: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self::Bad {
             cause: cause.into(),

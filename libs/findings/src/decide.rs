@@ -17,7 +17,6 @@ use crate::decision::{Decision, Outcome, Target, Who};
 use crate::documents::{check_length, write};
 use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
-/// What a person has entered.
 #[derive(Debug, Clone)]
 pub struct Choice {
     pub outcome: Outcome,
@@ -38,7 +37,6 @@ pub enum Scope {
     /// Those of [`Scope::Finding`] and, now and later, all of their class: of their model, or
     /// without one, with their fingerprint.
     Class,
-    /// These devices of the finding.
     Devices(Vec<String>),
 }
 
@@ -55,7 +53,6 @@ pub struct Decided {
     pub devices: Vec<String>,
     /// Whether it applies to later devices too.
     pub applies_to_later_devices: bool,
-    /// The names of its documents.
     pub documents: Vec<String>,
 }
 

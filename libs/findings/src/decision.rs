@@ -27,11 +27,9 @@ pub struct Decision {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The risk is accepted until a date.
     Accepted,
     /// The answer to a question: the advisory affects the devices.
     Affected,
-    /// The advisory does not affect the devices.
     NotAffected,
     /// Earlier decisions no longer apply.
     Withdrawn,

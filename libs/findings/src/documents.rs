@@ -15,21 +15,14 @@ use serde::de::DeserializeOwned;
 
 use crate::limits::DOCUMENT_BYTES_MAX;
 
-/// A document with its name.
 #[derive(Debug, Clone, Serialize)]
 pub struct Named<T> {
-    /// Its name in the cluster.
     pub name: String,
-    /// Its body and its last write.
     #[serde(flatten)]
     pub stored: Stored<T>,
 }
 
 /// Reads all documents of a kind, the oldest first, and counts those that are not a `T`.
-///
-/// # Errors
-///
-/// What the cluster answers.
 pub async fn load<T: DeserializeOwned>(
     client: &Client,
     kind: DocumentKind,
@@ -86,7 +79,6 @@ fn bodies<I, T: Serialize>(
     Ok([bodies(first, document)?, bodies(second, document)?].concat())
 }
 
-/// Refuses a text that is too long.
 pub(crate) fn check_length(name: &str, text: &str, bytes_max: usize) -> Result<(), Error> {
     if text.len() <= bytes_max {
         return Ok(());

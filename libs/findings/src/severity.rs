@@ -26,7 +26,6 @@ pub enum Rating {
 }
 
 impl Severity {
-    /// Its name in the contract.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -44,7 +43,6 @@ impl Severity {
         all.find(|it| it.as_str() == name).unwrap_or(Self::Medium)
     }
 
-    /// The rating of a base score.
     pub(crate) fn of_cvss(score: Option<f64>) -> Self {
         match score {
             Some(9.0..) => Self::Critical,
@@ -68,7 +66,6 @@ impl Rating {
         Self::Undecided,
     ];
 
-    /// Its name in the contract.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

@@ -17,7 +17,6 @@ pub struct Attention {
     pub urgent: bool,
     /// For people, such as `Silent: 3 devices`.
     pub message: String,
-    /// How many rows it concerns.
     pub count: usize,
     /// The ids of the first of them, the most critical first.
     pub ids: Vec<String>,
@@ -127,7 +126,6 @@ impl Snapshot {
 }
 
 impl AttentionKind {
-    /// Whether a row has this problem.
     pub(crate) fn concerns(self, row: &Row, now_ms: u64) -> bool {
         if !row.is_in_service() {
             return self == Self::Unknown && row.state == State::Unknown;

@@ -50,11 +50,9 @@ pub struct Stored<T> {
     pub value: T,
     pub revision: u64,
     pub written_ms: u64,
-    /// The operator who wrote it.
     pub author: String,
 }
 
-/// A gateway as the cluster knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gateway {
     pub id: String,
@@ -85,10 +83,6 @@ impl Default for Gateway {
 
 impl Declared {
     /// Reads all devices. What else cannot be read is left out, with a notice.
-    ///
-    /// # Errors
-    ///
-    /// When the devices cannot be listed.
     pub async fn load(client: &Client) -> Result<Self, Error> {
         let collector = client.collector_endpoint();
         Box::pin(Self::read(client, None, collector)).await
@@ -193,10 +187,6 @@ impl Declared {
 
 impl<T: DeserializeOwned> Stored<T> {
     /// Reads a document whose body is JSON.
-    ///
-    /// # Errors
-    ///
-    /// When the body is not a `T`.
     pub fn parse(document: &Document) -> Result<Self, Error> {
         Ok(Self {
             value: document.json()?,
@@ -301,6 +291,5 @@ pub(crate) const NO_DATA_KEY: &str = "NO_DATA_KEY";
 
 const DEVICE_KEYS: &str = "device/";
 
-/// The notice of a cluster without a collector.
 pub const NO_COLLECTOR: &str = "no collector is registered, so only what was declared is shown; \
                             `ward collector register` names one";

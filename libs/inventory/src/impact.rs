@@ -15,7 +15,6 @@ use crate::observed::{Observed, within};
 use crate::row::{Protection, Row};
 use crate::snapshot::{Snapshot, read_both};
 
-/// The effect of a containment order on one device.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Impact {
     /// The services that it can no longer reach, as far as they are known.
@@ -36,7 +35,6 @@ pub struct Impact {
 }
 
 impl Impact {
-    /// The effect of `order` on the device of `row`.
     #[must_use]
     pub fn of(row: &Row, order: &ContainOrder) -> Self {
         let through = row.peers.iter().filter(|it| it.conversation.is_some());
@@ -66,10 +64,6 @@ impl Impact {
 
     /// The effect of `order` on those of these devices that are in service, and notices of what
     /// could not be read. It waits only briefly for the collector.
-    ///
-    /// # Errors
-    ///
-    /// When the devices cannot be read.
     pub async fn load(
         client: &Client,
         ids: &[String],

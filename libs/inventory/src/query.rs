@@ -36,11 +36,9 @@ pub struct Query {
     pub attention: Option<crate::attention::AttentionKind>,
     /// The column; rows with the same value stay in the order of the snapshot.
     pub sort: Sort,
-    /// Whether the order is reversed.
     pub reverse: bool,
 }
 
-/// A column to sort by.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Sort {

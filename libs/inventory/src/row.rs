@@ -36,7 +36,6 @@ pub struct Row {
     pub address: String,
     /// Its protocols and its gateway, such as `hl7 edge-2`; or the tools that saw it.
     pub seen_by: String,
-    /// When it was first seen.
     pub first_seen_ms: u64,
     /// When it was last seen, through Ward or past it.
     pub last_seen_ms: u64,
@@ -105,13 +104,11 @@ pub struct Revisions {
     pub class: u64,
 }
 
-/// Where a value comes from.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
     #[default]
     None,
-    /// A person declared it of this device.
     Declared,
     /// A person declared it of all devices with its fingerprint.
     Class,
@@ -203,7 +200,6 @@ pub struct Peer {
     pub conversation: Option<v1::Conversation>,
 }
 
-/// A route of a device.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct RowRoute {
     pub service: String,
@@ -214,9 +210,7 @@ pub struct RowRoute {
     /// The addresses and networks that the device may have.
     pub from: Vec<String>,
     pub server: String,
-    /// When it was last changed.
     pub changed_ms: u64,
-    /// When its service was last changed.
     pub service_changed_ms: u64,
     /// The gateways that have not applied the route or its service yet.
     pub pending: Vec<String>,

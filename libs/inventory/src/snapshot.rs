@@ -139,13 +139,11 @@ impl Snapshot {
         }
     }
 
-    /// The row with this id.
     #[must_use]
     pub fn row(&self, id: &str) -> Option<&Row> {
         self.rows.iter().find(|row| row.id == id)
     }
 
-    /// The gateway with this id.
     #[must_use]
     pub fn gateway(&self, id: &str) -> Option<&GatewayRow> {
         self.gateways.iter().find(|it| it.gateway.id == id)

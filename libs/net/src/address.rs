@@ -12,10 +12,8 @@ pub struct HostPort {
     port: u16,
 }
 
-/// Why an address is refused.
 #[derive(Clone, Copy, Debug, thiserror::Error, PartialEq, Eq)]
 pub enum AddressError {
-    /// There is no colon, or none after the bracket.
     #[error("it has no port: write host:port or [v6]:port")]
     NoPort,
     /// What follows the last colon is not 0 to 65535.
@@ -39,7 +37,6 @@ impl HostPort {
         self.port
     }
 
-    /// The same host with another port.
     #[must_use]
     pub fn with_port(&self, port: u16) -> Self {
         let host = self.host.clone();

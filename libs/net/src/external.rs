@@ -27,7 +27,6 @@ impl Trust {
         Self::authorities(rustls_native_certs::load_native_certs().certs)
     }
 
-    /// The servers of these authorities.
     #[must_use]
     pub fn authorities(certificates: Vec<CertificateDer<'static>>) -> Self {
         let mut roots = RootCertStore::empty();

@@ -26,7 +26,6 @@ struct KeyPermits {
     users: usize,
 }
 
-/// Why there is no permit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LimitReached {
     /// This key has as many as one may have.
@@ -67,10 +66,6 @@ impl<K: Hash + Eq + Clone> KeyedLimiter<K> {
         }))
     }
 
-    /// Takes a permit if there is one now.
-    ///
-    /// # Errors
-    /// The limit that is reached.
     pub fn try_acquire(&self, key: K) -> Result<KeyedPermit<K>, LimitReached> {
         let entry = self.enter(key);
         let own = Arc::clone(&entry.own).try_acquire_owned();

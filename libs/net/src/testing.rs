@@ -13,7 +13,6 @@ use rustls_pki_types::{CertificateDer, CertificateSigningRequestDer, PrivateKeyD
 
 use crate::identity::{Identity, Role, SpiffeId};
 
-/// An authority that issues whatever a test needs.
 #[derive(Clone)]
 pub struct Authority {
     trust_domain: String,
@@ -24,9 +23,7 @@ pub struct Authority {
 /// From when to when a certificate is valid, relative to now.
 #[derive(Debug, Clone, Copy)]
 pub struct Validity {
-    /// How long ago it began.
     pub began_before: Duration,
-    /// How far its end is from its beginning.
     pub lasts: Duration,
 }
 

@@ -69,7 +69,6 @@ enum State {
     Stray,
 }
 
-/// The links of a flow's two directions.
 pub(super) fn pair() -> [Astm; 2] {
     let sessions = Sessions::default();
     [0, 1].map(|side| Astm {

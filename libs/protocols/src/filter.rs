@@ -45,7 +45,6 @@ pub enum ProtocolRequest<'a> {
     },
 }
 
-/// What becomes of a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FilterDecision {
     Allowed,
@@ -66,7 +65,6 @@ pub enum Rule {
     Http,
 }
 
-/// Why nothing more of a device's stream passes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ViolationReason {
     /// This rule does not permit the request.
@@ -110,7 +108,6 @@ impl ProtocolRequest<'_> {
 }
 
 impl Rule {
-    /// Its name in the settings.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
@@ -179,7 +176,6 @@ pub enum FilterStep<'a> {
     Decide(ProtocolRequest<'a>, u64),
 }
 
-/// Why the next bytes cannot be parsed.
 pub enum ParseStop {
     Short,
     /// They are none of the protocol's, or could be read in two ways.

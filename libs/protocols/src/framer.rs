@@ -47,7 +47,6 @@ pub(super) trait Framer {
     fn lose(&mut self) -> bool;
 }
 
-/// What a framing makes of the next bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FramerStep {
     /// So many belong to the open object, which continues.

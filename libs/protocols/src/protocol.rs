@@ -11,7 +11,6 @@ use std::str::FromStr;
 pub enum Protocol {
     /// HL7 v2 messages in MLLP frames.
     Hl7,
-    /// DICOM's upper layer with DIMSE messages.
     Dicom,
     /// MQTT 3.1, 3.1.1 and 5.
     Mqtt,
@@ -25,7 +24,6 @@ pub enum Protocol {
     Tcp,
 }
 
-/// An unknown name of a protocol.
 #[derive(Debug, thiserror::Error)]
 #[error("unknown protocol: use one of {}", Protocol::names())]
 pub struct UnknownProtocol;

@@ -20,7 +20,6 @@ impl ResponseTracker {
         }
     }
 
-    /// The server has sent this to the device.
     pub(super) fn take(&mut self, mut bytes: &[u8]) {
         self.have_begun |= !bytes.is_empty();
         while let Some((first, rest)) = bytes.split_first() {

@@ -16,7 +16,6 @@ pub struct MessageType {
     event: Option<String>,
 }
 
-/// The title of an application entity.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AeTitle(String);
 
@@ -53,7 +52,6 @@ impl FromStr for MessageType {
 }
 
 impl AeTitle {
-    /// Whether it is this one.
     #[must_use]
     pub fn is(&self, title: &str) -> bool {
         self.0 == title
@@ -88,7 +86,6 @@ impl FromStr for AeTitle {
 }
 
 impl SopClass {
-    /// Whether it has this UID.
     #[must_use]
     pub fn is(&self, uid: &str) -> bool {
         self.0 == uid
@@ -204,7 +201,6 @@ pub struct Rules {
 pub struct AllowList<T>(pub Option<Vec<T>>);
 
 impl Rules {
-    /// Decides about a request of a device.
     #[must_use]
     pub fn decide(&self, unit: &ProtocolRequest<'_>) -> FilterDecision {
         let (rule, is_covered) = match unit {

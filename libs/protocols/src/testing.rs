@@ -1,7 +1,6 @@
 //! DICOM messages as devices send them, for tests (feature `testing`; never part of a binary).
 #![expect(clippy::unwrap_used, reason = "test data that always fits")]
 
-/// A PDU of this type.
 pub fn pdu(kind: u8, body: &[u8]) -> Vec<u8> {
     let length = u32::try_from(body.len()).unwrap();
     [&[kind, 0], &length.to_be_bytes()[..], body].concat()

@@ -32,7 +32,6 @@ pub fn route<'a>(
     Err(Error::invalid(sentence))
 }
 
-/// The service of this name.
 pub fn service<'a>(list: &'a RouteList, name: &str) -> Result<&'a (Service, EntryStatus), Error> {
     let found = list.services.iter().find(|it| it.0.name == name);
     found.ok_or_else(|| {
@@ -63,7 +62,6 @@ pub fn default_edge(list: &RouteList, device: &str) -> Result<String, Error> {
     }
 }
 
-/// The cores that serve a service.
 pub fn cores(list: &RouteList, service: &Service) -> Vec<String> {
     if service.cores.is_empty() {
         gateways(list, GatewayRole::Core).map(Into::into).collect()

@@ -96,7 +96,6 @@ impl OutdatedConnections {
     }
 }
 
-/// Whether a gateway reports outdated connections to this service.
 pub fn has_connections_to(progress: &Progress, service: &str) -> bool {
     let mut flows = progress.values().flat_map(|it| &it.outdated_flows);
     flows.any(|(name, _)| service_of(name) == service)

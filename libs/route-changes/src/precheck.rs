@@ -7,13 +7,11 @@ use common::networks::parse_network;
 use kms_client::model::{GatewayRole, RouteList};
 use routes::{EntryName, Route, Service, check};
 
-/// Checks a route that is about to be stored.
 pub fn route(list: &RouteList, route: &Route) -> Result<(), Error> {
     check::route(route).map_err(|error| in_entry(&route.name(), &error))?;
     bounds(list, route)
 }
 
-/// Checks a service that is about to be stored.
 pub fn service(service: &Service) -> Result<(), Error> {
     let name = EntryName::Service(service.name.clone());
     check::service(service).map_err(|error| in_entry(&name, &error))

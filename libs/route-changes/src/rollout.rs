@@ -39,7 +39,6 @@ pub struct Change<'a> {
 pub struct Rollout {
     /// The revision that has the change; null if nothing had to be stored.
     revision: Option<u64>,
-    /// How many devices were enrolled.
     pub enrolled: u32,
     /// The gateways that have applied all of it.
     pub applied: BTreeSet<String>,
@@ -58,7 +57,6 @@ pub struct Rollout {
     is_required: bool,
 }
 
-/// Why a gateway cannot apply an entry.
 #[derive(Clone, Debug, Serialize)]
 pub struct GatewayError {
     pub gateway: String,

@@ -24,7 +24,6 @@ pub struct Account {
     pub assumed: Assumed,
 }
 
-/// What became of one row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Entry {
     /// The line on which it begins, from 1.
@@ -34,7 +33,6 @@ pub struct Entry {
     pub reason: String,
 }
 
-/// Whether a row was used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -50,11 +48,8 @@ pub enum Outcome {
 pub struct Assumed {
     /// The character set of a text file.
     pub charset: Option<&'static str>,
-    /// The separator of its cells.
     pub separator: Option<char>,
-    /// The sheet of a workbook.
     pub sheet: Option<String>,
-    /// The line that names the columns.
     pub header_line: usize,
     /// `dmy` or `mdy`, where the file has dates that need an order.
     pub date_order: Option<&'static str>,
@@ -64,10 +59,8 @@ pub struct Assumed {
     pub notes: Vec<String>,
 }
 
-/// How a column is read.
 #[derive(Debug, Clone, Serialize)]
 pub struct Column {
-    /// Its name in the file.
     pub name: String,
     /// `None` if it is ignored.
     pub field: Option<String>,

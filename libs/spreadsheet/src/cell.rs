@@ -85,13 +85,11 @@ pub fn quoted(text: &str) -> String {
     )
 }
 
-/// Whether it has a digit.
 #[must_use]
 pub fn has_digit(text: &str) -> bool {
     text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
-/// Whether it has digits and nothing else.
 #[must_use]
 pub fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())

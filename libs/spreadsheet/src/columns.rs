@@ -44,7 +44,6 @@ impl<F: Copy + PartialEq> Columns<F> {
         self.position(field).is_some()
     }
 
-    /// As what a column is read.
     pub fn field(&self, column: usize) -> Option<F> {
         self.0.iter().find(|it| it.1 == column).map(|it| it.0)
     }

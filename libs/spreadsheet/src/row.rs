@@ -9,7 +9,6 @@ use crate::cell;
 pub struct Row {
     /// The line on which it begins, from 1; in a workbook, the number of the row.
     pub line: usize,
-    /// The line on which it ends.
     pub last_line: usize,
     /// It may have fewer than the header.
     pub cells: Vec<String>,

@@ -11,10 +11,8 @@ use crate::limits::{FILE_BYTES_MAX, TITLE_ROWS_MAX};
 use crate::row::Row;
 use crate::{delimited, workbook};
 
-/// The table of a file.
 #[derive(Debug)]
 pub struct Sheet {
-    /// The row that names the columns.
     pub header: Row,
     /// The rows about which an import must decide.
     pub rows: Vec<Row>,
@@ -26,9 +24,7 @@ pub struct Sheet {
 /// What a person has stated about a file.
 #[derive(Debug, Clone, Default)]
 pub struct Options {
-    /// The character set of a text file.
     pub charset: Option<Charset>,
-    /// The name of a workbook's sheet.
     pub sheet: Option<String>,
 }
 
@@ -77,7 +73,6 @@ impl Sheet {
         }
     }
 
-    /// Refuses a table without any row.
     pub fn check_not_empty(&self) -> Result<(), Error> {
         let lines: Vec<_> = self.skipped.iter().map(|entry| entry.line).collect();
         if !self.rows.is_empty() {

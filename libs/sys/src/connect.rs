@@ -25,9 +25,6 @@ pub const ADDRESSES_MAX: usize = 8;
 
 /// The addresses of a host, resolved now, in the order in which they are to be tried. While the
 /// name server fails they are those of its last answer, for at most a day.
-///
-/// # Errors
-/// The resolver's answer.
 pub async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     let found = match host.parse() {
         Ok(ip) => return Ok(vec![SocketAddr::new(ip, port)]),

@@ -39,10 +39,6 @@ pub fn sync_data(file: &File) -> io::Result<()> {
 /// covers them whatever happened to an earlier one. The file must be open for reading and writing,
 /// and not for appending. A power cut in between changes nothing that is on the disk, and no free
 /// space is needed where a file system writes in place.
-///
-/// # Errors
-///
-/// Whatever the file system answers.
 pub fn write_again(file: &File, range: Range<u64>) -> io::Result<()> {
     let mut buffer = vec![0; BLOCK_BYTES];
     let mut at = range.start;
@@ -69,7 +65,6 @@ pub struct SyncingWriter {
 }
 
 impl SyncingWriter {
-    /// Writes at the file's position.
     #[must_use]
     pub const fn new(file: File) -> Self {
         Self {

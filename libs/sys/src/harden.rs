@@ -31,9 +31,6 @@ pub fn process() -> Vec<String> {
 }
 
 /// Raises the limit of open files to its maximum.
-///
-/// # Errors
-/// The kernel refuses it.
 pub fn raise_open_files() -> rustix::io::Result<()> {
     let limit = rustix::process::getrlimit(Resource::Nofile);
     let raised = Rlimit {

@@ -18,29 +18,17 @@ use tokio::io::Interest;
 pub const VARIABLE: &str = "NOTIFY_SOCKET";
 
 /// Notifies the supervisor, where there is one, that this process serves.
-///
-/// # Errors
-///
-/// When the supervisor's socket cannot be reached.
 pub fn ready() -> io::Result<()> {
     send(b"READY=1")
 }
 
 /// Notifies the supervisor, where there is one, that this process accepts nothing new and will end.
-///
-/// # Errors
-///
-/// When the supervisor's socket cannot be reached.
 pub fn stopping() -> io::Result<()> {
     send(b"STOPPING=1")
 }
 
 /// Notifies the supervisor, where there is one, that another process, which this one has started,
 /// is the service from now on. Later notifications of this one are ignored.
-///
-/// # Errors
-///
-/// When the supervisor's socket cannot be reached.
 pub fn main_process(pid: i32) -> io::Result<()> {
     send(format!("MAINPID={pid}").as_bytes())
 }
@@ -48,10 +36,6 @@ pub fn main_process(pid: i32) -> io::Result<()> {
 /// Notifies the supervisor, where there is one, that this process is not stuck: needed at least
 /// once in the time that [`watchdog`] returns. Does not wait for a supervisor that has not read
 /// earlier ones.
-///
-/// # Errors
-///
-/// When the supervisor's socket cannot be reached.
 pub fn alive() -> io::Result<()> {
     match send_with(b"WATCHDOG=1", true) {
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(()),
@@ -74,15 +58,10 @@ pub fn watchdog() -> Option<Duration> {
 }
 
 /// Sends the supervisor, where there is one, a line about what the process does.
-///
-/// # Errors
-///
-/// When the supervisor's socket cannot be reached.
 pub fn status(line: &str) -> io::Result<()> {
     send(format!("STATUS={}", line.replace('\n', " ")).as_bytes())
 }
 
-/// A message to the supervisor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notification {
     Ready,
@@ -121,10 +100,6 @@ impl Listener {
     }
 
     /// Waits for the next message of a process of the same user.
-    ///
-    /// # Errors
-    ///
-    /// When the socket fails.
     pub async fn next(&self) -> io::Result<Notification> {
         loop {
             let received = self.socket.async_io(Interest::READABLE, || self.receive());

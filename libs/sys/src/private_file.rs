@@ -9,10 +9,6 @@ use std::sync::{Mutex, PoisonError};
 
 /// Writes a file that a user has named, with mode 600, also if it exists with another. Links are
 /// followed, and a pipe or device keeps its mode.
-///
-/// # Errors
-///
-/// Whatever the file system answers.
 pub fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut options = OpenOptions::new();
     let mut file = options

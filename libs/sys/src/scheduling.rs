@@ -9,9 +9,6 @@ const BATCH_SLICE: Duration = Duration::from_millis(10);
 
 /// Gives the calling thread the policy `SCHED_BATCH`: when it wakes, it preempts no other thread.
 /// Its share of a busy processor stays the same. It needs no privilege.
-///
-/// # Errors
-/// The kernel refuses it.
 pub fn set_batch() -> io::Result<()> {
     let attributes = libc::sched_attr {
         size: size_of::<libc::sched_attr>() as u32,

@@ -20,7 +20,6 @@ pub enum AlertKind {
 }
 
 impl AlertKind {
-    /// Its name on the wire and in the store.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()

@@ -73,7 +73,6 @@ impl CollectorClient {
             .await
     }
 
-    /// Lists what was observed of each device.
     pub async fn list_observed_devices(
         &self,
         request: v1::ListObservedDevicesRequest,
@@ -85,7 +84,6 @@ impl CollectorClient {
         .await
     }
 
-    /// Returns what was observed of one device.
     pub async fn describe_observed_device(
         &self,
         request: v1::DescribeObservedDeviceRequest,
@@ -115,7 +113,6 @@ impl CollectorClient {
             .await
     }
 
-    /// Describes the store and the gateways that report.
     pub async fn get_collector_status(
         &self,
         request: v1::GetCollectorStatusRequest,
@@ -192,7 +189,6 @@ impl CollectorClient {
             .await
     }
 
-    /// Lists the advisories of all feeds.
     pub async fn list_advisories(
         &self,
         request: v1::ListAdvisoriesRequest,

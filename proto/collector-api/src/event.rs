@@ -66,7 +66,6 @@ pub enum EventKind {
 }
 
 impl EventKind {
-    /// Its name on the wire and in the store.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()

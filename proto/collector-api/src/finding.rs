@@ -27,7 +27,6 @@ pub enum FindingState {
 }
 
 impl FindingState {
-    /// Its name on the wire and in the store.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
@@ -53,7 +52,6 @@ pub enum ChangeKind {
 }
 
 impl ChangeKind {
-    /// Its name on the wire and in the store.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()

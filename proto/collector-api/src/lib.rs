@@ -25,7 +25,6 @@ pub use status::to_status;
 /// How the warning in a collector's status begins when its store lacks records that it once had.
 pub const STORE_LOST: &str = "The collector's store was lost or restored";
 
-/// Version 1 of the contract.
 #[allow(
     missing_docs,
     clippy::all,

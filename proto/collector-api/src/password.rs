@@ -4,7 +4,6 @@ use strum::{Display, EnumIter, EnumString, IntoStaticStr};
 
 use crate::v1::ObservedPassword;
 
-/// How a password was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumIter, EnumString, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Mechanism {
@@ -26,7 +25,6 @@ pub enum Mechanism {
 }
 
 impl Mechanism {
-    /// Its name on the wire and in the store.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()

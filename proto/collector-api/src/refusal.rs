@@ -61,7 +61,6 @@ pub enum RefusalReason {
 }
 
 impl RefusalReason {
-    /// Its name on the wire and in the store.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()

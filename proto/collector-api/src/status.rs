@@ -7,7 +7,6 @@ use common::reason::{REASON_METADATA, Reason};
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 
-/// The status with which the collector refuses a request.
 #[must_use]
 pub fn to_status(error: &Error) -> Status {
     let codes = [

@@ -22,7 +22,6 @@ pub enum TlsVersion {
 }
 
 impl TlsVersion {
-    /// Its name on the wire and in the store.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()

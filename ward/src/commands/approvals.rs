@@ -69,7 +69,6 @@ impl FromStr for ApprovalPrefix {
     }
 }
 
-/// Does what was typed after `ward approval`.
 pub(super) async fn run(global: &GlobalOptions, verb: ApprovalVerb) -> Result<(), Failure> {
     let client = client(global)?;
     match verb {

@@ -59,7 +59,6 @@ pub(crate) struct SetArguments {
     kind: Option<String>,
 }
 
-/// Does what was typed after `ward class`.
 pub(super) async fn run(global: &GlobalOptions, verb: ClassVerb) -> Result<(), Failure> {
     let (client, format) = (&client(global)?, global.format());
     let (declared, observed) = Snapshot::load_halves(client).await?;

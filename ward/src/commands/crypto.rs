@@ -123,7 +123,6 @@ pub(crate) async fn sign(global: &GlobalOptions, arguments: SignArguments) -> Re
     print(global.format(), &view)
 }
 
-/// Makes a message authentication code.
 pub(crate) async fn mac(global: &GlobalOptions, arguments: SignArguments) -> Result<(), Failure> {
     let (client, message) = (client(global)?, message()?);
     let version = arguments.version.map(KeyVersion);

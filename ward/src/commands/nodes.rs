@@ -41,7 +41,6 @@ pub(crate) fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(
     )
 }
 
-/// Removes a member from the cluster.
 pub(crate) async fn remove(global: &GlobalOptions, which: RemoveArguments) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;
     let node_id = match (which.number, which.member) {

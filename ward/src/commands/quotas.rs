@@ -116,7 +116,6 @@ fn window(text: &str) -> Result<Duration, &'static str> {
 /// What the cluster takes at most.
 const LONGEST: Duration = Duration::from_hours(24);
 
-/// Does what was typed after `ward quota`.
 pub(super) async fn run(global: &GlobalOptions, verb: QuotaVerb) -> Result<(), Failure> {
     let client = client(global)?;
     match verb {

@@ -101,7 +101,6 @@ impl Narration {
     }
 }
 
-/// Bytes as people read them.
 pub(super) fn size(bytes: u64) -> String {
     match bytes {
         0..=9_999 => format!("{bytes} bytes"),
@@ -110,7 +109,6 @@ pub(super) fn size(bytes: u64) -> String {
     }
 }
 
-/// A time as people read it.
 pub(super) fn time(took: Duration) -> String {
     match took.as_micros() {
         micros @ 0..=9_999 => format!("{:.1} ms", micros as f64 / 1_000.0),

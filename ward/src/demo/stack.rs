@@ -48,7 +48,6 @@ impl Home {
         &self.dir
     }
 
-    /// The data directory, if it stays.
     pub(super) fn persistent_dir(&self) -> Option<&Path> {
         self.is_persistent.then_some(self.dir.as_path())
     }
@@ -78,7 +77,6 @@ pub(super) struct Up {
 }
 
 impl Up {
-    /// Starts it with these routes.
     pub(super) fn start(
         home: &Home,
         routes: &[String],
@@ -110,7 +108,6 @@ impl Up {
         })
     }
 
-    /// Waits until it is up.
     pub(super) async fn ready(&mut self) -> Result<(), Failure> {
         let begun = sys::clock::monotonic();
         while !self.ready.exists() {
@@ -163,7 +160,6 @@ impl Up {
     }
 }
 
-/// What a verb of the tool answered.
 pub(super) struct VerbOutput {
     pub(super) succeeded: bool,
     pub(super) stdout: String,

@@ -13,7 +13,6 @@ pub(super) fn section(path: &str) -> impl Iterator<Item = &'static str> + use<> 
     lines.take_while(|line| !line.is_empty() && !line.starts_with('['))
 }
 
-/// The path of a command below another.
 pub(super) fn path_below(path: &str, name: &str) -> String {
     format!("{path} {name}").trim_start().to_owned()
 }

@@ -9,10 +9,8 @@ use protocols::protocol::Protocol;
 use super::quoted;
 use crate::error::Failure;
 
-/// What a new file says.
 pub(crate) struct GatewayFile<'a> {
     pub(crate) id: &'a str,
-    /// Which half of a pair it is.
     pub(crate) role: GatewayRole,
     /// Its folder, which is its identity.
     pub(crate) home: &'a str,

@@ -11,7 +11,6 @@ pub(crate) struct ProcessFolder {
 }
 
 impl ProcessFolder {
-    /// Makes the folder where it is missing.
     pub(crate) fn create(dir: &Path) -> Result<Self, Failure> {
         sys::file::create_dirs(dir, 0o700)
             .map_err(|error| Failure::io(format!("cannot make {}", dir.display()), &error))?;
@@ -53,7 +52,6 @@ impl ProcessFolder {
     }
 }
 
-/// TOML cannot hold such a path.
 pub(crate) fn not_utf8(path: &Path) -> Failure {
     let sentence = format!("{} is not UTF-8: choose another path", path.display());
     Failure::new(Reason::INVALID_ARGUMENT, sentence)

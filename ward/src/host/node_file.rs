@@ -9,14 +9,12 @@ use super::quoted;
 
 /// What a new file says.
 pub(crate) struct NodeFile<'a> {
-    /// Where everything the node keeps is.
     pub(crate) data_dir: &'a str,
     /// The name or address by which others reach this host.
     pub(crate) host: &'a str,
     /// The first of the four ports.
     pub(crate) port: u16,
     pub(crate) seal: &'a str,
-    /// The members that are known.
     pub(crate) members: &'a [Member],
 }
 

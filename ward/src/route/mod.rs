@@ -16,7 +16,6 @@ use protocols::protocol::{Protocol, UnknownProtocol};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Route {
     pub(crate) device: DeviceName,
-    /// What is spoken on it.
     pub(crate) protocol: Protocol,
     /// Where the edge listens for the device.
     pub(crate) listen: HostPort,

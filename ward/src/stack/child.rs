@@ -18,7 +18,6 @@ use tokio::time::{Interval, interval, timeout};
 use crate::error::{Failure, Reason};
 use crate::layout::{Layout, ProcessName};
 
-/// A process that was started.
 pub(crate) struct Child {
     process: tokio::process::Child,
     /// Closing it is the order to stop; `None` once that was given.
@@ -30,7 +29,6 @@ pub(crate) struct Child {
     pid_file: PathBuf,
 }
 
-/// What happens to a process.
 #[derive(Debug)]
 pub(crate) enum Event {
     /// It is ready; reported once.

@@ -27,15 +27,12 @@ pub(crate) enum CollectorMode {
     Off,
 }
 
-/// The options of one run.
 pub(crate) struct UpOptions {
     /// The device routes, each with the number behind its LISTEN.
     pub(crate) listeners: Vec<RouteListener>,
     /// Whether they are those of an earlier start.
     pub(crate) routes_are_saved: bool,
-    /// Whether there is an archive.
     pub(crate) archive: ArchiveMode,
-    /// Whether there is a collector.
     pub(crate) collector: CollectorMode,
     /// Where the edge reaches the core, when not at its own port.
     pub(crate) core_address: Option<SocketAddr>,

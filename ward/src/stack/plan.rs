@@ -52,7 +52,6 @@ impl Plan {
         &self.options.listeners
     }
 
-    /// Whether there is an archive.
     pub(crate) fn archive(&self) -> ArchiveMode {
         self.options.archive
     }

@@ -9,7 +9,6 @@ use gateway_proxy::socket::listen_local;
 use crate::error::{Failure, Reason};
 use crate::route::Route;
 
-/// Which way the connections of a route are made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RouteDirection {
     /// By the device, to the edge.

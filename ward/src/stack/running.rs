@@ -23,7 +23,6 @@ pub(crate) struct Stack {
 }
 
 impl Stack {
-    /// A stack of which nothing runs yet.
     pub(crate) fn new(plan: Arc<Plan>) -> Self {
         Self {
             plan,

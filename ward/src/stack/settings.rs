@@ -20,7 +20,6 @@ use crate::layout::{Layout, ProcessName, make_private};
 use crate::ports::local;
 use crate::stack::ArchiveMode;
 
-/// What the settings follow from.
 pub(crate) struct Settings<'a> {
     pub(crate) layout: &'a Layout,
     pub(crate) cluster: &'a ClusterFile,
@@ -29,7 +28,6 @@ pub(crate) struct Settings<'a> {
 }
 
 impl Settings<'_> {
-    /// Writes the settings of `name`.
     pub(crate) fn write(&self, name: ProcessName) -> Result<(), Failure> {
         let text = match name {
             ProcessName::Node(number) => format!("{SECTIONS_STAY}{}", self.node(number)?),

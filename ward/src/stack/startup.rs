@@ -90,7 +90,6 @@ impl StartupStatus {
         })
     }
 
-    /// Whether the cluster has removed this one.
     pub(crate) fn is_removed(&self, name: ProcessName) -> bool {
         matches!(self.0.borrow().get(&name), Some(Phase::Removed))
     }

@@ -32,7 +32,6 @@ struct Status<'a> {
     cluster_outage: Option<(u64, String)>,
 }
 
-/// One page of a list.
 #[derive(Serialize)]
 pub(super) struct Rows<T> {
     pub(super) matching: usize,

@@ -17,7 +17,6 @@ pub(super) struct KeySet {
     keys: Vec<Value>,
 }
 
-/// What the token must say.
 pub(super) struct Expected<'a> {
     pub(super) issuer: &'a str,
     pub(super) client_id: &'a str,

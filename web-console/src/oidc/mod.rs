@@ -29,9 +29,7 @@ use crate::session::Person;
 pub struct OidcOptions {
     /// Its issuer URL.
     pub issuer: String,
-    /// The console's client id there.
     pub client_id: String,
-    /// A file with the client secret.
     pub client_secret_file: PathBuf,
     /// A PEM file with the provider's CA; without it, the system's CAs are trusted.
     pub ca: Option<PathBuf>,

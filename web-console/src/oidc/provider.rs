@@ -35,7 +35,6 @@ pub(super) struct Metadata {
     token_endpoint_auth_methods_supported: Vec<String>,
 }
 
-/// The console as the provider's client.
 pub(super) struct ClientCredentials {
     pub(super) id: String,
     pub(super) secret: Zeroizing<String>,

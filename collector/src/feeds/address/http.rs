@@ -19,13 +19,11 @@ use crate::feeds::limits::{
 };
 use crate::model::{FeedAddress, Validators};
 
-/// The client of one feed.
 pub(super) struct Http {
     client: Client,
     pub(super) root: Url,
 }
 
-/// Why a file was not received.
 #[derive(Debug, Default)]
 pub(crate) struct FetchError {
     pub(crate) message: String,

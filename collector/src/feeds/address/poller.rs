@@ -16,7 +16,6 @@ use crate::feeds::limits::{
 };
 use crate::model::{FeedAddress, Validators};
 
-/// What is known of the files of one address.
 #[derive(Default)]
 pub(crate) struct Poller {
     /// Made for each attempt, so that changed authorities apply and no idle connection stays.

@@ -21,7 +21,6 @@ use crate::siem::limits::{
 };
 use crate::store::Cursor;
 
-/// What is known of all logs.
 #[derive(Default)]
 pub(in crate::siem) struct AuditLogs {
     /// By the node's id; empty until the cluster has answered.
@@ -30,7 +29,6 @@ pub(in crate::siem) struct AuditLogs {
     problem: Mutex<Option<String>>,
 }
 
-/// What is known of one node's log.
 #[derive(Clone, Default)]
 pub(in crate::siem) struct NodeLog {
     /// Calls this node only; none once it is no member.

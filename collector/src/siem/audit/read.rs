@@ -13,7 +13,6 @@ use crate::siem::limits::AUDIT_TAIL_BYTES;
 use crate::siem::record::Record;
 use crate::store::{Cursor, LinePosition};
 
-/// A file of a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::siem) struct LogFile {
     name: String,

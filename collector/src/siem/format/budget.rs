@@ -70,7 +70,6 @@ impl Budget {
         self.first(all, self.details)
     }
 
-    /// Whether anything was cut so far.
     pub(super) fn is_truncated(&self) -> bool {
         self.is_truncated.get()
     }

@@ -18,7 +18,6 @@ use crate::siem::limits::{RECORD_BYTES_MAX, ROTATED_FILES};
 use crate::siem::record::Record;
 use crate::store::{Cursor, Cursors};
 
-/// The sink of a destination with `file`.
 pub(in crate::siem) struct FileSink {
     config: FileConfig,
     format: Format,

@@ -18,7 +18,6 @@ use crate::feeds::{Entry, NewFile};
 use crate::model::{Feed, FeedAddress};
 use crate::state::Collector;
 
-/// The task of one address.
 pub(super) struct Follower {
     collector: Arc<Collector>,
     feed: Arc<Feed>,

@@ -15,7 +15,6 @@ pub(super) struct Age {
     pub(super) origin: Origin,
 }
 
-/// Where a certificate is from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
     /// The disk; it may have any age.

@@ -112,7 +112,6 @@ impl ClusterRoutes {
         }
     }
 
-    /// Sees what came of each table.
     pub(super) fn outcome(&self) -> watch::Receiver<Arc<Outcome>> {
         self.outcome.subscribe()
     }
@@ -191,7 +190,6 @@ impl ClusterRoutes {
         plan.merged.in_force != self.current.in_force || plan.bounds != self.bounds
     }
 
-    /// Records that a plan is in force.
     pub(super) fn commit(&mut self, plan: RoutePlan) {
         log_changes(&self.current.in_force, &plan.merged.in_force);
         let required = RequiredRules::with_requested(plan.config(), &self.current.requested);
@@ -324,7 +322,6 @@ impl ClusterRoutes {
 }
 
 impl RoutePlan {
-    /// The settings file with the cluster's entries.
     pub(super) fn config(&self) -> &Config {
         &self.merged.config
     }

@@ -20,7 +20,6 @@ use crate::limits::{
 use crate::process::health::Health;
 use crate::process::kms_fault;
 
-/// What came of the cluster's routes and services.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::process) struct Outcome {
     /// Of the table; `None` for the saved one, which is not reported: it may be of another

@@ -17,7 +17,6 @@ use crate::limits::KMS_RETRY_INTERVAL;
 use crate::process::kms_fault;
 
 impl SyncTasks {
-    /// Follows the watch for ever.
     pub(super) async fn follow_orders(&self) {
         // A stream that opens after a lease was granted knows everything up to its index, so that
         // the first lease waits for no heartbeat.

@@ -106,7 +106,6 @@ pub(super) async fn prepare(config: &Config) -> Result<ControlPlane, Error> {
     Ok(ControlPlane { reports, ..gateway })
 }
 
-/// Opens the gateway's own identity.
 pub(super) fn open_client(config: &Config) -> Result<Client, Error> {
     let client = Client::open(&config.identity_dir)?;
     require_gateway(config, &client.identity())?;
@@ -248,12 +247,10 @@ impl ControlPlane {
         self.certificates = None;
     }
 
-    /// What is known of its devices.
     pub(super) fn device_table(&self) -> DeviceTable {
         self.containment.device_table()
     }
 
-    /// Whether it writes an archive.
     pub(super) fn archives(&self) -> bool {
         self.archive.is_some()
     }

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use tokio::sync::Notify;
 
-/// How far the process is.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Progress {
     state: Arc<AtomicU8>,
@@ -30,7 +29,6 @@ impl Progress {
         self.state.load(Ordering::Acquire) == STOPPING
     }
 
-    /// The name of the state.
     pub(crate) fn name(&self) -> &'static str {
         match self.state.load(Ordering::Acquire) {
             STARTING => "starting",

@@ -126,13 +126,11 @@ impl FilteredReader {
         self.refused.as_ref()
     }
 
-    /// The server has sent this to the device.
     pub fn observe_response(&mut self, bytes: &[u8]) {
         // The parser only uses it for the message of a rejection: a bug there ends no flow.
         self.is_mute = self.is_mute || guarded(|| self.grammar.record_response(bytes)).is_err();
     }
 
-    /// The message that informs the device of the refusal.
     pub fn rejection_message(&self) -> Option<Vec<u8>> {
         let reason = self.refused()?.reason;
         let is_sure = !self.is_mute && reason != ViolationReason::Bug;

@@ -25,9 +25,7 @@ pub enum OfferedVersion {
 /// What a connection begins with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FirstRecord {
-    /// More bytes are needed to decide.
     Unfinished,
-    /// The hello of a TLS client.
     Hello(OfferedVersion),
     Other,
 }

@@ -42,7 +42,6 @@ pub enum DetectedTls {
     Silent,
 }
 
-/// Why a device's connection is rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum DeviceTlsError {
     #[error(
@@ -50,10 +49,8 @@ pub enum DeviceTlsError {
         TLS profile"
     )]
     Plain,
-    /// It speaks TLS that its segment refuses.
     #[error("it offers no newer TLS than {}, which its TLS profile refuses", .0.as_str())]
     Weak(OfferedVersion),
-    /// The segment has no certificate that could be used.
     #[error("the certificates of its TLS profile are not usable: an earlier line says why")]
     NoCertificate,
     /// It did not send in time what it speaks, or did not finish the handshake.
@@ -62,16 +59,12 @@ pub enum DeviceTlsError {
     /// It ended the connection before its first byte, as a load balancer's port check does.
     #[error("it ended the connection before its first byte")]
     PortCheck,
-    /// The connection or the handshake failed.
     #[error("the handshake failed")]
     Failed(#[from] io::Error),
 }
 
 /// Detects a device's protocol, and performs the handshake where it is TLS that can be terminated
 /// here.
-///
-/// # Errors
-/// The connection cannot be forwarded.
 pub async fn detect(
     tcp: &TcpStream,
     segment: &Arc<DeviceTlsAcceptor>,

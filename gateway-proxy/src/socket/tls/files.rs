@@ -31,7 +31,6 @@ pub trait CertificateSource: Send + Sync + 'static {
     fn make(&self) -> Result<Self::Made, FilesError>;
 }
 
-/// Why files cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
     /// One cannot be read, or is no PEM.
@@ -225,9 +224,6 @@ pub(super) fn authorities(path: &Path) -> Result<RootCertStore, FilesError> {
 }
 
 /// A certificate with its key, which must be its own.
-///
-/// # Errors
-/// They cannot be used.
 pub fn certified(files: &CertificateFiles) -> Result<CertifiedKey, FilesError> {
     let chain = certificates(&files.chain)?;
     let key = pem_file::private_key(&files.key)?;

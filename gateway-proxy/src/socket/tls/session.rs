@@ -29,7 +29,6 @@ use crate::limits::RECORD_PLAINTEXT_BYTES;
 /// gateway that is older knows the last one alone.
 pub const TUNNEL_PROTOCOLS: [&[u8]; 2] = [b"ward/1.1", ALPN_TUNNEL];
 
-/// One end of a TLS session.
 pub struct TlsSession {
     end: End,
 }
@@ -58,19 +57,15 @@ pub struct Received {
     pub progress: Progress,
 }
 
-/// Why a session cannot continue.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// The peer violated the protocol, or has the wrong identity, or refused us.
     #[error("TLS failed")]
     Protocol(#[from] rustls::Error),
-    /// The peer's certificate has no identity of ours.
     #[error("the peer's certificate is not one of Ward")]
     Identity(#[from] common::error::Error),
-    /// The peer speaks another protocol inside TLS.
     #[error("the peer does not speak ward/1")]
     OtherProtocol,
-    /// The session may not seal any more.
     #[error("the session's keys are used up")]
     Exhausted,
     /// The session is in a state that its configuration rules out.
@@ -80,17 +75,10 @@ pub enum TlsError {
 
 impl TlsSession {
     /// The connecting end.
-    ///
-    /// # Errors
-    /// The configuration cannot make a connection.
     pub fn edge(config: Arc<ClientConfig>) -> Result<Self, TlsError> {
         Self::connecting(config, server_name())
     }
 
-    /// The connecting end, to a server of this name.
-    ///
-    /// # Errors
-    /// The configuration cannot make a connection.
     pub fn connecting(
         config: Arc<ClientConfig>,
         name: ServerName<'static>,
@@ -102,9 +90,6 @@ impl TlsSession {
     }
 
     /// The accepting end.
-    ///
-    /// # Errors
-    /// The configuration cannot make a connection.
     pub fn core(config: Arc<ServerConfig>) -> Result<Self, TlsError> {
         let connection = UnbufferedServerConnection::new(config)?;
         Ok(Self {
@@ -191,12 +176,10 @@ impl TlsSession {
         Ok(peer_lineage(self.common().peer_certificates())?)
     }
 
-    /// Whether something of the handshake is still awaited.
     pub fn is_handshaking(&self) -> bool {
         self.common().is_handshaking()
     }
 
-    /// The version that both ends have agreed on.
     pub fn version(&self) -> Option<ProtocolVersion> {
         self.common().protocol_version()
     }

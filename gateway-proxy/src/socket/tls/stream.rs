@@ -82,7 +82,6 @@ impl TlsStream {
         }
     }
 
-    /// Which TLS both ends have agreed on.
     pub fn version(&self) -> &'static str {
         if self.session.version() == Some(ProtocolVersion::TLSv1_3) {
             "1.3"
@@ -162,9 +161,6 @@ impl TlsStream {
 
     /// Writes bytes, or as many of them as go at once. Until it is ready, call it again with the
     /// same ones in front: they may be sealed already.
-    ///
-    /// # Errors
-    /// The connection or the session failed.
     pub fn poll_send(
         &mut self,
         tcp: &TcpStream,

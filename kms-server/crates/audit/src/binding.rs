@@ -28,23 +28,17 @@ pub struct BoundKey {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BindingError {
-    /// Not a certificate of Ward.
     #[error("its certificate is malformed")]
     Malformed,
     #[error("its certificate is not this node's")]
     Foreign,
     #[error("its certificate is not signed by the cluster's authority")]
     Authority,
-    /// The node did not sign it.
     #[error("the node's certificate key has not signed it")]
     Signature,
 }
 
 impl BoundKey {
-    /// Binds `public_key` to the node of `identity`.
-    ///
-    /// # Errors
-    /// When the identity's key cannot sign.
     pub fn make(
         name: &LogName,
         public_key: PublicKey,

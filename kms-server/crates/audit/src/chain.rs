@@ -17,7 +17,6 @@ impl Digest {
         Self(digest.as_ref().try_into().expect("SHA-256 has 32 bytes"))
     }
 
-    /// A digest that was stored.
     #[must_use]
     pub const fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(bytes)
@@ -45,7 +44,6 @@ pub struct ChainHead {
 }
 
 impl ChainHead {
-    /// The head of an empty log.
     pub const EMPTY: Self = Self {
         sequence: 0,
         hash: Digest::ZERO,
@@ -76,7 +74,6 @@ pub(super) fn links(line: &[u8]) -> Result<Links, ChainProblem> {
     serde_json::from_slice(line).map_err(|_| ChainProblem::Unreadable)
 }
 
-/// Checks that the line of these links follows `head`.
 pub(super) fn follows(links: &Links, head: &ChainHead) -> Result<(), ChainProblem> {
     if Some(links.seq) != head.sequence.checked_add(1) {
         let (expected, found) = (head.sequence.saturating_add(1), links.seq);

@@ -21,11 +21,9 @@ pub struct AnchorsDocument {
     pub node: u64,
     /// The authority's certificates, DER in hex, newest first.
     pub ca: Vec<String>,
-    /// What is known of each node's log.
     pub logs: Vec<LogAnchors>,
 }
 
-/// What is known of one log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogAnchors {
     /// The N of `node-N`.
@@ -63,7 +61,6 @@ pub struct AnchorView {
     pub fork: bool,
 }
 
-/// The document is none that this version understands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not an anchors document of format 1")]
 pub struct InvalidDocument;
@@ -89,9 +86,6 @@ impl AnchorsDocument {
     }
 
     /// Reads one.
-    ///
-    /// # Errors
-    /// When it is malformed or of another format.
     pub fn parse(bytes: &[u8]) -> Result<Self, InvalidDocument> {
         let read: Self = serde_json::from_slice(bytes).map_err(|_| InvalidDocument)?;
         if read.ward_audit_anchors == FORMAT {
@@ -107,17 +101,11 @@ impl AnchorsDocument {
     }
 
     /// The cluster.
-    ///
-    /// # Errors
-    /// When it is no id.
     pub fn cluster_id(&self) -> Result<ClusterId, InvalidDocument> {
         self.cluster_id.parse().map_err(|_| InvalidDocument)
     }
 
     /// The authority's certificates, DER.
-    ///
-    /// # Errors
-    /// When one is not hex.
     pub fn ca_der(&self) -> Result<Vec<Vec<u8>>, InvalidDocument> {
         let decode = |text: &String| hex::decode(text).map_err(|_| InvalidDocument);
         self.ca.iter().map(decode).collect()
@@ -148,9 +136,6 @@ impl LogAnchors {
 
 impl KeyView {
     /// The key.
-    ///
-    /// # Errors
-    /// When a field is malformed.
     pub fn to_bound_key(&self) -> Result<BoundKey, InvalidDocument> {
         let mut public_key = [0; 32];
         hex::decode_to_slice(&self.public_key, &mut public_key).map_err(|_| InvalidDocument)?;
@@ -164,9 +149,6 @@ impl KeyView {
 
 impl AnchorView {
     /// The line.
-    ///
-    /// # Errors
-    /// When its digest is malformed.
     pub fn head(&self) -> Result<ChainHead, InvalidDocument> {
         let mut hash = [0; 32];
         hex::decode_to_slice(&self.hash, &mut hash).map_err(|_| InvalidDocument)?;

@@ -32,7 +32,6 @@ pub enum AuditError {
 /// Why a file cannot be gone on with.
 #[derive(Debug, thiserror::Error)]
 pub enum ScanError {
-    /// The directory or a file cannot be read.
     #[error("cannot read {path}")]
     Read {
         path: PathBuf,

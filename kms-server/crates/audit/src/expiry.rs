@@ -20,7 +20,6 @@ impl Expired {
     pub const FILE: &str = "expired.json";
 }
 
-/// The number and the time of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LineStamp {
     pub sequence: u64,

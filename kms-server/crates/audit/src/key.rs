@@ -54,7 +54,6 @@ impl LogName {
     }
 }
 
-/// The key of one node's log.
 pub(super) struct CheckpointKey {
     pair: Ed25519KeyPair,
     public: PublicKey,

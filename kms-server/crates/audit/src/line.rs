@@ -119,9 +119,7 @@ pub(super) fn removed_node(line: &[u8]) -> Option<u64> {
 
 const LINE_BYTES_USUAL: usize = 1_024;
 const REMOVE_NODE: &str = "RemoveNode";
-/// The kind of a line that records a call.
 pub(super) const CALL: &str = "call";
-/// The kind of a checkpoint line.
 pub(super) const CHECKPOINT: &str = "checkpoint";
 const SIGNATURE: &str = ",\"signature\":\"";
 const SIGNATURE_HEX: usize = 128;

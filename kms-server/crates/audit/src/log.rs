@@ -28,7 +28,6 @@ use super::limits::FILE_AGE_MS_MAX;
 use super::line::{self, FileStart};
 use super::record::AuditRecord;
 
-/// The log of one node.
 pub(super) struct Log {
     settings: Settings,
     file: Box<dyn DiskFile>,
@@ -46,7 +45,6 @@ pub(super) struct Log {
     is_due: bool,
 }
 
-/// Where, for whom and how a log is written.
 pub(super) struct Settings {
     pub(super) dir: PathBuf,
     pub(super) name: LogName,

@@ -21,7 +21,6 @@ impl Part {
         names.iter().filter_map(|name| Self::parse(name))
     }
 
-    /// The part of this name, if it is one.
     pub fn parse(name: &str) -> Option<Self> {
         let (stem, range) = name.strip_suffix(EXTENSION)?.split_once('.')?;
         let (start, end) = range.split_once('-')?;
@@ -44,9 +43,6 @@ impl fmt::Display for Part {
 }
 
 /// The files after the last whole one in a folder, each with its name and its joined parts.
-///
-/// # Errors
-/// The folder or a part cannot be read.
 pub fn join_parts(dir: &Path) -> io::Result<Vec<(String, Vec<u8>)>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(dir)? {

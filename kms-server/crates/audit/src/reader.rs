@@ -13,7 +13,6 @@ use super::error::ScanError;
 use super::limits::READ_BYTES_MAX;
 use super::{Audit, files};
 
-/// A file of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuditFile {
     /// Its name within the log's directory.
@@ -23,7 +22,6 @@ pub struct AuditFile {
 }
 
 impl Audit {
-    /// The file that is being written.
     pub fn open_file(&self) -> AuditFile {
         let seen = self.seen();
         AuditFile {
@@ -33,9 +31,6 @@ impl Audit {
     }
 
     /// Lists the files, oldest first.
-    ///
-    /// # Errors
-    /// When the directory cannot be read.
     pub async fn files(&self) -> Result<Vec<AuditFile>, ScanError> {
         let dir = Arc::clone(&self.dir);
         // Before the directory is read: a file that is begun meanwhile is seen next time.
@@ -56,9 +51,6 @@ impl Audit {
 
     /// Reads from a file of [`files`](Self::files): at most `bytes_max`, at most up to the byte
     /// that is durable. Empty at the end.
-    ///
-    /// # Errors
-    /// When there is no such file, or it cannot be read.
     pub async fn read(
         &self,
         name: String,
@@ -84,9 +76,6 @@ impl Audit {
     }
 
     /// Whether the log still has this line, which was its newest checkpoint.
-    ///
-    /// # Errors
-    /// When the files cannot be read.
     pub async fn holds(&self, line: ChainHead) -> Result<bool, ScanError> {
         if self.seen().checkpoints.contains(&line) {
             return Ok(true);
@@ -97,9 +86,6 @@ impl Audit {
 }
 
 /// Lists the files of a log's directory with their sizes, oldest first.
-///
-/// # Errors
-/// When it cannot be read.
 pub fn list(dir: &Path) -> Result<Vec<AuditFile>, ScanError> {
     let paths = files::list(dir)?;
     let file = |path: &PathBuf| {

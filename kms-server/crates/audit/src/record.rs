@@ -24,9 +24,7 @@ pub struct AuditRecord {
     pub action: String,
     /// A key's name, a device's id, or `cluster`.
     pub resource: String,
-    /// The key that was used.
     pub key_id: Option<KeyId>,
-    /// The version that was used.
     pub key_version: Option<KeyVersion>,
     /// How many items the call had.
     pub count: u32,

@@ -20,12 +20,10 @@ use super::key::{LogName, PublicKey};
 use super::limits::{FINDINGS_MAX, LINE_BYTES_MAX};
 use super::line::{self, CALL, CHECKPOINT};
 
-/// The result for one log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogReport {
     /// The N of `node-N`.
     pub node: u64,
-    /// How many files were read.
     pub files: u64,
     pub lines: u64,
     /// How many checkpoints with a good signature.
@@ -58,13 +56,10 @@ pub struct Defect {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    /// As a link of the chain.
     #[error("{0}")]
     Chain(ChainProblem),
-    /// A changed record, detected by the line after it.
     #[error("record {0} was changed, or its digest in the line behind it")]
     Changed(u64),
-    /// The log's beginning is not there.
     #[error("the log begins with record {0}: the files before it are missing")]
     Beginning(u64),
     /// A file's name and its first line do not agree.
@@ -76,7 +71,6 @@ pub enum Problem {
     /// Bytes without an end, in a file that others follow.
     #[error("the file ends in {0} bytes of no record, and others follow it")]
     TornWithin(u64),
-    /// A checkpoint that its key has not signed.
     #[error("the checkpoint's signature is wrong")]
     Signature,
     /// A checkpoint by a key that is not known to be the node's.
@@ -85,7 +79,6 @@ pub enum Problem {
     /// The record at an anchored position differs from the one that was anchored.
     #[error("the record is not the one that was anchored as {0}")]
     Anchor(u64),
-    /// The log ends before what was anchored.
     #[error("the log ends with record {end}, but record {anchored} was anchored: it was cut")]
     Truncated { end: u64, anchored: u64 },
     /// An anchor names a line that the node has not signed: no leader anchors one.
@@ -168,9 +161,6 @@ impl LogVerifier {
     }
 
     /// Adds the anchors that one node reported; several nodes may report the same log.
-    ///
-    /// # Errors
-    /// When one is malformed.
     pub fn expect(&mut self, known: &LogAnchors) -> Result<(), InvalidDocument> {
         for anchor in &known.anchors {
             let AnchorView { sequence, fork, .. } = *anchor;
@@ -203,7 +193,6 @@ impl LogVerifier {
         self.report.files += 1;
     }
 
-    /// Takes the file's next bytes.
     pub fn feed(&mut self, mut bytes: &[u8]) {
         while let Some(end) = bytes.iter().position(|byte| *byte == b'\n') {
             let (line, rest) = bytes.split_at(end);

@@ -19,7 +19,6 @@ use super::log::{Log, Settings};
 use super::record::AuditRecord;
 use crate::error::AuditError;
 
-/// Where and for whom the log is written.
 #[derive(Clone, Debug)]
 pub struct AuditConfig {
     /// The directory; made when missing, mode 0700.
@@ -55,9 +54,6 @@ pub struct Audit {
 impl Audit {
     /// Opens the log and starts its thread, which ends with [`close`](Self::close) or with the
     /// last clone.
-    ///
-    /// # Errors
-    /// The directory or its newest file cannot be used.
     pub fn open(config: &AuditConfig) -> Result<Self, AuditError> {
         sys::file::create_dirs(&config.dir, 0o700)
             .map_err(|error| AuditError::Disk(Arc::new(error)))?;
@@ -133,9 +129,6 @@ impl Audit {
     }
 
     /// Signs the newest line if it is not signed yet, and detects a removed file.
-    ///
-    /// # Errors
-    /// When the log cannot be written.
     pub async fn checkpoint(&self) -> Result<(), AuditError> {
         let (answer, answered) = oneshot::channel();
         let job = Job::Checkpoint(answer);
@@ -143,7 +136,6 @@ impl Audit {
         answered.await.map_err(|_| AuditError::Closed)?
     }
 
-    /// The public half of the signing key.
     #[must_use]
     pub fn public_key(&self) -> &PublicKey {
         &self.public_key
@@ -181,7 +173,6 @@ impl Audit {
     }
 }
 
-/// The progress of the thread, for its handles.
 pub(super) struct WriterProgress {
     pub(super) head: ChainHead,
     /// The newest checkpoints, newest last.

@@ -227,7 +227,6 @@ actions! {
 }
 
 impl Action {
-    /// The action of this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         let mut all = Self::ALL.iter().copied();
@@ -246,13 +245,11 @@ impl Action {
         self.kind() == Kind::Read
     }
 
-    /// Whether policies see the kind of a document.
     #[must_use]
     pub fn has_document_kind(self) -> bool {
         matches!(self, Self::ReadDocuments | Self::PutDocument)
     }
 
-    /// Whether policies see the name of a secret.
     #[must_use]
     pub fn has_secret_name(self) -> bool {
         matches!(

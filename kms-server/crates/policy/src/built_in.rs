@@ -47,7 +47,6 @@ impl BuiltIn {
     }
 }
 
-/// The built-in policies, as Cedar.
 #[must_use]
 pub fn built_in_text() -> String {
     BUILT_IN.map(|file| file.text).join("\n")

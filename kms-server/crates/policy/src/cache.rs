@@ -16,14 +16,12 @@ use super::request::{
 };
 use super::{DenialReason, GatewayRole};
 
-/// What was decided, and by which policies.
 #[derive(Clone)]
 pub(super) struct CachedDecision {
     pub(super) policies: Arc<[String]>,
     pub(super) denied: Option<DenialReason>,
 }
 
-/// The decisions of one policy set.
 #[derive(Default)]
 pub(super) struct DecisionCache(Mutex<HashMap<Fingerprint, CachedDecision>>);
 

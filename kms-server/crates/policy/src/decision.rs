@@ -71,12 +71,10 @@ pub struct Denied {
     pub because: DenialReason,
 }
 
-/// Why a request was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DenialReason {
     #[error("no policy permits it to this identity")]
     NoPolicy,
-    /// A policy forbids it, whatever others permit.
     #[error("a policy forbids it")]
     Forbidden,
     /// A policy could not be evaluated, so everything is denied.

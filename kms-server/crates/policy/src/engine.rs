@@ -35,7 +35,6 @@ impl Engine {
         Ok(Self::new(PolicySet::built_in(0)?))
     }
 
-    /// An engine that decides with `policies`.
     #[must_use]
     pub fn new(policies: PolicySet) -> Self {
         let current = Current {
@@ -81,7 +80,6 @@ impl Engine {
         read(&self.current.load().set)
     }
 
-    /// The epoch of the current set.
     #[must_use]
     pub fn epoch(&self) -> u64 {
         self.current.load().set.epoch

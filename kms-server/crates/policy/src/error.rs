@@ -3,7 +3,6 @@
 use crate::complexity::TooComplex;
 use crate::schema::BUILT_IN_PREFIX;
 
-/// Why policies were not accepted.
 #[derive(Debug, thiserror::Error)]
 pub enum PolicyError {
     #[error("policy file {name} does not parse: {detail}")]
@@ -14,7 +13,6 @@ pub enum PolicyError {
     /// A policy that could not be named in an audit record.
     #[error("a policy in {name} has no @id(\"…\"); give it one")]
     Unnamed { name: String },
-    /// Two policies of one name.
     #[error("policy id {id} in {name} is taken; choose another")]
     Taken { name: String, id: String },
     /// A name of the built-in policies.
@@ -44,7 +42,6 @@ pub enum PolicyError {
     /// Templates would need links, which nothing stores.
     #[error("{name} contains a policy template; write the policy out")]
     Template { name: String },
-    /// Speaks of what there is not.
     #[error("a policy does not fit the schema: {detail}")]
     Schema { detail: String },
 }

@@ -9,7 +9,6 @@ use serde_json::Value;
 
 use super::PolicyError;
 
-/// Something that a policy refers to by name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Named {
     /// Its type in the schema, such as `Device`; of a key also where its `name` is compared. Or

@@ -6,7 +6,6 @@ use kms_server_state::{Labels, OperatorRoles};
 
 use super::Action;
 
-/// A request to the [`Engine`](super::Engine).
 #[derive(Clone, Copy)]
 pub struct Request<'a> {
     pub principal: &'a Principal,
@@ -35,17 +34,14 @@ pub struct Principal {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum PrincipalKind {
-    /// A member of the cluster.
     Node,
     /// A gateway; the role is known once it has announced itself.
     Gateway(Option<GatewayRole>),
     Device,
     App,
-    /// An operator, with their roles.
     Operator(OperatorRoles),
 }
 
-/// Which half of the pair a gateway is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum GatewayRole {
     /// Beside the devices.

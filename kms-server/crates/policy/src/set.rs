@@ -147,7 +147,6 @@ impl PolicySet {
         self.files.iter().flat_map(|file| file.policies.policies())
     }
 
-    /// How many policies there are.
     #[must_use]
     pub fn len(&self) -> usize {
         self.policies.policies().count()

@@ -58,32 +58,26 @@ impl Candidacy {
         self.change(|state| state.torn = torn);
     }
 
-    /// Sets whether the node lacks the root key.
     pub(super) fn set_sealed(&self, sealed: bool) {
         self.change(|state| state.sealed = sealed);
     }
 
-    /// Whether the node lacks the root key.
     pub(super) fn is_sealed(&self) -> bool {
         self.state().sealed
     }
 
-    /// Notes that the node is about to stop.
     pub(super) fn set_stopping(&self) {
         self.change(|state| state.stopping = true);
     }
 
-    /// Whether the node is about to stop.
     pub(super) fn is_stopping(&self) -> bool {
         self.state().stopping
     }
 
-    /// Notes that a leader sent something.
     pub(super) fn note_leader_contact(&self) {
         self.change(|state| state.leader_contact = sys::clock::monotonic());
     }
 
-    /// How long ago a leader last sent something.
     pub(super) fn time_without_leader(&self) -> Duration {
         self.state().leader_contact.elapsed()
     }

@@ -11,7 +11,6 @@ use kms_server_state::NodeId;
 use crate::Member;
 use crate::peer::PeerConnector;
 
-/// What a replica is opened with.
 #[derive(Clone)]
 pub struct ReplicaConfig {
     pub node_id: NodeId,

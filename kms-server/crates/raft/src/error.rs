@@ -5,7 +5,6 @@ use thiserror::Error;
 
 use crate::Member;
 
-/// Why a replica was not opened.
 #[derive(Debug, Error)]
 pub enum OpenError {
     /// The node was initialised, but its log is empty or ends before what it is known to hold.
@@ -19,14 +18,12 @@ pub enum OpenError {
         /// What was expected and found.
         detail: String,
     },
-    /// Written by a newer version.
     #[error("{path} has format version {found}, this program knows {known}; use a newer program")]
     Newer {
         path: String,
         found: u32,
         known: u32,
     },
-    /// A file is not what it should be.
     #[error("{path} is damaged: {detail}")]
     Damaged { path: String, detail: String },
     #[error("cannot open {path}")]
@@ -42,7 +39,6 @@ pub enum OpenError {
 /// Why a replica ended by itself. The node must be restarted: what Raft had in memory is lost.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum StopError {
-    /// What was committed does not fit on the disk.
     #[error("the disk is full ({detail}); free some space, then start the node again")]
     Full { detail: String },
     #[error("the node's storage failed ({detail}); repair its disk, then start the node again")]
@@ -53,12 +49,10 @@ pub enum StopError {
          newer version, as the other nodes do"
     )]
     Newer { found: u32, known: u32 },
-    /// Raft ended for another reason.
     #[error("raft stopped unexpectedly ({detail})")]
     Raft { detail: String },
 }
 
-/// Why a write was not acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ProposeError {
     /// The command was applied and refused; nothing changed.
@@ -102,13 +96,11 @@ pub enum ProposeError {
     Stopped,
 }
 
-/// Why a member is not removed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RemovalError {
     /// Never joined, or removed before.
     #[error("no member has the node_id {node}; `ward cluster status` shows who is one")]
     Unknown { node: NodeId },
-    /// No voter would be left.
     #[error("node_id {node} is the last voter; let another node join first")]
     LastVoter { node: NodeId },
     /// Too few of the remaining voters answer.
@@ -132,7 +124,6 @@ pub enum RemovalError {
     Unfinished { node: NodeId },
 }
 
-/// Why leadership is not transferred.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum TransferError {
     /// Never joined, or removed before.
@@ -161,7 +152,6 @@ pub enum TransferError {
     },
 }
 
-/// Why no read barrier was passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BarrierError {
     #[error("no leader is known; check that most nodes run and reach each other")]
@@ -169,14 +159,12 @@ pub enum BarrierError {
     /// The leader could not confirm that it leads.
     #[error("no quorum of nodes answers; check that most nodes run and reach each other")]
     NoQuorum,
-    /// This node did not catch up in time.
     #[error("this node did not catch up in time")]
     Behind,
     #[error("the replica has stopped")]
     Stopped,
 }
 
-/// Why an index was not reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum WaitError {
     #[error("this node did not apply index {at_least} in time")]

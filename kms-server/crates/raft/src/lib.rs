@@ -207,7 +207,6 @@ impl Replica {
         read(&self.inner.core.state.index())
     }
 
-    /// How far this node has applied the log.
     pub fn applied_index(&self) -> u64 {
         self.inner.core.state.applied_index()
     }

@@ -26,7 +26,6 @@ const LOG_LOCK: &str = "LOCK";
 /// How long a replica that was shut down may take to release its log.
 const UNLOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What was opened, ready to build Raft from.
 pub(super) struct OpenedStorage {
     pub(super) log: LogStore,
     pub(super) core: Arc<AppliedState>,

@@ -19,7 +19,6 @@ use super::Member;
 /// A connection to a peer, already authenticated.
 pub type PeerStream = Box<dyn PeerIo>;
 
-/// What a peer connection must be able to do.
 pub trait PeerIo: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> PeerIo for T {}
@@ -45,7 +44,6 @@ pub enum LeaderFitness {
     Unfit,
     /// Its clock is far from those of most voters: another node should lead if one can.
     ClockWrong,
-    /// Nothing is wrong with it.
     Fit,
 }
 

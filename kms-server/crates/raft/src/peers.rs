@@ -19,7 +19,6 @@ impl Replica {
         serve(self.clone(), handler)
     }
 
-    /// A member by its id.
     pub fn member(&self, node: NodeId) -> Option<Member> {
         let membership = self.membership();
         membership.membership().get_node(&node).cloned()
@@ -82,7 +81,6 @@ impl Replica {
         self.inner.raft.metrics().borrow_watched().vote
     }
 
-    /// Notes that a leader sent something.
     pub(crate) fn note_leader_contact(&self) {
         self.inner.candidacy.note_leader_contact();
     }

@@ -64,7 +64,6 @@ impl Replica {
         }
     }
 
-    /// Whether this node's disk has space for writes.
     pub fn has_space(&self) -> bool {
         self.inner.disk.has_space()
     }

@@ -67,7 +67,6 @@ impl Recent {
 
 type Waiting = oneshot::Sender<Result<u64, BarrierError>>;
 
-/// The queue for the rounds.
 #[derive(Clone, Debug)]
 pub(super) struct ReadIndexQueue {
     queue: mpsc::Sender<Waiting>,

@@ -7,7 +7,6 @@ use openraft::async_runtime::WatchReceiver;
 use super::Replica;
 use crate::Member;
 
-/// What a node does in Raft.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ReplicaRole {
     Leader,
@@ -34,18 +33,14 @@ pub struct ReplicaStatus {
     /// Who leads, when known.
     pub leader: Option<NodeId>,
     pub term: u64,
-    /// How far its log goes.
     pub last_log_index: u64,
-    /// How far it has applied.
     pub applied_index: u64,
-    /// Up to where its newest snapshot goes.
     pub snapshot_index: u64,
     /// All members that it knows, by id.
     pub members: Vec<MemberStatus>,
 }
 
 impl Replica {
-    /// The newest term that this node knows.
     pub fn term(&self) -> u64 {
         self.inner.raft.metrics().borrow_watched().current_term
     }
@@ -58,7 +53,6 @@ impl Replica {
         membership.nodes().count().max(1)
     }
 
-    /// What this node knows of itself and the members.
     pub fn status(&self) -> ReplicaStatus {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
         let membership = metrics.membership_config.membership();

@@ -21,7 +21,6 @@ pub struct Member {
     pub public_key: Vec<u8>,
 }
 
-/// What applying one entry answers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ApplyResult {
     /// A blank or membership entry.

@@ -36,7 +36,6 @@ pub(super) struct VoteRestriction {
     candidacy: Candidacy,
 }
 
-/// What a vote restriction needs to end.
 pub(super) struct RestrictionEnd {
     own_id: NodeId,
     raft: RaftHandle,

@@ -10,7 +10,6 @@ use kms_server_state::{KeyRingRecord, RootWrap};
 use super::key_ring::new_erase_key;
 use super::{KeyRing, RootKey, SealError, SealSecret};
 
-/// A change that is being decided.
 pub struct KeyRingChange {
     ring: Arc<KeyRing>,
     pub stored: KeyRingRecord,

@@ -16,7 +16,6 @@ pub struct EraseKeys {
 }
 
 impl EraseKeys {
-    /// Those of the node in `data_dir`.
     #[must_use]
     pub fn new(data_dir: &Path) -> Self {
         let dir = data_dir.join("erase-keys");
@@ -24,9 +23,6 @@ impl EraseKeys {
     }
 
     /// The sealed erase key of a term; none if it is missing or no such record.
-    ///
-    /// # Errors
-    /// When its file cannot be read.
     pub fn load(&self, term: u32) -> io::Result<Option<Vec<u8>>> {
         let mut record = Vec::new();
         match File::open(self.path(term)) {

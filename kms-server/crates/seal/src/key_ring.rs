@@ -111,7 +111,6 @@ impl KeyRing {
         self.active.fetch_max(term, Ordering::AcqRel);
     }
 
-    /// The cluster whose records it opens.
     #[must_use]
     pub fn cluster(&self) -> ClusterId {
         self.root.cluster()

@@ -36,20 +36,16 @@ pub use settings::SealSettings;
 pub use share_collector::{CollectError, Collected, ShareCollector};
 pub use shares::{SHARES_MAX, Share, ShareError, ShareSet};
 
-/// Why a seal did not wrap or unwrap.
 #[derive(Debug, thiserror::Error)]
 pub enum SealError {
-    /// The secret cannot be read or written.
     #[error("the seal's secret {path} cannot be used")]
     File {
         path: std::path::PathBuf,
         #[source]
         source: std::io::Error,
     },
-    /// Others may read the secret.
     #[error("the seal's secret {path} has mode {mode:o}; make it 600, owned by the node's user")]
     Mode { path: std::path::PathBuf, mode: u32 },
-    /// Not a secret of ours.
     #[error("the seal's secret {path} has {bytes} bytes instead of 32; restore the right file")]
     Length {
         path: std::path::PathBuf,

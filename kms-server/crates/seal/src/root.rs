@@ -10,7 +10,6 @@ use subtle::ConstantTimeEq;
 use super::sealing::{self, RecordError};
 use super::{SealError, SealSecret};
 
-/// The root key of one cluster.
 pub struct RootKey {
     cluster: ClusterId,
     key: SecretKey,
@@ -108,7 +107,6 @@ impl RootKey {
         sealing::open(&self.key, self.cluster, path, &Sealed::first(record))
     }
 
-    /// Whether both are the same key.
     pub fn is_same(&self, other: &Self) -> bool {
         self.key.expose().ct_eq(other.key.expose()).into()
     }

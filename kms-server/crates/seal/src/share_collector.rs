@@ -25,7 +25,6 @@ pub struct Collected {
     pub secret: Option<SealSecret>,
 }
 
-/// Why a share was not accepted.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CollectError {
     #[error(transparent)]
@@ -57,7 +56,6 @@ impl ShareCollector {
             })
     }
 
-    /// Wipes shares whose time is over.
     pub fn sweep(&mut self, now: Duration) {
         if now >= self.began + PERIOD {
             self.shares = ShareSet::default();

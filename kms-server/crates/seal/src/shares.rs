@@ -17,7 +17,6 @@ use zeroize::Zeroizing;
 
 use super::SealSecret;
 
-/// The most shares of one seal.
 pub const SHARES_MAX: u8 = 16;
 
 /// One share, wiped when dropped.
@@ -52,9 +51,6 @@ impl Share {
     }
 
     /// Reads what a person typed.
-    ///
-    /// # Errors
-    /// It is no share, or was mistyped.
     pub fn parse(text: &str) -> Result<Self, ShareError> {
         let ignored = |it: &char| it.is_whitespace() || matches!(it, '-' | '\u{2013}' | '\u{feff}');
         let mut letters = text.chars().filter(|it| !ignored(it)).map(canonical);
@@ -207,16 +203,13 @@ pub enum ShareError {
     /// The prefix is missing.
     #[error("this is no share: a share begins with {PREFIX}")]
     NotAShare,
-    /// A character outside the alphabet.
     #[error("group {group} after {PREFIX} has a character that no share has; type it again")]
     Letter {
         /// Which group, from 1.
         group: usize,
     },
-    /// Too long or too short.
     #[error("a share has {LETTERS} characters after {PREFIX}, this one has {found}; type it again")]
     Length { found: usize },
-    /// The checksum does not match.
     #[error("the share is mistyped: its checksum does not match; type it again")]
     Mistyped,
     #[error("share {number} was entered already; enter another one")]
@@ -229,15 +222,12 @@ pub enum ShareError {
          the right set"
     )]
     UnknownSet { seal: String },
-    /// Of another set than the shares before it.
     #[error("this share belongs to another set than the shares before it; enter one of that set")]
     MixedSets,
     #[error("{found} shares were entered, {needed} are needed")]
     TooFew { found: usize, needed: u8 },
-    /// A share was altered, and its checksum with it.
     #[error("these shares do not yield the seal's secret: one was altered; try other shares")]
     WrongSecret,
-    /// No valid k of n.
     #[error("a seal has 2 to {SHARES_MAX} shares, and a threshold from 2 to their count")]
     Counts,
 }

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Counters, Index, Refusal, Role, SpkiHash, Writes};
 
-/// What a command's `apply` works on.
 pub(super) struct ApplyContext<'a> {
     /// The state before this entry.
     pub(super) index: &'a Index,
@@ -15,7 +14,6 @@ pub(super) struct ApplyContext<'a> {
     pub(super) now_ms: u64,
     /// The entry's own time, which may be before the state's.
     pub(super) leader_time_ms: u64,
-    /// The caller, if there was one.
     pub(super) caller: Option<&'a Precondition>,
     /// The second operator, where it was approved.
     pub(super) approver: Option<String>,

@@ -62,7 +62,6 @@ impl Index {
         Some(found)
     }
 
-    /// A key, by its name.
     pub fn key_by_name(&self, name: &str) -> Option<&KeyRecord> {
         let Record::KeyName(id) = self.get(&RecordId::KeyName(name.to_owned()))? else {
             return None;
@@ -70,7 +69,6 @@ impl Index {
         self.key(id)
     }
 
-    /// One version of a key.
     pub fn key_version(&self, id: &KeyId, version: KeyVersion) -> Option<&VersionRecord> {
         let Record::KeyVersion(found) = self.get(&RecordId::KeyVersion(*id, version.0))? else {
             return None;
@@ -311,7 +309,6 @@ impl Index {
             })
     }
 
-    /// What is known of a node's audit log.
     pub fn audit_trail(&self, id: NodeId) -> Option<&AuditAnchors> {
         let Record::AuditTrail(found) = self.get(&RecordId::AuditTrail(id))? else {
             return None;
@@ -352,7 +349,6 @@ impl Index {
             })
     }
 
-    /// A record by its id.
     pub fn get(&self, id: &RecordId) -> Option<&Record> {
         self.records.get(id)
     }

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::commands::Command;
 use crate::context::Precondition;
 
-/// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal {
     /// The leader's cluster time, milliseconds since 1970-01-01 UTC. An earlier time than the

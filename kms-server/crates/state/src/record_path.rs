@@ -7,7 +7,6 @@ use envelope::record::{self, RecordHeader, RecordPurpose};
 
 use crate::{ApprovalId, DocumentKey, ImportId, KeyType, KeyUsage};
 
-/// The place of one record in the replicated state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordPath {
     pub(crate) purpose: RecordPurpose,
@@ -42,7 +41,6 @@ impl RecordPath {
         }
     }
 
-    /// The private key of the certificate authority.
     #[must_use]
     pub fn ca_key() -> Self {
         Self {
@@ -51,7 +49,6 @@ impl RecordPath {
         }
     }
 
-    /// The policy text called `name`.
     #[must_use]
     pub fn policy(name: &str) -> Self {
         Self::named(RecordPurpose::Policy, "policies", name)
@@ -66,7 +63,6 @@ impl RecordPath {
         }
     }
 
-    /// The body of a document.
     #[must_use]
     pub fn document(key: &DocumentKey) -> Self {
         Self::named(RecordPurpose::Document, "documents", &key.to_string())

@@ -6,16 +6,13 @@ use thiserror::Error;
 /// Why a command was refused. New variants go to the end: their numbers travel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]
 pub enum Refusal {
-    /// Genesis was proposed a second time.
     #[error("the cluster is already initialised")]
     AlreadyBegun,
-    /// Another command was proposed before genesis.
     #[error("the cluster is not initialised; run `ward init` on its first node")]
     NotBegun,
     /// The id was used before, perhaps by something since removed.
     #[error("this id was used before; choose a new one")]
     IdExists,
-    /// Another key has this name.
     #[error("this name is taken; choose another")]
     NameTaken,
     /// The name, id or address has characters or a length that are not allowed.
@@ -35,7 +32,6 @@ pub enum Refusal {
     /// The policies this was authorized under were changed, or the caller is no longer accepted.
     #[error("permissions were changed meanwhile; repeat")]
     StaleGuard,
-    /// The idempotency key was used for another request.
     #[error("this idempotency key was used for another request; choose a new one")]
     IdempotencyReused,
     /// Unknown, expired, or consumed by another public key.
@@ -45,10 +41,8 @@ pub enum Refusal {
     IdentityNotFound,
     #[error("the identity was revoked")]
     IdentityRevoked,
-    /// A field is larger than its limit.
     #[error("a field is larger than its limit")]
     TooLarge,
-    /// A gateway announced itself with another role than before.
     #[error("a gateway cannot change between edge and core; join a new identity for the other")]
     GatewaySideFixed,
     #[error("the device was revoked permanently; its id can be enrolled again with --anew")]
@@ -56,7 +50,6 @@ pub enum Refusal {
     /// The allowance of a device whose order is not complete.
     #[error("an order for this device is pending on its allowance; wait until it is complete")]
     ContainmentPending,
-    /// An acknowledgement of an order that was never given.
     #[error("no order of this device had this epoch; acknowledge the epoch that the watch sent")]
     EpochUnknown,
     #[error("no such gateway; the cluster's status lists those that announced themselves")]
@@ -64,16 +57,13 @@ pub enum Refusal {
     /// A sealed record that is none, or belongs to another cluster, key or kind.
     #[error("a sealed record does not belong where it would be stored; this is an error of Ward")]
     RecordUnfit,
-    /// No such node, or it was removed before.
     #[error("no such node; `ward cluster status` shows the members")]
     NodeNotFound,
-    /// The node is the only one.
     #[error("the last node of a cluster cannot be removed; let another one join first")]
     LastNode,
     /// The command came with a newer format than the state has.
     #[error("not every node of the cluster knows this yet; run the newer version on all of them")]
     FormatNewer,
-    /// No such version of the key.
     #[error("the key has no such version; describe it to see its versions")]
     VersionNotFound,
     /// Minima that no version, or not the primary, would meet.
@@ -88,16 +78,13 @@ pub enum Refusal {
     /// The key has as many aliases as one may have.
     #[error("a key has at most 16 aliases; delete one of them first")]
     AliasesFull,
-    /// A period that is too short or too long.
     #[error("a rotation period has at least one hour and at most ten years")]
     PeriodInvalid,
     /// No such import under way, or not for this key or caller.
     #[error("these import parameters are unknown, used, expired or for another key; get new ones")]
     ImportInvalid,
-    /// As many imports are under way as may be.
     #[error("64 imports are under way; finish one of them, or wait until one expires")]
     ImportsFull,
-    /// The same material was imported before.
     #[error("this material was imported before; one secret is one key")]
     MaterialKnown,
     /// A quota that says nothing, too much, or is for a role that has none.
@@ -120,19 +107,14 @@ pub enum Refusal {
          them"
     )]
     ApproverUnfit,
-    /// As many requests wait as may.
     #[error("64 requests wait for a second operator, or 16 of yours; let some be decided")]
     ApprovalsFull,
-    /// A policy's end that is past, or too far.
     #[error("a policy's expiry must be in the future, and at most 366 days from now")]
     EndInvalid,
-    /// No such policy was put.
     #[error("no such policy was put; list the policies to see which exist")]
     PolicyNotFound,
-    /// No job of this key runs.
     #[error("no rewrapping of this key is under way; start one")]
     RewrapNotFound,
-    /// As many jobs run as may.
     #[error("256 keys are being rewrapped; wait until one is complete, or cancel one")]
     RewrapsFull,
     /// Entries that do not follow what the state has.
@@ -141,7 +123,6 @@ pub enum Refusal {
          was removed or changed with `ward archive verify`"
     )]
     LedgerParted,
-    /// An archive that another gateway has anchored.
     #[error("another gateway has anchored this archive; move its ledger away to begin another one")]
     ArchiveForeign,
     /// A gateway has begun as many archives as one may.
@@ -153,7 +134,6 @@ pub enum Refusal {
          ask for a certificate for a new key"
     )]
     KeyHeldByFormer,
-    /// The key or version is destroyed, or will be.
     #[error("it is destroyed or scheduled for destruction; `ward key destruction` shows which")]
     Destroyed,
     /// No destruction of this key or version is in its waiting period.
@@ -161,10 +141,8 @@ pub enum Refusal {
     DestructionNotFound,
     #[error("the primary version cannot be destroyed alone; rotate the key, or destroy all of it")]
     PrimaryVersion,
-    /// No such backup in the list.
     #[error("no such backup; `ward backup list` shows them")]
     BackupNotFound,
-    /// The list has as many backups as it may.
     #[error("the list has 4 096 backups; remove old ones with `ward backup remove`")]
     BackupsFull,
     /// As many seals or unfinished rotations as there may be.
@@ -172,24 +150,19 @@ pub enum Refusal {
     KeyRingFull,
     #[error("this is the last administrator; make another operator an administrator first")]
     LastAdministrator,
-    /// The routes of the device are at another edge.
     #[error("the device has routes at another edge; move it with them: `ward device move`")]
     RoutedElsewhere,
-    /// No such operator or application.
     #[error("no such identity; `ward identity list` shows them")]
     IdentityUnknown,
-    /// The documents would be too large together.
     #[error("the cluster's documents have 256 MiB; delete some first")]
     DocumentsFull,
     #[error("no such secret; `ward secret list` shows them")]
     SecretNotFound,
-    /// No such version of the secret, or no longer.
     #[error("the secret has no such version; `ward secret show` lists those that are retained")]
     SecretVersionNotFound,
     /// The version in use alone.
     #[error("this version is in use; confirm another one first, or delete the whole secret")]
     SecretVersionInUse,
-    /// The secrets would be too large together.
     #[error("the cluster's secrets have 256 MiB; delete some first")]
     SecretsFull,
 }

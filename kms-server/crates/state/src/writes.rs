@@ -24,7 +24,6 @@ impl Writes {
         self.0.extend(others.0);
     }
 
-    /// The records that are put.
     pub(crate) fn records(&self) -> impl Iterator<Item = (&RecordId, &Record)> {
         let writes = self.0.iter();
         writes.filter_map(|(id, record)| Some((id, record.as_ref()?)))
@@ -38,7 +37,6 @@ impl Writes {
         self.0.is_empty()
     }
 
-    /// Whether the record at `id` is changed.
     pub(crate) fn touches(&self, id: &RecordId) -> bool {
         self.0.iter().any(|(written, _)| written == id)
     }

@@ -46,7 +46,6 @@ async fn first_fittest(
     best
 }
 
-/// The fitness that a member reports.
 pub(crate) async fn fitness_of(node: &NodeContext, member: NodeId) -> LeaderFitness {
     match node.replica.member(member) {
         Some(known) => node.peers.fitness(member, &known).await,

@@ -115,7 +115,6 @@ pub(crate) async fn remove_replaced(
     Ok(())
 }
 
-/// The name of a node in audit records.
 pub(super) fn resource(node: NodeId) -> String {
     format!("node/{node}")
 }

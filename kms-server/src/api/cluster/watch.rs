@@ -71,7 +71,6 @@ async fn watch(node: &Arc<NodeContext>, call: &RequestContext) -> Result<WatchSt
     Ok(stream::unfold(watcher, Watcher::next).boxed())
 }
 
-/// The refusal of a watch over the limit.
 pub(crate) fn watch_refusal(full: LimitReached) -> ApiError {
     match full {
         LimitReached::Own => ApiError::new(

@@ -290,7 +290,6 @@ pub(crate) struct PendingResponse<T> {
 }
 
 enum ResponseGrant {
-    /// The use of a key.
     Key(AuthorizedKey),
     Policies(Authorized),
 }

@@ -87,7 +87,6 @@ pub(crate) fn certified(
     Ok(status)
 }
 
-/// How far a destruction is.
 pub(super) fn of(index: &Index, stored: &DestructionRecord) -> Option<Destruction> {
     let (key, ring) = (index.key(&stored.key_id)?, index.key_ring()?);
     let mut status = Destruction {

@@ -207,7 +207,6 @@ fn device_state(record: &DeviceRecord) -> proto::DeviceState {
     }
 }
 
-/// An order, for a response.
 pub(super) fn containment(order: ContainmentRecord) -> proto::Containment {
     let level = match order.level {
         ContainLevel::None => proto::ContainLevel::None,

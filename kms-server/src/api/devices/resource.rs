@@ -14,13 +14,11 @@ pub(crate) struct DeviceResource {
     record: Option<DeviceRecord>,
 }
 
-/// The device as this node knows it now.
 pub(crate) fn of(call: &RequestContext, device_id: &str) -> DeviceResource {
     let replica = &call.node.replica;
     replica.read(|index| within(index, device_id))
 }
 
-/// The device in a given state.
 pub(super) fn within(index: &Index, device_id: &str) -> DeviceResource {
     DeviceResource {
         id: device_id.to_owned(),

@@ -131,7 +131,6 @@ pub(super) fn parse_roles(names: &[String]) -> Result<Option<OperatorRoles>, Api
     Ok((!names.is_empty()).then_some(roles))
 }
 
-/// How audit records name roles.
 pub(super) fn roles_note(roles: OperatorRoles) -> String {
     format!("roles={}", role_names(roles).join(","))
 }

@@ -29,7 +29,6 @@ use crate::state::{
     EARLY_DIVISOR, KeyState, LABELS_MAX, PERIOD_MAX_S, PERIOD_MIN_S, Refusal, is_id,
 };
 
-/// A requested change of one key.
 pub(crate) struct KeyChange<'a, F> {
     pub(crate) action: Action,
     pub(crate) key: Option<&'a KeyRef>,

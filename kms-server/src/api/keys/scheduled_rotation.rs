@@ -13,7 +13,6 @@ use crate::policy::Action;
 use crate::raft::ProposeError;
 use crate::state::{Idempotency, KeyState, Outcome, Proposal, Refusal};
 
-/// A rotation that is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DueRotation {
     pub(crate) due_ms: u64,

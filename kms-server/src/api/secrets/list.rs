@@ -33,7 +33,6 @@ pub(crate) async fn list(
     })
 }
 
-/// A secret as a message of the contract.
 pub(super) fn secret_message(name: &str, secret: &SecretRecord) -> Secret {
     let versions = secret.versions.iter().map(|stored| SecretVersion {
         version: stored.version,

@@ -88,9 +88,6 @@ impl Ops {
     }
 
     /// Serves until `stop`.
-    ///
-    /// # Errors
-    /// When the listener fails.
     pub(crate) async fn serve(
         self,
         listener: TcpListener,

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 use ward_proto::v1::GetClusterStatusResponse;
 
-/// The last status, and when it was received.
 pub(super) struct StatusCache {
     ttl: Duration,
     /// Locked during a request to the members: other pages wait for the same result.
@@ -15,7 +14,6 @@ pub(super) struct StatusCache {
 }
 
 impl StatusCache {
-    /// An empty cache, whose value is valid for `ttl`.
     pub(super) fn new(ttl: Duration) -> Self {
         Self {
             ttl,
@@ -23,7 +21,6 @@ impl StatusCache {
         }
     }
 
-    /// The cached status, or else the result of `query`.
     pub(super) async fn get_or_request(
         &self,
         query: impl Future<Output = GetClusterStatusResponse>,

@@ -16,7 +16,6 @@ use crate::name::{Fit, Form, Level, Term, compare, split};
 use crate::text::{has_digit, is_among};
 use crate::version::Versions;
 
-/// An entry that may be about the device.
 #[derive(Clone, Copy)]
 pub(super) struct Candidate<'a> {
     entry: &'a Entry,

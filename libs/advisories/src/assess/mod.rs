@@ -193,7 +193,6 @@ struct Decision {
     is_contradicted: bool,
 }
 
-/// Orders verdicts, the worst last.
 pub(crate) fn severity(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::NotAffected => 0,

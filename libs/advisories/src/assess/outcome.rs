@@ -34,7 +34,6 @@ impl Strength {
     }
 }
 
-/// The answer of one entry.
 #[derive(Debug)]
 pub(super) struct Outcome<'a> {
     pub(super) strength: Strength,

@@ -92,7 +92,6 @@ impl Catalog {
         }
     }
 
-    /// Whether the KEV catalog lists a CVE.
     #[must_use]
     pub fn is_known_exploited(&self, id: &str) -> bool {
         self.kevs.iter().any(|kev| kev.ids.contains(id))

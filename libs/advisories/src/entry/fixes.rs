@@ -11,7 +11,6 @@ use crate::version::{Token, Version, lex};
 /// What the remediations of an entry add to its range.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Fixes {
-    /// Versions that are named as the fix.
     pub(crate) fixed: Vec<Version>,
     /// Where the other entries of the product end, if they are its other release trains.
     pub(crate) train_ends: Vec<Version>,
@@ -137,14 +136,12 @@ impl Statement {
         self
     }
 
-    /// Whether it has this term of a name.
     pub(crate) fn has_term(&self, term: &str) -> bool {
         term.len() > 1 && self.terms.contains(term)
     }
 }
 
 impl Fixes {
-    /// Adds the versions of a statement.
     pub(crate) fn add(&mut self, statement: &Statement) {
         for version in &statement.versions {
             match &statement.effect {

@@ -60,13 +60,11 @@ pub enum Reading {
     Ask,
 }
 
-/// A product entry, and how it is read.
 #[derive(Debug, Clone, Serialize)]
 pub struct EntrySummary {
     pub entry: String,
     /// What the advisory states about it.
     pub status: Status,
-    /// What it takes to decide it.
     pub reading: Reading,
     /// The versions and conditions that were read from it.
     pub read_as: String,

@@ -9,12 +9,10 @@ use crate::limits::ID_CHARS_MAX;
 use crate::model::ParseError;
 use crate::text::clean;
 
-/// The items of an array.
 pub(super) fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// The strings of an array.
 pub(super) fn strings(value: &Value) -> impl Iterator<Item = &str> {
     items(value).iter().filter_map(Value::as_str)
 }
@@ -29,7 +27,6 @@ pub(super) fn text(value: &Value, chars_max: usize) -> String {
     clean(raw(value), chars_max)
 }
 
-/// The id of an advisory, which `field` has.
 pub(super) fn id(value: &Value, field: &str) -> Result<String, ParseError> {
     let id = text(value, ID_CHARS_MAX + 1);
     if (1..=ID_CHARS_MAX).contains(&id.chars().count()) {

@@ -27,7 +27,6 @@ pub(super) fn read_json(root: &Value) -> Result<Kev, ParseError> {
     Ok(kev)
 }
 
-/// The first line of a catalog in CSV.
 pub(super) struct Header {
     separator: u8,
     columns: usize,

@@ -3,7 +3,6 @@
 use crate::limits::NAMED_MAX;
 use crate::model::{ParseError, Rows};
 
-/// What became of one row.
 #[derive(Clone, Copy)]
 pub(super) enum Row {
     Taken,

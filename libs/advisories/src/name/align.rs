@@ -17,7 +17,6 @@ pub(super) struct Alignment {
     model_end: usize,
 }
 
-/// How alike two terms must be to correspond.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Tolerance {
     /// The name is that of a family, so its numbers stand for those of the members.

@@ -29,7 +29,6 @@ pub(crate) enum Level {
     Sibling(Difference),
 }
 
-/// The result of a comparison.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Fit {
     pub(crate) level: Level,
@@ -63,7 +62,6 @@ impl Fit {
         (self.level, Reverse(self.weight))
     }
 
-    /// Whether the model is, or may be, the product.
     pub(crate) fn is_possible(&self) -> bool {
         self.level <= Level::Suffix
     }

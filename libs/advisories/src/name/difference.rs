@@ -8,7 +8,6 @@ use super::terms::Term;
 use super::vocabulary::{Role, are_exclusive, is_program};
 use crate::text::is_among;
 
-/// In what they contradict each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Difference {
     /// `MX400` and `MX700`.

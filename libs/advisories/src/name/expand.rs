@@ -7,7 +7,6 @@ use super::vocabulary::Role;
 use crate::limits::{NAMES_MAX, TERMS_MAX};
 use crate::text::{has_digit, is_among, split_once, split_parentheses};
 
-/// One name of a product.
 #[derive(Debug, Clone)]
 pub(crate) struct Name {
     pub(crate) terms: Vec<Term>,

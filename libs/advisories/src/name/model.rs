@@ -75,7 +75,6 @@ impl Model {
         !typed.is_empty() && typed.iter().all(|term| term.role == Role::Optional)
     }
 
-    /// Whether the model field begins with the vendor's name.
     pub(crate) fn starts_with_vendor(&self) -> bool {
         self.implied_start > 0 && self.terms[0].role == Role::Optional
     }

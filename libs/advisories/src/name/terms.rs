@@ -75,7 +75,6 @@ impl Term {
     }
 }
 
-/// The terms of a name or a sentence.
 pub(crate) fn split(text: &str) -> Vec<Term> {
     let folded = fold(text)
         .replace('\'', "")

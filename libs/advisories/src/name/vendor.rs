@@ -84,7 +84,6 @@ impl Vendor {
         }
     }
 
-    /// Whether no company is named.
     pub(crate) fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }

@@ -5,7 +5,6 @@ use std::sync::LazyLock;
 
 use crate::text::is_among;
 
-/// What a term contributes to a name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
     /// Tells the product from others: `Xhibit`, `MX`, `40`.
@@ -85,7 +84,6 @@ static ROLES: LazyLock<HashMap<&str, Role>> = LazyLock::new(|| {
     fillers.chain(kinds).collect()
 });
 
-/// The role that a term has by itself.
 pub(super) fn role(term: &str) -> Role {
     ROLES.get(term).copied().unwrap_or(Role::Key)
 }

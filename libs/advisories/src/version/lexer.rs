@@ -8,7 +8,6 @@ use crate::text::{has_digit, is_among, plain};
 /// A piece of text about versions.
 #[derive(Debug, Clone)]
 pub(crate) enum Token {
-    /// What has the form of a version.
     Version(Version),
     /// Anything else, in lower case: `prior`, `<=`.
     Other(String),
@@ -28,7 +27,6 @@ impl Token {
 const NO_LABELS: &str = "v ver rev rel sw fw to or and all of on in for sn no is at by up the ios \
                          not but was are has its use see os as be it if an";
 
-/// The tokens of a text.
 pub(crate) fn lex(text: &str) -> Vec<Token> {
     let operand = text.trim_start_matches(['<', '>', '=', ' ']);
     // A date may have spaces.

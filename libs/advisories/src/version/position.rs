@@ -114,7 +114,6 @@ impl Range {
         version.shared_depth(&high.version) < low.version.shared_depth(&high.version)
     }
 
-    /// The upper ends of its intervals.
     pub(crate) fn ends(&self) -> impl Iterator<Item = &Version> {
         self.intervals
             .iter()

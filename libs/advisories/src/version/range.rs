@@ -7,12 +7,10 @@ use super::lexer::{Token, lex, without_inner_parentheses};
 use super::value::Version;
 use crate::text::{is_among, month_named, split_once, split_parentheses};
 
-/// The versions of an entry.
 #[derive(Debug, Clone)]
 pub(crate) enum Versions {
     All,
     Some(Range),
-    /// The text could not be read.
     Unreadable,
 }
 
@@ -41,14 +39,12 @@ pub(crate) struct Interval {
     pub(crate) high: Option<Bound>,
 }
 
-/// One end of an interval.
 #[derive(Debug, Clone)]
 pub(crate) struct Bound {
     pub(crate) version: Version,
     pub(crate) inclusion: Inclusion,
 }
 
-/// Whether a bound belongs to its interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Inclusion {
     Included,

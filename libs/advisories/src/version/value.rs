@@ -45,7 +45,6 @@ const MANY_RELEASES: u64 = 6;
 const HUNDREDTHS_MIN: u64 = 20;
 
 impl Version {
-    /// Reads one token; `None` if it is no version.
     pub(crate) fn parse(written: &str) -> Option<Self> {
         if let Some(dotted) = date::as_version(written) {
             return Some(Self {

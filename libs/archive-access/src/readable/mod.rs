@@ -28,7 +28,6 @@ use crate::reading::{Decryptor, Reading};
 use crate::render;
 use crate::selection::{Selection, cause_name, handshakes, is_damage, label, time_ms};
 
-/// The export of one selection.
 pub struct Export<'a> {
     selection: Selection,
     decryptor: Decryptor<'a>,
@@ -38,7 +37,6 @@ pub struct Export<'a> {
     summary: Summary,
 }
 
-/// What was exported, and what is missing.
 #[derive(Debug, Default)]
 pub struct Summary {
     pub objects: u64,

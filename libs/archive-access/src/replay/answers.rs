@@ -11,7 +11,6 @@ use protocols::hl7::message::Message;
 
 use super::outcome::Outcome;
 
-/// The messages that were sent, and their answers.
 #[derive(Default)]
 pub(super) struct Answers {
     /// Oldest first; of former connections only those that may still be answered.
@@ -217,7 +216,6 @@ impl Answers {
             .filter(|_| !is_refused)
     }
 
-    /// What is outstanding on the open connection.
     pub(super) fn outstanding(&self) -> Outstanding {
         let all = self.of_connection().iter().map(|it| it.outstanding);
         all.max().unwrap_or(Outstanding::Nothing)

@@ -22,7 +22,6 @@ pub struct Receiver {
     pub timeout: Duration,
 }
 
-/// Whom to trust, and as whom to connect.
 pub struct TlsClient {
     pub connector: TlsConnector,
     /// The name in the receiver's certificate.
@@ -36,7 +35,6 @@ pub(super) struct Connection {
     received: Vec<u8>,
     /// Whether the receiver has closed it, without a reset.
     pub(super) is_closed: bool,
-    /// Whether the receiver has reset it.
     pub(super) is_reset: bool,
 }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 use common::reason::Reason;
 use net::address::HostPort;
 
-/// Why the exchange of a message failed.
 #[derive(Debug)]
 pub enum SendError {
     /// None of its bytes has left.
@@ -22,7 +21,6 @@ pub enum SendError {
 /// What went wrong with an object, the connection or the receiver.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
-    /// The object cannot be read or decrypted.
     #[error(transparent)]
     Unreadable(#[from] common::error::Error),
     #[error("cannot connect to {address}: {error}; check --receiver")]
@@ -42,7 +40,6 @@ pub enum ReplayError {
     Closed,
     #[error("the receiver did not answer within {} s (--timeout)", .0.as_secs())]
     TimedOut(Duration),
-    /// The receiver does not follow the protocol.
     #[error("the receiver sent {0}: check its port, and whether it expects TLS")]
     Unexpected(&'static str),
     #[error(

@@ -13,7 +13,6 @@ use super::error::{ReplayError, SendError};
 use super::options::Options;
 use super::outcome::{Omission, Outcome};
 
-/// The sender of one replay.
 pub(super) struct Hl7Sender<'a> {
     receiver: &'a Receiver,
     options: &'a Options,

@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 
-/// How the exchange of a message ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// With this answer, which has nothing of the message's content.
@@ -18,7 +17,6 @@ pub enum Outcome {
     LeftOut(Omission),
 }
 
-/// Why an object is not sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Omission {

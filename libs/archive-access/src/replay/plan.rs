@@ -109,7 +109,6 @@ fn omission(
     }
 }
 
-/// What a plan sends and leaves out, in numbers.
 #[derive(Debug, Default, Serialize)]
 pub struct Summary {
     pub messages: u64,

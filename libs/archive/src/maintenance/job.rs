@@ -28,9 +28,6 @@ pub struct RunningJob {
 
 impl RunningJob {
     /// Starts the thread. `worker` is given what becomes true when the job is stopped.
-    ///
-    /// # Errors
-    /// The system has no thread to give.
     pub(super) fn start<W: Worker>(
         name: &'static str,
         worker: impl FnOnce(watch::Receiver<bool>) -> W,

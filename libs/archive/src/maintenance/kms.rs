@@ -11,7 +11,6 @@ use envelope::segment::LedgerChain;
 
 use crate::kms::{ArchiveReport, LedgerBatch, RewrapItem, Rewrapped, RunningRewrap};
 
-/// What became of each of several data keys.
 pub type RewrapResults = Vec<Result<Rewrapped, Error>>;
 
 /// The KMS, as far as the jobs use it. Each call fails with what the KMS answers, or once the

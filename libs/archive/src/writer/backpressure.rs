@@ -46,7 +46,6 @@ pub struct Backpressure {
     for_thread: BlockedStreams,
 }
 
-/// Which capacities are used up.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExhaustedCapacity {
     pub all: bool,
@@ -80,7 +79,6 @@ impl Backpressure {
         backpressure
     }
 
-    /// The rules of the archive.
     #[must_use]
     pub fn rules(&self) -> &RetentionRules {
         &self.rules
@@ -127,7 +125,6 @@ impl Backpressure {
         self.without_data_key.add(device);
     }
 
-    /// There is a data key of this device.
     pub(super) fn has_data_key(&self, device: &DeviceId) {
         self.without_data_key.remove(device);
     }

@@ -10,7 +10,6 @@ use protocols::message_framer::MessageFramer;
 pub struct ExpectedNames(HashMap<String, Vec<String>>);
 
 impl ExpectedNames {
-    /// Notes the names of a device.
     pub fn add(&mut self, device: &str, names: Vec<String>) {
         self.0.insert(device.to_owned(), names);
     }

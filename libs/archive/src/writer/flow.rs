@@ -141,7 +141,6 @@ impl ArchivedFlow {
         to_device.check_other_direction(context);
     }
 
-    /// The flow's timer has rung.
     pub(super) fn handle_timeout(&mut self, context: &mut WriteContext<'_>) {
         self.timer = false;
         for stream in &mut self.streams {

@@ -60,7 +60,6 @@ use self::taps::ArchiveTaps;
 use crate::reader::StoreSettings;
 use crate::tap::TapFactory;
 
-/// Where and how to archive.
 #[derive(Clone, Debug)]
 pub struct WriterConfig {
     /// The folder; made when missing.
@@ -106,13 +105,10 @@ impl WriterConfig {
     }
 }
 
-/// Why an archive cannot be started.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// Another process writes into the folder.
     #[error("another gateway writes this archive: stop it, or name another folder")]
     Locked(#[source] io::Error),
-    /// The system has no thread to give.
     #[error("cannot start the archive's thread")]
     Thread(#[source] io::Error),
 }
@@ -129,10 +125,6 @@ pub struct ArchiveWriter {
 impl ArchiveWriter {
     /// Starts the archive's thread. A gateway starts also while the disk is full or fails: writes
     /// are tried again, and what cannot wait becomes a gap.
-    ///
-    /// # Errors
-    ///
-    /// When another process writes into the folder, or no thread can be had.
     pub fn start(
         settings: WriterConfig,
         keys: Arc<dyn DataKeyProvider>,

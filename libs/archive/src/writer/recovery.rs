@@ -26,7 +26,6 @@ use crate::tap::Direction;
 
 #[derive(Debug, Default)]
 pub(super) struct Recovered {
-    /// The number of the next segment.
     pub(super) next_sequence: u64,
     /// Everything that was recorded before then was committed.
     last_ms: u64,

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use super::device_names::ExpectedNames;
 
-/// The rules of an archive.
 #[derive(Clone, Debug, Default)]
 pub struct RetentionRules {
     /// Most bytes of the whole archive.
@@ -17,7 +16,6 @@ pub struct RetentionRules {
     pub names: ExpectedNames,
 }
 
-/// The rules of one device.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionRule {
     /// How long an object stays at least; `None` for ever.
@@ -42,7 +40,6 @@ pub enum FailMode {
 }
 
 impl RetentionRules {
-    /// The rule of a device.
     #[must_use]
     pub fn of(&self, device: &str) -> &RetentionRule {
         self.devices.get(device).unwrap_or(&self.others)

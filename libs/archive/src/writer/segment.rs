@@ -21,7 +21,6 @@ use super::limits::{COMMIT_BYTES, COMMIT_INTERVAL, COMMIT_KEYS, SEGMENT_KEYS, WR
 use super::metrics;
 use super::segments::FirstOpenSegment;
 
-/// The segment that is written to.
 pub(super) struct SegmentFile {
     dir: PathBuf,
     sequence: u64,
@@ -220,7 +219,6 @@ pub(super) struct SegmentWriter {
 }
 
 impl SegmentWriter {
-    /// Writes into `dir`, from segment `next_sequence` on.
     pub(super) fn new(dir: &Path, next_sequence: u64, bytes: u64, age: Duration) -> Self {
         Self {
             dir: dir.to_owned(),
@@ -302,7 +300,6 @@ impl SegmentWriter {
         self.pending.is_empty()
     }
 
-    /// When the next commit is due.
     pub(super) fn due_at(&self) -> Option<Instant> {
         Some(self.pending_since? + COMMIT_INTERVAL)
     }

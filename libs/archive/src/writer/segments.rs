@@ -50,10 +50,6 @@ impl SegmentFolder {
 
     /// The numbers of all segments, oldest first, with those that were moved to a store; none where
     /// there is no folder yet.
-    ///
-    /// # Errors
-    ///
-    /// What the file system answers.
     pub fn all(&self) -> io::Result<Vec<u64>> {
         match segments_in(&self.dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
@@ -62,19 +58,11 @@ impl SegmentFolder {
     }
 
     /// Whether a segment is there, or was moved to a store.
-    ///
-    /// # Errors
-    ///
-    /// What the file system answers.
     pub fn has(&self, sequence: u64) -> io::Result<bool> {
         has_segment(&self.dir, sequence)
     }
 
     /// The numbers of the segments that the archive's thread touches no more, oldest first.
-    ///
-    /// # Errors
-    ///
-    /// What the file system answers.
     pub fn closed(&self) -> io::Result<Vec<u64>> {
         let open_from = self.open_from();
         let mut closed = self.all()?;

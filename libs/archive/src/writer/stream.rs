@@ -202,7 +202,6 @@ impl ArchivedStream {
         )
     }
 
-    /// The next timeout of this stream.
     pub(super) fn deadline(&self) -> Option<Instant> {
         let unlabelled = self
             .object

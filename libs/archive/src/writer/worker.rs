@@ -23,7 +23,6 @@ use super::queue::{Event, QueueReceiver};
 use super::segment::{OpenFlows, SegmentWriter};
 use super::stream::WriteContext;
 
-/// The state of the archive's thread.
 pub(super) struct Worker {
     receiver: QueueReceiver,
     writer: SegmentWriter,

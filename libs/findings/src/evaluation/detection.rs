@@ -43,7 +43,6 @@ pub(crate) struct Detection<'a> {
     pub(crate) advisory: Option<AdvisoryDetection>,
 }
 
-/// What an advisory adds to a detection.
 #[derive(Clone, Debug)]
 pub(crate) struct AdvisoryDetection {
     /// With the vulnerabilities that concern this device.

@@ -29,7 +29,6 @@ impl Scores {
         })
     }
 
-    /// Those of a finding's advisory.
     pub(super) fn of_finding(finding: &Finding) -> Self {
         Self::of(finding.advisory.iter().flat_map(|it| &it.vulnerabilities))
     }

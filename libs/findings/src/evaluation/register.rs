@@ -76,7 +76,6 @@ impl Register {
 }
 
 impl Update {
-    /// Whether there is nothing to store.
     pub fn is_empty(&self) -> bool {
         self.findings.is_empty() && self.occurrences.is_empty() && self.expired.is_empty()
     }

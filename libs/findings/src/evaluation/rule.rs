@@ -55,10 +55,8 @@ impl Rule {
         Self::ZeekNotice,
     ];
 
-    /// Those that read what nmap has found.
     pub const OF_NMAP: &[Self] = &[Self::RiskyPort, Self::ScanVulnerability, Self::UnusedPort];
 
-    /// Those that read what Zeek has logged.
     pub const OF_ZEEK: &[Self] = &[
         Self::ClearTextService,
         Self::PastWard,
@@ -66,10 +64,8 @@ impl Rule {
         Self::ZeekNotice,
     ];
 
-    /// Those that read Suricata's alerts.
     pub const OF_SURICATA: &[Self] = &[Self::SuricataAlert];
 
-    /// Its name in findings and decisions.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

@@ -34,7 +34,6 @@ pub struct Site {
     pub register: Register,
     pub refused: Vec<Refused>,
     pub are_nodes_silent: bool,
-    /// Since the start of the test.
     pub elapsed_ms: u64,
     /// The sentences of the last evaluation.
     pub messages: Vec<String>,

@@ -16,7 +16,6 @@ pub(super) struct Detected {
     /// Without state and decision; `since_ms` is the rule's, or 0.
     pub(super) occurrence: Occurrence,
     pub(super) decision: Option<DecisionInForce>,
-    /// Shown when no other decision is in force.
     pub(super) answer: Option<DecisionInForce>,
 }
 

@@ -78,7 +78,6 @@ pub(super) fn answer(columns: &Columns<Field>, row: &Row) -> Answer {
 }
 
 impl Field {
-    /// Its name in the export.
     pub(super) fn as_str(self) -> &'static str {
         match self {
             Self::Device => "device",

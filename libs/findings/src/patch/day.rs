@@ -6,9 +6,7 @@ use jiff::civil::{Date, date};
 /// What comes first in a date such as `03/04/2027`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DateOrder {
-    /// It is the 3rd of April.
     DayFirst,
-    /// It is the 4th of March.
     MonthFirst,
 }
 

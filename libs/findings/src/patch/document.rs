@@ -37,13 +37,11 @@ pub struct PatchEntry {
     pub note: String,
 }
 
-/// The state of a fix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PatchState {
     /// No fix is known.
     None,
-    /// The vendor has a fix.
     Available,
     /// The vendor forbids the fix.
     Forbidden,
@@ -122,7 +120,6 @@ impl PatchState {
         found.unwrap_or(Self::None)
     }
 
-    /// Its name in JSON and CSV.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

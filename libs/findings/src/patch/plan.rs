@@ -32,7 +32,6 @@ pub struct Plan {
 /// A new state of one fix on one device.
 #[derive(Debug, Serialize)]
 pub struct Change {
-    /// The line of the answer.
     pub line: usize,
     pub before: String,
     #[serde(flatten)]
@@ -42,7 +41,6 @@ pub struct Change {
 /// A new declared version of a device.
 #[derive(Debug, Serialize)]
 pub struct Installation {
-    /// The line of the answer.
     pub line: usize,
     pub device: String,
     pub before: String,
@@ -52,7 +50,6 @@ pub struct Installation {
 /// Why an answer is left out.
 #[derive(Debug, Serialize)]
 pub struct Problem {
-    /// The line of the answer.
     pub line: usize,
     /// What is wrong, and what to do.
     pub message: String,

@@ -33,7 +33,6 @@ pub struct WorkItem {
     pub finding: String,
     pub advisory: String,
     pub title: String,
-    /// Where people read the advisory.
     pub url: String,
     pub what_to_do: String,
     pub device: String,
@@ -50,12 +49,10 @@ pub struct WorkItem {
     pub version: String,
     /// The day on which the acceptance of the risk ends, or empty.
     pub accepted_until: String,
-    /// The state of the fix.
     #[serde(flatten)]
     pub status: Status,
     /// Who recorded that; empty if it is the advisory's.
     pub author: String,
-    /// When the device was enrolled.
     #[serde(skip)]
     pub enrolled_ms: u64,
 }
@@ -74,10 +71,6 @@ pub struct Status {
 
 impl WorkList {
     /// Reads findings and devices, after every earlier write.
-    ///
-    /// # Errors
-    ///
-    /// What the cluster or the collector answers.
     pub async fn load(client: &Client) -> Result<Self, Error> {
         let request = v1::ListFindingsRequest {
             rules: vec![ADVISORY.to_owned()],

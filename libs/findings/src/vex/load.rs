@@ -18,7 +18,6 @@ use super::subject::{Policies, ServiceDecision, Subject};
 use crate::client::Findings;
 use crate::limits::POLICY_QUERIES_MAX;
 
-/// The devices for which a document can be made.
 #[derive(Debug)]
 pub struct Subjects {
     /// By id.

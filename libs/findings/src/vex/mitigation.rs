@@ -7,7 +7,6 @@ use super::evidence::bypasses_tunnel;
 use super::subject::{Subject, time};
 use crate::limits::EVIDENCE_DAYS;
 
-/// Why Ward does not mitigate a vulnerability.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NotMitigated {
     #[error("it is attacked from the device's own network, before the tunnel begins")]

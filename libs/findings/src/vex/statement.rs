@@ -28,7 +28,6 @@ pub(super) enum Status {
     NotAffected,
 }
 
-/// The id of the document's only product.
 pub(super) const PRODUCT: &str = "device";
 
 impl<'a> Statement<'a> {

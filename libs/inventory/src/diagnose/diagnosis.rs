@@ -17,19 +17,16 @@ pub struct Diagnosis {
     pub status: Status,
 }
 
-/// Why a device does not get through.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {
     /// It does get through.
     None,
-    /// The host is not enrolled.
     NotEnrolled,
     /// It is revoked or retired.
     Revoked,
     /// It is restricted or isolated.
     Contained,
-    /// A gateway cannot apply its route.
     RouteFailed,
     /// A gateway has not applied its route yet.
     RoutePending,
@@ -83,13 +80,11 @@ impl Diagnosis {
         Self::new(cause, why, advice.into(), status)
     }
 
-    /// Adds something that the reader should know as well.
     pub(super) fn with_note(mut self, note: &str, advice: &str) -> Self {
         self.why = format!("{} {note}", self.why);
         self.with_advice(advice)
     }
 
-    /// Adds something that the reader should do as well.
     pub(super) fn with_advice(mut self, advice: &str) -> Self {
         if self.advice == NOTHING_TO_DO {
             advice.clone_into(&mut self.advice);

@@ -29,7 +29,6 @@ pub(crate) struct Diagnoser<'a> {
     pub(crate) gateways: &'a [GatewayRow],
     pub(crate) refusals: &'a Refusals,
     pub(crate) is_observed: bool,
-    /// Whether the cluster's routes could not be read.
     pub(crate) lacks_routes: bool,
     pub(crate) now_ms: u64,
 }

@@ -14,7 +14,6 @@ use super::table::Field;
 pub struct DeviceDocument {
     /// When its device was enrolled. It does not apply to another one with the same id.
     pub enrolled_ms: u64,
-    /// Those for which [`Field::is_in_document`] holds.
     #[serde(flatten)]
     pub fields: BTreeMap<Field, String>,
     /// The fields of later versions, which an edit must not erase.

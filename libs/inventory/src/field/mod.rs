@@ -69,7 +69,6 @@ impl Fields {
         fields
     }
 
-    /// The value of a field.
     #[must_use]
     pub fn get(&self, field: Field) -> &str {
         &self.values[field as usize]

@@ -42,7 +42,6 @@ pub enum Field {
     Kind,
 }
 
-/// How a field is presented, checked and recognised.
 #[derive(Debug)]
 pub struct FieldSpec {
     pub field: Field,
@@ -50,7 +49,6 @@ pub struct FieldSpec {
     pub label: &'static str,
     /// The help of its option, without a full stop.
     pub help: &'static str,
-    /// Further names of its option.
     pub option_aliases: &'static [&'static str],
     /// The values that the help and the console propose. Others are accepted too.
     pub values: &'static [&'static str],
@@ -72,7 +70,6 @@ impl Field {
         all
     };
 
-    /// Its name in JSON and CSV.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()

@@ -26,7 +26,6 @@ pub enum Target {
     Ignored,
 }
 
-/// The target of each column of a header.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mapping {
     columns: Vec<(String, Target)>,
@@ -34,7 +33,6 @@ pub struct Mapping {
     stated: BTreeSet<usize>,
 }
 
-/// The mappings that the cluster keeps.
 #[derive(Debug, Clone, Default)]
 pub struct StoredMappings(BTreeMap<String, Stored<ColumnMapping>>);
 
@@ -105,19 +103,16 @@ impl Mapping {
         }
     }
 
-    /// Each column with its target.
     #[must_use]
     pub fn columns(&self) -> &[(String, Target)] {
         &self.columns
     }
 
-    /// Whether a column has this target.
     #[must_use]
     pub fn has(&self, target: Target) -> bool {
         self.columns.iter().any(|column| column.1 == target)
     }
 
-    /// Whether two names mean the same column.
     #[must_use]
     pub fn is_same_column(one: &str, other: &str) -> bool {
         normal(one) == normal(other)

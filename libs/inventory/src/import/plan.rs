@@ -14,7 +14,6 @@ use crate::field::{Field, Fields};
 use crate::row::Row;
 use crate::snapshot::Snapshot;
 
-/// What an import would do.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Plan {
     /// In the order of the file.
@@ -23,7 +22,6 @@ pub struct Plan {
     pub not_in_file: Vec<String>,
 }
 
-/// What one row would do.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct PlannedRow {
     /// Its line in the file.
@@ -41,7 +39,6 @@ pub struct PlannedRow {
     pub note: String,
 }
 
-/// By what a row was matched with its device.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum MatchedBy {
     #[default]
@@ -52,7 +49,6 @@ pub enum MatchedBy {
     ObservedMac,
 }
 
-/// What becomes of a row.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -104,7 +100,6 @@ impl Plan {
         Self { rows, not_in_file }
     }
 
-    /// The rows with this outcome.
     pub fn with(&self, outcome: Outcome) -> impl Iterator<Item = &PlannedRow> {
         self.rows.iter().filter(move |row| row.outcome == outcome)
     }
@@ -136,7 +131,6 @@ impl Plan {
 }
 
 impl MatchedBy {
-    /// Its name in JSON and in messages.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

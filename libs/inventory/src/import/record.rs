@@ -14,7 +14,6 @@ use crate::search::mac_part;
 pub struct Record {
     /// The line on which it begins, from 1.
     pub line: usize,
-    /// The device's id as it is written.
     pub device: String,
     pub fields: Fields,
     /// Values that look damaged, and why. They count only if they would be stored.
@@ -43,7 +42,6 @@ pub(super) enum Form {
 }
 
 impl Record {
-    /// Reads the cells of a row.
     pub(super) fn read(mapping: &Mapping, row: &Row) -> Self {
         let columns = mapping.columns();
         let mut record = Self {
@@ -126,7 +124,6 @@ impl Record {
 /// The fields by which a row is matched after its id, the surest first.
 pub(super) const KEYS: [Field; 3] = [Field::AssetNumber, Field::Serial, Field::Mac];
 
-/// A value as it is compared.
 pub(super) fn comparable(field: Field, value: &str) -> String {
     standard(field, one_line(value))
 }

@@ -45,7 +45,6 @@ pub(super) fn is_disposed(cell: &str) -> bool {
     !cell.is_empty() && !has_digit(cell) && rank(DISPOSED, &normal(cell)).is_some()
 }
 
-/// Whether a column says if devices are in service.
 #[must_use]
 pub fn is_status_column(column: &str) -> bool {
     let column = normal(column);

@@ -66,9 +66,6 @@ impl Listener {
     }
 
     /// Where it listens.
-    ///
-    /// # Errors
-    /// The kernel does not say.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.tcp.local_addr()
     }

@@ -33,7 +33,6 @@ impl<L> PageListener<L> {
         }
     }
 
-    /// Ends connections of this age.
     #[must_use]
     pub fn with_connection_age_max(mut self, age: Duration) -> Self {
         self.connection_age_max = Some(age);

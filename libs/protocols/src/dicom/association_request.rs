@@ -26,7 +26,6 @@ impl Default for AssociationRequest {
 }
 
 impl AssociationRequest {
-    /// Takes the next bytes of the connection.
     pub fn take(&mut self, bytes: &[u8]) {
         if let Self::Incomplete(partial) = self {
             *self = partial.take(bytes);

@@ -18,7 +18,6 @@ const AFFECTED_SOP_CLASS: u16 = 0x0002;
 const REQUESTED_SOP_CLASS: u16 = 0x0003;
 const NO_DATA_SET: u16 = 0x0101;
 
-/// A command set under way.
 #[derive(Debug, Default)]
 pub(crate) struct Command {
     head: [u8; HEAD_BYTES],
@@ -35,7 +34,6 @@ pub(crate) struct Command {
     broken: bool,
 }
 
-/// The content of a command set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CommandInfo {
     field: Option<u16>,
@@ -115,7 +113,6 @@ impl Command {
 }
 
 impl CommandInfo {
-    /// What kind of message it is, such as `C-STORE-RQ`.
     pub(crate) fn name(&self) -> Option<&'static str> {
         self.field.and_then(name_of)
     }

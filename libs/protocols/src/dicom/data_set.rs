@@ -95,7 +95,6 @@ impl Head {
 }
 
 impl<'a> Elements<'a> {
-    /// Begins before the first element.
     #[must_use]
     pub fn new(data_set: &'a [u8], encoding: Encoding) -> Self {
         Self {
@@ -187,7 +186,6 @@ pub fn inflated(data_set: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
     contents.find(|content| Encoding::of(content) == Encoding::Explicit)
 }
 
-/// The tag of an item.
 pub const ITEM: (u16, u16) = (0xfffe, 0xe000);
 /// The tags that end an item and a sequence.
 pub(crate) const DELIMITERS: [(u16, u16); 2] = [(0xfffe, 0xe00d), (0xfffe, 0xe0dd)];

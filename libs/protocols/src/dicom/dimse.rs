@@ -65,7 +65,6 @@ impl DimseMessage {
         self.parsed_command().end()?.0.name()
     }
 
-    /// The status of a response.
     #[must_use]
     pub fn status(&self) -> Option<u16> {
         Some(u16::from_le_bytes(self.field(STATUS)?.try_into().ok()?))

@@ -4,7 +4,6 @@
 /// Of a PDU: type, reserved, length. Of a fragment: length, context, control.
 pub(crate) const HEADER_BYTES: usize = 6;
 
-/// The header of a PDU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PduHeader {
     pub(crate) kind: u8,
@@ -67,7 +66,6 @@ pub(crate) const A_RELEASE_RQ: u8 = 5;
 pub(crate) const A_RELEASE_RP: u8 = 6;
 pub(crate) const A_ABORT: u8 = 7;
 
-/// The name of a PDU type.
 pub(super) fn name_of(kind: u8) -> Option<&'static str> {
     Some(match kind {
         A_ASSOCIATE_RQ => "A-ASSOCIATE-RQ",

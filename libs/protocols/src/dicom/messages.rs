@@ -14,7 +14,6 @@ struct Message {
 }
 
 impl Messages {
-    /// Whether no message is open.
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -38,7 +37,6 @@ impl Messages {
         }
     }
 
-    /// Takes bytes of a command set.
     pub(super) fn command(&mut self, context: u8, bytes: &[u8]) {
         if let Some(command) = self.find(context).and_then(|it| it.command.as_mut()) {
             command.take(bytes);

@@ -122,7 +122,6 @@ impl Framer for Dicom {
 }
 
 impl Dicom {
-    /// Starts before the first PDU.
     pub(super) fn new() -> Self {
         Self {
             state: State::Header,

@@ -1,7 +1,6 @@
 //! The SOP classes that rules may name by their keywords (PS3.6, table A-1): those that devices in
 //! hospitals use most. Every other one can be written as its UID.
 
-/// The UID of the class with this keyword.
 pub(crate) fn uid_of(keyword: &str) -> Option<String> {
     let found = KNOWN.binary_search_by_key(&keyword, |(known, _)| known);
     found.ok().map(|at| format!("{DICOM}{}", KNOWN[at].1))

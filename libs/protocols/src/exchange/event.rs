@@ -32,14 +32,11 @@ pub enum Role {
     Either,
 }
 
-/// Which answer a flow waits for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Awaited {
     #[default]
     Nothing,
-    /// The answer to a delivery.
     Answer,
-    /// The answer to a probe.
     Probe,
     /// The answer to HTTP's HEAD, which has no body.
     Head,

@@ -3,7 +3,6 @@
 
 use std::fmt;
 
-/// How a message or a session was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Rejection {
     /// MSA-1, or `NAK` of MLLP release 2.

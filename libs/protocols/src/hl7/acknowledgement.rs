@@ -92,7 +92,6 @@ impl Answer {
         (answers.len() >= needed).then_some(answers)
     }
 
-    /// Whether the message was accepted.
     #[must_use]
     pub fn is_positive(&self) -> bool {
         matches!(self.code, "AA" | "CA" | "COMMIT-ACK")

@@ -64,7 +64,6 @@ pub(super) enum AckMode<'a> {
 }
 
 impl Header {
-    /// Takes the next bytes of the message.
     pub(super) fn take(&mut self, bytes: &[u8]) {
         if self.whole {
             return;

@@ -109,7 +109,6 @@ pub(crate) fn is_blank(byte: u8) -> bool {
     !byte.is_ascii_graphic() && !matches!(byte, SB | EB)
 }
 
-/// The framings of a flow's two directions.
 pub(super) fn pair() -> [Hl7; 2] {
     let [one, other] = [(); 2].map(|()| Rc::<RefCell<PendingMessages>>::default());
     [

@@ -22,7 +22,6 @@ pub(crate) struct Chunked {
 
 #[derive(Clone, Copy, Default)]
 enum Next {
-    /// A line with a size.
     #[default]
     Size,
     /// So many bytes of data.

@@ -12,7 +12,6 @@ use crate::filter::{FilterStep, ParseStop, ProtocolRequest, RequestParser, Viola
 use crate::http::{Body, Chunked, FIELDS_MAX, PendingResponses, body};
 use crate::path::{Method, is_plain};
 
-/// The requests of a device.
 #[derive(Default)]
 pub(crate) struct Http {
     /// The method of the last request.

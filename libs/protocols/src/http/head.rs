@@ -5,10 +5,8 @@ use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 
 use crate::path::Method;
 
-/// So many fields may a head have.
 pub(crate) const FIELDS_MAX: usize = 128;
 
-/// The content of a head.
 pub(crate) enum Head {
     Request {
         method: Method,

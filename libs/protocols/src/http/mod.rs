@@ -72,15 +72,12 @@ struct Exchange {
 enum State {
     /// Before a message, or inside its head.
     Head(Vec<u8>),
-    /// Inside a body of known length.
     Length(u64),
-    /// Inside a body in chunks.
     Chunked(Chunked),
     /// Inside a body that the connection's end ends.
     UntilEnd,
 }
 
-/// The framings of a flow's two directions.
 pub(super) fn pair() -> [Http; 2] {
     let exchange = Rc::<RefCell<Exchange>>::default();
     [(); 2].map(|()| Http {

@@ -20,7 +20,6 @@ impl PendingResponses {
         }
     }
 
-    /// These are the next bytes of the server.
     pub(crate) fn take(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() && !self.lost {
             let mut notes = FramerState::default();
@@ -37,7 +36,6 @@ impl PendingResponses {
         }
     }
 
-    /// Whether every request has its whole response.
     pub(crate) fn are_all_given(&self) -> bool {
         !self.lost && self.exchange.waiting.is_empty() && self.stream.is_between()
     }

@@ -13,7 +13,6 @@ use crate::mqtt::{name_of, remaining_length};
 use crate::responses::ResponseTracker;
 use crate::topic::{is_filter, is_topic};
 
-/// The packets of a device.
 pub(crate) struct Mqtt {
     /// From CONNECT.
     version: Option<u8>,

@@ -120,7 +120,6 @@ impl Framer for Mqtt {
 }
 
 impl Mqtt {
-    /// Starts before the first packet.
     pub(super) fn new() -> Self {
         Self {
             state: HEADER,

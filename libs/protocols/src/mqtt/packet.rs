@@ -24,11 +24,9 @@ impl Version {
     }
 }
 
-/// The parts of a PUBLISH.
 pub struct Publish<'a> {
     pub topic: &'a [u8],
     pub qos: u8,
-    /// Whether the broker retains it.
     pub retain: bool,
     /// The properties of MQTT 5, encoded.
     pub properties: &'a [u8],

@@ -18,7 +18,6 @@ pub enum Disclosure<'a> {
     Password(PasswordMechanism),
 }
 
-/// How a password was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PasswordMechanism {
     /// The scheme `Basic` in `Authorization` or `Proxy-Authorization`.

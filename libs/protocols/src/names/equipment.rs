@@ -41,7 +41,6 @@ enum Next {
 }
 
 impl Equipment {
-    /// Takes the next bytes of the data set.
     pub(super) fn take(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             self.next = match self.next {

@@ -58,7 +58,6 @@ impl NameReader {
         }
     }
 
-    /// Starts before the first byte.
     #[must_use]
     pub fn new(protocol: Protocol) -> Self {
         let grammar: Box<dyn Grammar> = match protocol {

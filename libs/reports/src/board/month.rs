@@ -23,7 +23,6 @@ impl Month {
         Self(date(time_ms).first_of_month())
     }
 
-    /// The month so many months earlier.
     pub(super) fn minus(self, months: usize) -> Self {
         Self(self.0.saturating_sub((months as i64).months()))
     }

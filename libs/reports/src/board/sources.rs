@@ -16,7 +16,6 @@ use crate::limits::TREND_MONTHS_MAX;
 /// What the collector and the cluster have answered.
 #[derive(Debug)]
 pub struct Sources<'a> {
-    /// The month of the report.
     pub month: Month,
     /// In which acceptances end with a day.
     pub zone: TimeZone,

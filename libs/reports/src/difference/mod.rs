@@ -23,9 +23,7 @@ use inventory::import::Plan;
 pub struct Report {
     /// The time of its end in UTC, such as `2026-12-26-031502`.
     pub name: String,
-    /// The start of its period.
     pub from_ms: u64,
-    /// The end of its period.
     pub to_ms: u64,
     /// The name of the signed report before it, or empty.
     pub previous: String,
@@ -71,7 +69,6 @@ pub enum Kind {
     AddedOrRemoved,
 }
 
-/// The collector's events of a period.
 #[derive(Debug, Clone, Default)]
 pub struct History {
     /// Changes of versions and servers, and losses of events.
@@ -92,7 +89,6 @@ impl Kind {
         Self::AddedOrRemoved,
     ];
 
-    /// The heading of its section.
     #[must_use]
     pub fn title(self) -> &'static str {
         match self {
@@ -144,18 +140,12 @@ impl Report {
         report
     }
 
-    /// The differences of a section.
     pub fn of(&self, kind: Kind) -> impl Iterator<Item = &Difference> {
         self.differences.iter().filter(move |it| it.kind == kind)
     }
 }
 
 impl History {
-    /// Reads the events that a report needs.
-    ///
-    /// # Errors
-    ///
-    /// When the collector does not answer.
     pub async fn load(
         collector: &CollectorClient,
         since_ms: u64,

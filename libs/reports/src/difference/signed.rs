@@ -29,7 +29,6 @@ use crate::limits::REPORT_PARTS_MAX;
 pub struct SignedReport {
     #[serde(flatten)]
     pub report: Report,
-    /// The id of the operator who signed it.
     pub signed_by: String,
     /// The SHA-256 of `document`, in hex.
     pub sha256: String,

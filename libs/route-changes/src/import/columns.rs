@@ -9,11 +9,9 @@ use routes::fields::Field;
 use routes::{Route, Service, values};
 use spreadsheet::{DoubledColumn, Row, cell, conversions};
 
-/// Where each field is in a row.
 pub struct Columns {
     fields: spreadsheet::Columns<Field>,
     upstream: Option<usize>,
-    /// The names of the columns that are not read.
     pub ignored: Vec<String>,
 }
 
@@ -60,7 +58,6 @@ impl Columns {
         })
     }
 
-    /// Whether the file has a column for this field.
     pub(super) fn has(&self, field: Field) -> bool {
         self.fields.has(field)
     }

@@ -11,7 +11,6 @@ use spreadsheet::{Account, Outcome, Row, Sheet};
 use super::columns::{Columns, ParsedRow};
 use crate::{lookup, precheck};
 
-/// What an import would do.
 #[derive(Default)]
 pub struct Plan {
     /// In the order of the file.
@@ -22,7 +21,6 @@ pub struct Plan {
     pub other_errors: Vec<String>,
 }
 
-/// What it would do with one row.
 pub struct PlannedRow {
     pub line: usize,
     pub route: Route,

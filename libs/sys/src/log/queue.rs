@@ -79,7 +79,6 @@ impl Queue {
         }
     }
 
-    /// How many lines were dropped so far.
     pub(super) fn dropped(&self) -> u64 {
         self.counts.dropped.load(Ordering::Acquire)
     }

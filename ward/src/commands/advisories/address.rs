@@ -38,7 +38,6 @@ pub(super) struct AddressArguments {
 }
 
 impl AddressArguments {
-    /// Whether any of them was typed.
     pub(super) fn is_given(&self) -> bool {
         self.proxy.is_some() || self.ca.is_some() || self.every.is_some() || self.allow_http
     }

@@ -44,7 +44,6 @@ impl Filter {
         }
     }
 
-    /// Whether an option was given.
     pub(super) fn is_set(&self) -> bool {
         let FilterArguments { device, by, action } = &self.arguments;
         device.is_some() || by.is_some() || !action.is_empty()

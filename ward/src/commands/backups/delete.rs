@@ -21,7 +21,6 @@ pub(crate) struct DeleteArguments {
     forget: bool,
 }
 
-/// Deletes or forgets one backup.
 pub(crate) async fn run(global: &GlobalOptions, arguments: DeleteArguments) -> Result<(), Failure> {
     let client = client(global)?;
     let mut backups = client.list_backups().await?.into_iter();

@@ -65,7 +65,6 @@ fn authority_sha256(backup: &Backup) -> Result<[u8; 32], Failure> {
     Ok(spki_sha256(&backup.full.header.authority_der()?.into())?)
 }
 
-/// A backup's file and its increments, as shown.
 #[derive(Serialize)]
 pub(super) struct FileView {
     pub(super) file: PathBuf,

@@ -10,7 +10,6 @@ use crate::output::{Output, print};
 use crate::text::Table;
 use crate::time::shown;
 
-/// Shows the backups that the cluster lists.
 pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
     print(global.format(), &client(global)?.list_backups().await?)
 }

@@ -26,7 +26,6 @@ pub(crate) struct SaveArguments {
     stale: bool,
 }
 
-/// Saves a backup to a new file.
 pub(crate) async fn run(global: &GlobalOptions, arguments: SaveArguments) -> Result<(), Failure> {
     let (client, begun) = (client(global)?, sys::clock::monotonic());
     let path = std::path::absolute(&arguments.file)

@@ -6,7 +6,6 @@ use std::time::Duration;
 use common::status::Status;
 use kms_client::model::{ClusterHealth, NodeStatus};
 
-/// The health of one node.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum State {
     Healthy,
@@ -15,7 +14,6 @@ pub(super) enum State {
     CatchingUp,
     /// It has caught up for the first time, and votes after the second.
     CaughtUp(Duration, Duration),
-    /// What is wrong with it.
     Failing(Vec<String>),
 }
 

@@ -55,7 +55,6 @@ pub(crate) struct RegisterArguments {
     audit: bool,
 }
 
-/// Runs the process or a verb.
 pub(crate) fn run(
     global: &GlobalOptions,
     command: ServeOrManage<CollectorVerb>,

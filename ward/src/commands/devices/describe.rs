@@ -90,7 +90,6 @@ fn is_named(row: &Row, name: &str) -> bool {
     !name.is_empty() && names.any(|it| it.eq_ignore_ascii_case(name))
 }
 
-/// Prints all that is known of a device.
 pub(super) async fn run(client: &Client, format: Format, name: &AnyName) -> Result<(), Failure> {
     let (detail, plain) = futures::join!(Box::pin(name.load(client)), plaintext::orders(client));
     let detail = detail?;

@@ -36,7 +36,6 @@ pub(super) async fn announce(client: &Client, ids: &[String], order: &ContainOrd
     impacts.values().any(|impact| impact.needs_confirmation)
 }
 
-/// Asks whether the devices shall be contained.
 pub(super) fn confirm(ids: &[String]) -> Result<(), Failure> {
     let ids = first_of(ids, 5);
     let answer = prompt(&format!("Contain {}? [y/N] ", visible_value(&ids)))?;

@@ -56,7 +56,6 @@ enum Order {
     Protected,
 }
 
-/// Prints the devices that match.
 pub(super) async fn run(
     client: &Client,
     format: Format,

@@ -71,7 +71,6 @@ enum ReportFormat {
 /// The kept reports by name, the oldest first.
 type StoredReports = BTreeMap<String, Result<SignedReport, Error>>;
 
-/// Makes a report, or shows those that were signed.
 pub(super) async fn run(
     client: &Client,
     format: Format,

@@ -65,7 +65,6 @@ impl UpdateArguments {
 }
 
 impl InventoryArguments {
-    /// The fields that were given.
     pub(super) fn changes(&self) -> Changes {
         self.0.clone()
     }

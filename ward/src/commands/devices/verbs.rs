@@ -120,7 +120,6 @@ impl DeviceVerb {
         Some(devices)
     }
 
-    /// Whether more than one device was named.
     pub(crate) fn names_several(&self) -> bool {
         self.devices().is_some_and(|devices| devices.ids.len() > 1)
     }
@@ -144,7 +143,6 @@ impl DeviceVerb {
     }
 }
 
-/// Does what was typed after `ward device`.
 pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), Failure> {
     let client = client(global)?;
     let (client, format) = (&client, global.format());

@@ -18,7 +18,6 @@ use super::observed::ObservedView;
 use crate::output::Output;
 use crate::time::local;
 
-/// A device with the order in force, as shown.
 #[derive(Serialize)]
 pub(super) struct ReportView {
     #[serde(flatten)]
@@ -153,7 +152,6 @@ struct ActivityView {
     observed: Option<ObservedView>,
 }
 
-/// A planned absence, as shown.
 #[derive(Serialize)]
 pub(super) struct AbsenceView {
     from: String,
@@ -254,7 +252,6 @@ impl DeviceView {
         rows
     }
 
-    /// With the fields of its document.
     pub(super) fn with_document(mut self, fields: &Fields) -> Self {
         self.document = Some(fields.document(self.enrolled_ms).fields);
         self

@@ -102,7 +102,6 @@ pub(super) async fn run(
 }
 
 impl ReopenArguments {
-    /// The finding's number, and the withdrawal.
     pub(super) fn entered(self) -> (u64, Choice) {
         self.with(Outcome::Withdrawn)
     }
@@ -125,7 +124,6 @@ impl ReopenArguments {
 }
 
 impl AcceptArguments {
-    /// The finding's number, and the acceptance.
     pub(super) fn entered(self) -> Result<(u64, Choice), Failure> {
         let now_ms = sys::clock::wall_ms();
         let (number, mut choice) = self.common.with(Outcome::Accepted);
@@ -147,7 +145,6 @@ impl AcceptArguments {
 }
 
 impl AnswerArguments {
-    /// The finding's number, and the answer.
     pub(super) fn entered(self) -> (u64, Choice) {
         self.common.with(match self.answer {
             Answer::Affected => Outcome::Affected,

@@ -44,7 +44,6 @@ pub(crate) enum FindingVerb {
     Import(ImportArguments),
 }
 
-/// Does what was typed after `ward finding`.
 pub(super) async fn run(global: &GlobalOptions, verb: FindingVerb) -> Result<(), Failure> {
     let (client, format) = (&client(global)?, global.format());
     let collector = || Findings::connect(client);

@@ -12,7 +12,6 @@ use crate::output::{Format, Output, print};
 use crate::screen;
 use crate::text::Table;
 
-/// Prints one finding with its devices.
 pub(super) async fn run(collector: &Findings, format: Format, number: u64) -> Result<(), Failure> {
     print(format, &FindingView::from(collector.get(number).await?))
 }

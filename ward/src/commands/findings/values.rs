@@ -31,7 +31,6 @@ impl From<Finding> for FindingView {
     }
 }
 
-/// Reads the number of a finding.
 pub(super) fn number(text: &str) -> Result<u64, &'static str> {
     parse_number(text).ok_or("write it as `ward finding list` does, such as F-31")
 }

@@ -122,7 +122,6 @@ pub(crate) fn flows(config: &Path, format: Format) -> Result<(), Failure> {
     print(format, &FlowList(flows_of(config)?))
 }
 
-/// Shows what a reload would change.
 pub(crate) fn diff(arguments: &DiffArguments, format: Format) -> Result<(), Failure> {
     let next = load(&arguments.config)?;
     let changes = match &arguments.with {
@@ -132,7 +131,6 @@ pub(crate) fn diff(arguments: &DiffArguments, format: Format) -> Result<(), Fail
     print(format, &ChangeList(changes))
 }
 
-/// Makes the gateway reload its settings file.
 pub(crate) fn reload(config: &Path, format: Format) -> Result<(), Failure> {
     let gateway = Running::of(config)?;
     let file = std::path::absolute(config)

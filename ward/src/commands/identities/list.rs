@@ -47,7 +47,6 @@ enum Order {
     End,
 }
 
-/// Prints the identities that match.
 pub(super) async fn run(
     client: &Client,
     format: Format,

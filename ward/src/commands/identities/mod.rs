@@ -55,7 +55,6 @@ pub(crate) struct RevokeArguments {
     yes: bool,
 }
 
-/// Does what was typed after `ward identity`.
 pub(super) async fn run(global: &GlobalOptions, verb: IdentityVerb) -> Result<(), Failure> {
     let client = client(global)?;
     match verb {

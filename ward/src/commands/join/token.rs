@@ -79,7 +79,6 @@ impl TokenRole {
         }
     }
 
-    /// The word that is typed.
     pub(crate) fn name(self) -> &'static str {
         self.side()
             .map_or_else(|| self.role().as_str(), GatewayRole::as_str)

@@ -109,7 +109,6 @@ pub(crate) struct DeleteArguments {
     pub(crate) revision: Option<u64>,
 }
 
-/// Does what was typed after `ward key alias`.
 pub(super) async fn run(client: &Client, format: Format, verb: AliasVerb) -> Result<(), Failure> {
     let alias = match verb {
         AliasVerb::List => {

@@ -11,7 +11,6 @@ use crate::error::Failure;
 use crate::output::{Format, Output, print};
 use crate::text::Table;
 
-/// Does what was typed after `ward key census`.
 pub(super) async fn run(
     client: &Client,
     format: Format,

@@ -50,7 +50,6 @@ enum Order {
     Age,
 }
 
-/// Prints the keys that match.
 pub(super) async fn run(
     client: &Client,
     format: Format,

@@ -143,7 +143,6 @@ impl KeyVerb {
     }
 }
 
-/// Does what was typed after `ward key`.
 pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Failure> {
     let client = client(global)?;
     let is_new = matches!(

@@ -20,7 +20,6 @@ pub(crate) struct PublicKeyArguments {
     pub(crate) version: Option<u32>,
 }
 
-/// Shows the public key of a version.
 pub(super) async fn run(
     client: &Client,
     format: Format,

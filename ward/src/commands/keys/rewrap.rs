@@ -44,7 +44,6 @@ pub(crate) struct RewrapArguments {
     pub(crate) cancel: bool,
 }
 
-/// Does what was typed after `ward key rewrap`.
 pub(super) async fn run(
     client: &Client,
     format: Format,

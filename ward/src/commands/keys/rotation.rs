@@ -41,7 +41,6 @@ pub(crate) fn typed(period: Duration) -> String {
 /// What the cluster takes at most.
 const LONGEST: Duration = Duration::from_hours(10 * 365 * 24);
 
-/// Does what was typed after `ward key set-rotation`.
 pub(super) async fn set(client: &Client, arguments: RotationArguments) -> Result<Key, Failure> {
     Ok(client
         .set_key_rotation(arguments.name, arguments.every)

@@ -96,7 +96,6 @@ pub(crate) struct PolicyArguments {
     pub(crate) id: String,
 }
 
-/// Does what was typed after `ward policy`.
 pub(super) async fn run(global: &GlobalOptions, verb: PolicyVerb) -> Result<(), Failure> {
     match verb {
         PolicyVerb::Add(arguments) => print(

@@ -60,7 +60,6 @@ enum Order {
     Changed,
 }
 
-/// Prints the routes that match.
 pub(super) async fn list(
     client: &Client,
     format: Format,

@@ -50,7 +50,6 @@ pub(crate) enum RouteVerb {
     },
 }
 
-/// Does what was typed after `ward route`.
 pub(super) async fn run(global: &GlobalOptions, verb: RouteVerb) -> Result<(), Failure> {
     let (client, format) = (&client(global)?, global.format());
     let editor = &Editor { client, format };

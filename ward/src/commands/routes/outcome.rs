@@ -30,7 +30,6 @@ enum Action {
     Removed,
 }
 
-/// The change of one entry.
 #[derive(Serialize)]
 pub(super) struct Edit {
     result: Action,
@@ -42,7 +41,6 @@ pub(super) struct Edit {
     replaced: Option<EntryName>,
 }
 
-/// What the commands that change one entry need.
 pub(super) struct Editor<'a> {
     pub(super) client: &'a Client,
     pub(super) format: Format,

@@ -123,7 +123,6 @@ pub(crate) struct RemoveArguments {
     wait: WaitArgument,
 }
 
-/// Does what was typed after `ward service`.
 pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(), Failure> {
     let (client, format) = (&client(global)?, global.format());
     let list = client.list_routes(None).await?;

@@ -64,7 +64,6 @@ pub(super) async fn add(
     print(global.format(), &view)
 }
 
-/// Replaces the seals of one kind.
 pub(super) async fn replace(
     global: &GlobalOptions,
     client: &Client,

@@ -112,7 +112,6 @@ impl From<SealKindArguments> for NewSeal {
     }
 }
 
-/// Does what was typed after `ward seal`.
 pub(super) async fn run(global: &GlobalOptions, arguments: SealArguments) -> Result<(), Failure> {
     let client = &client(global)?;
     match arguments.verb {

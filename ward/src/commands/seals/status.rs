@@ -13,7 +13,6 @@ use crate::output::{Output, print};
 use crate::text::Table;
 use crate::time::shown;
 
-/// Shows the seals and the key ring.
 pub(super) async fn run(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;
     let seals = client.list_seals().await?;

@@ -34,7 +34,6 @@ pub(crate) struct GetArguments {
     out: Option<PathBuf>,
 }
 
-/// Reads the value and writes it out.
 pub(super) async fn run(
     client: &Client,
     format: Format,

@@ -128,7 +128,6 @@ pub(crate) struct ListArguments {
     owner: Option<String>,
 }
 
-/// Does what was typed after `ward secret`.
 pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), Failure> {
     let (client, format) = (client(global)?, global.format());
     match verb {

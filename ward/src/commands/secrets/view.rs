@@ -49,7 +49,6 @@ pub(super) struct ListView {
 #[serde(transparent)]
 pub(super) struct WrittenView(SecretView);
 
-/// The answer to a deletion.
 #[derive(Serialize)]
 pub(super) struct DeletedView {
     pub(super) name: String,

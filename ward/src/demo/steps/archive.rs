@@ -57,7 +57,6 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// The archive of the stack.
 pub(super) fn open(stack: &DemoStack<'_>) -> Result<Archive, Failure> {
     Ok(Archive::open(stack.home.dir())?)
 }

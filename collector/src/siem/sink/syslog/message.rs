@@ -5,7 +5,6 @@ use crate::siem::format::Format;
 use crate::siem::limits::RECORD_BYTES_MAX;
 use crate::siem::record::{Record, Severity};
 
-/// Makes the messages of one destination.
 pub(super) struct Encoder {
     format: Format,
     framing: Framing,

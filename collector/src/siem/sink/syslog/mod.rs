@@ -31,7 +31,6 @@ use crate::siem::limits::{BATCH_RECORDS, CLOSE_FAST, CONNECTION_RECORDS_MAX};
 use crate::siem::record::Record;
 use crate::store::{Cursor, Cursors};
 
-/// The sink of a destination with `syslog`.
 pub(in crate::siem) struct SyslogSink {
     config: Arc<SyslogConfig>,
     encoder: Encoder,

@@ -16,7 +16,6 @@ use super::limits::{CLOCK_JUMP_MS, CLOCK_TIMEOUT};
 use super::{ProposeError, Replica};
 use crate::network::{ChannelKind, request_for};
 
-/// What a replica knows of the time.
 #[derive(Default)]
 pub(super) struct Clock {
     estimate: Mutex<Estimate>,

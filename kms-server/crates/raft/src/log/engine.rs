@@ -38,18 +38,14 @@ const PURGED: &[u8] = b"purged";
 const VOID_FROM: &[u8] = b"void_from";
 const SYNCED: &[u8] = b"synced";
 
-/// Why the log was not opened.
 #[derive(Debug, Error)]
 pub(crate) enum EngineError {
-    /// Written by a newer version.
     #[error("the log has format version {0}")]
     Newer(u32),
-    /// Not what it should be.
     #[error("the log is damaged")]
     Damaged(#[source] io::Error),
 }
 
-/// An entry in its stored form.
 #[derive(Clone, Debug)]
 pub(super) struct StoredEntry {
     pub(super) index: u64,
@@ -150,7 +146,6 @@ impl Batch {
     }
 }
 
-/// What was found when the log was opened.
 #[derive(Debug, Default)]
 pub(super) struct Recovered {
     pub(super) vote: Option<VoteOf<TypeConfig>>,

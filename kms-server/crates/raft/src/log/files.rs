@@ -93,7 +93,6 @@ impl Watch {
         }
     }
 
-    /// Notes that a sync has failed.
     pub(super) fn fail(&self) {
         self.failed.store(true, Ordering::Release);
     }

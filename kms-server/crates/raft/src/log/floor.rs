@@ -22,7 +22,6 @@ pub(crate) struct LogFloor {
 }
 
 impl LogFloor {
-    /// The file in a node's data directory.
     pub(crate) fn new(dir: &Path) -> Self {
         Self {
             path: dir.join("log.floor"),

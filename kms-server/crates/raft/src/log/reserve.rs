@@ -26,7 +26,6 @@ pub(crate) struct Reserve {
 }
 
 impl Reserve {
-    /// The reserve of the log in `dir`.
     pub(super) fn new(dir: &Path) -> Self {
         Self {
             path: dir.join("reserve"),
@@ -50,7 +49,6 @@ impl Reserve {
         self.is_needed() && std::fs::remove_file(&self.path).is_ok()
     }
 
-    /// Whether the space is reserved.
     pub(crate) fn is_allocated(&self) -> bool {
         std::fs::metadata(&self.path).is_ok_and(|found| found.len() >= LOG_RESERVE_BYTES)
     }

@@ -15,7 +15,6 @@ pub(crate) struct TornMarker {
 }
 
 impl TornMarker {
-    /// The file in a node's data directory.
     pub(crate) fn new(dir: &Path) -> Self {
         Self {
             path: dir.join("log.torn"),

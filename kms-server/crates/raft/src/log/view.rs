@@ -50,7 +50,6 @@ impl LogView {
         }
     }
 
-    /// Indexes that can be read.
     pub(super) fn readable(&self) -> Range<u64> {
         let start = self.purged.map_or(0, |purged| purged.index + 1);
         let end = self.last.map_or(0, |last| last.index + 1);
@@ -89,7 +88,6 @@ impl LogView {
         self.evict();
     }
 
-    /// Notes that everything before `end` is on disk.
     pub(super) fn durable_before(&mut self, end: u64) {
         self.durable_end = self.durable_end.max(end);
         self.evict();
@@ -104,7 +102,6 @@ impl LogView {
         self.last = last.max(self.purged);
     }
 
-    /// Removes everything up to `purged`.
     pub(super) fn purge(&mut self, purged: LogIdOf<TypeConfig>) {
         let purged = Some(purged).max(self.purged);
         let end = purged.map_or(0, |purged| purged.index + 1);

@@ -53,7 +53,6 @@ impl AppliedState {
         }
     }
 
-    /// The newest format that this program knows.
     pub(crate) fn format_known(&self) -> u32 {
         self.format_known
     }
@@ -81,12 +80,10 @@ impl AppliedState {
         ))
     }
 
-    /// How far the log is applied.
     pub(crate) fn applied(&self) -> AppliedPosition {
         self.store().applied().clone()
     }
 
-    /// The format of the state as it is.
     pub(crate) fn format(&self) -> u32 {
         let index = self.state.index();
         index
@@ -194,7 +191,6 @@ impl AppliedState {
         result
     }
 
-    /// Whether something failed because the disk is full.
     pub(crate) fn found_disk_full(&self) -> bool {
         self.disk_full.load(Ordering::Acquire)
     }

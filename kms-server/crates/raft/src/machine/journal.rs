@@ -48,7 +48,6 @@ impl Journal {
         }
     }
 
-    /// Forgets the changes up to `index`.
     pub(crate) fn forget_through(&self, index: u64) {
         if let Some(changed) = self.changed().as_mut().filter(|it| it.since < index) {
             changed.records.retain(|_, at| *at > index);

@@ -17,7 +17,6 @@ use super::pin::SnapshotPin;
 use crate::AppliedPosition;
 use crate::limits::CHANGES_MAX;
 
-/// The live state of a replica.
 #[derive(Debug)]
 pub(crate) struct SharedState {
     index: RwLock<Index>,
@@ -58,7 +57,6 @@ impl SharedState {
         self.devices_index.load(Ordering::Acquire)
     }
 
-    /// Follows how far the index goes.
     pub(crate) fn watch_applied(&self) -> watch::Receiver<u64> {
         self.applied.subscribe()
     }

@@ -82,7 +82,6 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// A client for one peer.
 #[derive(Debug)]
 pub(crate) struct Client {
     own_id: NodeId,

@@ -32,7 +32,6 @@ pub(crate) enum ChannelKind {
     Snapshot,
 }
 
-/// A client for one peer.
 pub(crate) type PeerClient = PeerServiceClient<Channel>;
 
 /// The addresses of all peers, and the connections to them.
@@ -76,7 +75,6 @@ impl PeerChannels {
         }
     }
 
-    /// Notes the address that a member announced.
     pub(crate) fn announced(&self, node: NodeId, address: &str) {
         let mut book = self.book();
         let known = book.members.get(&node);

@@ -16,7 +16,6 @@ use crate::TypeConfig;
 type LogId = LogIdOf<TypeConfig>;
 type Vote = VoteOf<TypeConfig>;
 
-/// What a follower answers to entries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AppendAnswer {
     /// It has all of them.
@@ -70,7 +69,6 @@ struct VoteQuestion {
     hands_over: bool,
 }
 
-/// Puts a request for a vote into its envelope.
 pub(super) fn pack_vote_request(request: &VoteRequest<TypeConfig>) -> Result<RaftMessage, Status> {
     // An option is one byte, as a truth value is, and then what it holds.
     pack(&(

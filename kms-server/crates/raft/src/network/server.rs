@@ -29,7 +29,6 @@ use crate::peer::{LeaderFitness, PeerHandler, PeerIdentity};
 use crate::snapshot::SnapshotFile;
 use crate::{Replica, TypeConfig, UnsupportedSnapshot};
 
-/// The service of a replica.
 pub(crate) fn serve(replica: Replica, handler: Arc<dyn PeerHandler>) -> PeerServiceServer<PeerApi> {
     PeerServiceServer::new(PeerApi { replica, handler })
         .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)

@@ -15,7 +15,6 @@ pub(crate) const TARGET_METADATA: &str = "ward-node";
 /// to read the entries reports it.
 const FORMAT_METADATA: &str = "ward-format";
 
-/// Adds this format to a request with entries.
 pub(crate) fn add_format(request: &mut Request<RaftMessage>, format: u32) {
     let format = MetadataValue::from(format);
     request.metadata_mut().insert(FORMAT_METADATA, format);
@@ -53,7 +52,6 @@ pub(super) fn is_full(response: &Response<RaftMessage>) -> bool {
     response.metadata().contains_key(FULL_METADATA)
 }
 
-/// Puts a message into its envelope.
 pub(super) fn pack(message: &impl Serialize) -> Result<RaftMessage, Status> {
     let payload = to_bytes(message)?;
     Ok(RaftMessage {
@@ -61,7 +59,6 @@ pub(super) fn pack(message: &impl Serialize) -> Result<RaftMessage, Status> {
     })
 }
 
-/// Takes a message out of its envelope.
 pub(super) fn unpack<T: DeserializeOwned>(message: &RaftMessage) -> Result<T, Status> {
     from_bytes(&message.payload)
 }

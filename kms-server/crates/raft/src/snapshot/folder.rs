@@ -143,7 +143,6 @@ impl Drop for PartialSnapshot {
     }
 }
 
-/// The directory and the newest snapshot in it.
 #[derive(Debug)]
 pub(crate) struct SnapshotFolder {
     dir: PathBuf,
@@ -211,7 +210,6 @@ impl SnapshotFolder {
         Ok((folder, state))
     }
 
-    /// A file to write a snapshot into.
     pub(crate) fn begin(&self) -> io::Result<PartialSnapshot> {
         let number = self.next_temporary.fetch_add(1, Ordering::Relaxed);
         let path = self.dir.join(format!("{number}.{TEMPORARY}"));

@@ -20,7 +20,6 @@ use crate::limits::{SNAPSHOT_META_BYTES_MAX, SNAPSHOT_RECORD_BYTES_MAX};
 
 const MAGIC: &[u8; 4] = b"WSNP";
 
-/// Writes a snapshot, record by record.
 pub(crate) struct SnapshotWriter<W> {
     out: W,
     digest: Context,

@@ -137,7 +137,6 @@ impl Store {
         })
     }
 
-    /// How far the log is applied.
     pub(crate) fn applied(&self) -> &AppliedPosition {
         &self.applied
     }

@@ -3,26 +3,20 @@
 use std::io;
 use std::path::PathBuf;
 
-/// Why a token did not encrypt or decrypt.
 #[derive(Debug, thiserror::Error)]
 pub enum TokenError {
-    /// The library is missing, or is no PKCS#11 module.
     #[error("cannot load the PKCS#11 module {} ({why}): install it, or correct `module`", .path.display())]
     Module { path: PathBuf, why: String },
-    /// No token has this label.
     #[error("the token `{0}` is not present: connect it, or correct `token`")]
     Away(String),
-    /// The PIN file cannot be read.
     #[error("cannot read the PIN file {}", .path.display())]
     PinFile {
         path: PathBuf,
         /// What the file system reports.
         source: io::Error,
     },
-    /// Others may read the PIN file.
     #[error("others may read the PIN file {}: chmod 600 it, and change the PIN", .0.display())]
     PinFileMode(PathBuf),
-    /// The token has refused the PIN.
     #[error("the token refuses the PIN in {}: correct it; it is not tried again until the file changes", .0.display())]
     WrongPin(PathBuf),
     /// One more wrong PIN would lock the token.
@@ -30,12 +24,10 @@ pub enum TokenError {
         "one more wrong PIN locks the token `{0}`, so none is tried: log in once with the vendor's tool"
     )]
     LastAttempt(String),
-    /// The token accepts no PIN.
     #[error(
         "the PIN of the token `{0}` is locked or has expired: its security officer sets a new one"
     )]
     PinLocked(String),
-    /// The token has no AES key with this label.
     #[error(
         "the token has no AES key `{0}`: check that no other token has the same label, restore \
          the key from the token's backup, or use another seal"
@@ -55,7 +47,6 @@ pub enum TokenError {
         /// What the first attempt returned.
         why: String,
     },
-    /// The token opens no further session.
     #[error("the token `{0}` has too many sessions: close those of other programs")]
     Sessions(String),
     /// The module has not returned from this call or from an earlier one.
@@ -63,7 +54,6 @@ pub enum TokenError {
         "the token `{0}` does not answer in time: if it is only slow, a later attempt succeeds; otherwise check the device and the connection to it"
     )]
     Timeout(String),
-    /// Any other error of the module.
     #[error("the token `{token}` failed ({why}): check the device and its log")]
     Failed {
         token: String,

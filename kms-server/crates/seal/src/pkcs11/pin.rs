@@ -52,7 +52,6 @@ impl Pin {
         Ok(Self { secret, version })
     }
 
-    /// Remembers that the token has refused this PIN.
     pub(super) fn record_refusal(&self, settings: &TokenSettings) {
         REFUSED
             .lock()

@@ -79,7 +79,6 @@ pub(super) fn alive<'a>(
     found.ok_or(Refusal::ApprovalNotFound)
 }
 
-/// A command with the approval that permits it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Approved {
     /// Used up if the command is not refused.

@@ -138,7 +138,6 @@ pub struct ReportArchive {
     pub rewraps: Vec<ReportedRewrap>,
 }
 
-/// What the archive contains under one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportedKey {
     #[serde(with = "crate::wire::id16")]
@@ -147,7 +146,6 @@ pub struct ReportedKey {
     pub ranges: Vec<CensusRange>,
 }
 
-/// How far the gateway is with one job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportedRewrap {
     #[serde(with = "crate::wire::id16")]

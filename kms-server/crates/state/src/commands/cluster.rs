@@ -108,7 +108,6 @@ impl FirstIdentity {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RaiseFormat {
-    /// The version from now on.
     pub version: u32,
     /// The next node id when it was decided: nodes that joined since have not confirmed that they
     /// know the version.

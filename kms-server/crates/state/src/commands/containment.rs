@@ -44,7 +44,6 @@ impl AcknowledgeContainment {
     }
 }
 
-/// The most services that an order names.
 pub const SERVICES_MAX: usize = 32;
 
 /// An order, which replaces the previous one; level none releases the device.

@@ -162,7 +162,6 @@ fn put(context: &mut ApplyContext<'_>, destruction: DestructionRecord) {
     context.writes.put(id, record);
 }
 
-/// Uses that nodes have reported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordKeyUses(pub Vec<KeyUse>);
 

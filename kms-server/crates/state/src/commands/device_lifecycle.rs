@@ -8,7 +8,6 @@ use super::{routes, sealed};
 use crate::context::ApplyContext;
 use crate::{ContainLevel, DeviceRecord, Outcome, Record, RecordId, RecordPath, Refusal};
 
-/// The new inventory of a device.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UpdateDevice {
     pub device_id: String,

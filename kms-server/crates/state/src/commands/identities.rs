@@ -42,7 +42,6 @@ pub struct NodeJoin {
 /// A joiner with its token, and what it joins as.
 pub struct TokenClaim<'a> {
     pub secret_sha256: &'a [u8; 32],
-    /// The role that it joins as.
     pub role: Role,
     pub spki_sha256: &'a SpkiHash,
 }

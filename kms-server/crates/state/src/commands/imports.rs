@@ -16,9 +16,7 @@ use crate::{
 pub struct CreateImport {
     /// Random.
     pub import_id: ImportId,
-    /// What the key will be called.
     pub name: String,
-    /// What the key will be.
     pub key_type: KeyType,
     /// The role of the caller.
     pub role: Role,

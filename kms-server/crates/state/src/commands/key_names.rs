@@ -7,7 +7,6 @@ use crate::context::ApplyContext;
 use crate::names::{ALIASES_MAX, LABELS_MAX, is_alias, is_label};
 use crate::{AliasRecord, Labels, Outcome, Record, RecordId, Refusal};
 
-/// Which alias, as it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteAlias {
     pub name: String,
@@ -24,12 +23,10 @@ impl DeleteAlias {
     }
 }
 
-/// The new value of the alias.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutAlias {
     /// The whole name, `alias/NAME`.
     pub name: String,
-    /// The key that it names.
     #[serde(with = "crate::wire::id16")]
     pub key_id: KeyId,
     /// The revision it replaces; 0 when it shall be new.
@@ -162,7 +159,6 @@ impl SetKeyLabels {
     }
 }
 
-/// What a key may be labelled with.
 pub(super) fn check_labels(labels: &Labels) -> Result<(), Refusal> {
     let fit = labels.iter().all(|(key, value)| is_label(key, value));
     if fit && labels.len() <= LABELS_MAX {

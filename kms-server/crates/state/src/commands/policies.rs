@@ -104,7 +104,6 @@ pub(crate) fn sweep(index: &Index, counters: &mut Counters, writes: &mut Writes)
     }
 }
 
-/// Stores the end of a policy.
 pub(super) fn put_end(writes: &mut Writes, id: &str, ends_ms: u64) {
     writes.put(
         RecordId::PolicyEnd(id.to_owned()),

@@ -23,7 +23,6 @@ impl DeleteQuota {
     }
 }
 
-/// The new value of the quota.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutQuota {
     pub role: Role,
@@ -57,7 +56,6 @@ impl PutQuota {
     }
 }
 
-/// Checks the limits of a quota.
 pub(crate) fn check_limits(role: Role, limits: &[QuotaLimit]) -> Result<(), Refusal> {
     let fits = |limit: &QuotaLimit| {
         (1..=AMOUNT_MAX).contains(&limit.amount) && (1..=WINDOW_MAX_S).contains(&limit.window_s)

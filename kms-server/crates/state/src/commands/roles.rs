@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use crate::context::ApplyContext;
 use crate::{Index, OperatorRoles, Outcome, Record, RecordId, Refusal, Role};
 
-/// The roles of an operator from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetOperatorRoles {
     pub id: String,

@@ -10,7 +10,6 @@ use crate::{
     RecordPath, SealWrap,
 };
 
-/// A key's id from a number.
 pub fn key_id(number: u64) -> KeyId {
     let mut bytes = [0; 16];
     bytes[8..].copy_from_slice(&number.to_be_bytes());
@@ -66,7 +65,6 @@ pub fn genesis() -> Genesis {
     }
 }
 
-/// Makes a key whose id comes from `number`.
 pub fn create_key(name: &str, number: u64) -> Command {
     let path = RecordPath::key_version(KeyType::Aes256Gcm, key_id(number), KeyVersion(1), name);
     Command::CreateKey(CreateKey {

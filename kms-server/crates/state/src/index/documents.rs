@@ -28,7 +28,6 @@ impl Index {
             .filter(|(_, document)| document.exists())
     }
 
-    /// The size of all documents.
     pub(crate) fn document_bytes(&self) -> u64 {
         match self.get(&RecordId::DocumentBytes) {
             Some(Record::DocumentBytes(bytes)) => *bytes,

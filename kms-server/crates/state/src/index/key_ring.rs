@@ -34,7 +34,6 @@ impl Index {
         Some(found)
     }
 
-    /// Nodes that were removed or lost.
     pub fn departed_nodes(&self) -> impl Iterator<Item = &DepartedNode> {
         self.range((Included(RecordId::DepartedNode(NodeId(0))), Unbounded))
             .map_while(|(_, record)| {

@@ -17,7 +17,6 @@ impl Index {
             .or_else(|| self.key(&self.alias(name)?.key_id?))
     }
 
-    /// How many keys there are.
     pub fn keys_count(&self) -> usize {
         let first = Bound::Included(RecordId::Key(KeyId::from_bytes([0; 16])));
         let last = Bound::Included(RecordId::Key(KeyId::from_bytes([0xff; 16])));
@@ -54,7 +53,6 @@ impl Index {
             .take_while(move |alias| alias.name.starts_with(prefix))
     }
 
-    /// The names of a key's aliases.
     pub fn aliases_of(&self, key_id: KeyId) -> impl Iterator<Item = &str> {
         let start = Bound::Included(RecordId::KeyAlias(key_id, String::new()));
         self.range((start, Bound::Unbounded))
@@ -66,7 +64,6 @@ impl Index {
             })
     }
 
-    /// The labels of a key.
     pub fn key_labels(&self, id: &KeyId) -> Option<&Labels> {
         let Record::KeyLabels(found) = self.get(&RecordId::KeyLabels(*id))? else {
             return None;
@@ -112,7 +109,6 @@ impl Index {
         self.get(&RecordId::KeyOrigin(*key_id)).is_some()
     }
 
-    /// Whether material of this fingerprint was imported before.
     pub fn is_known_material(&self, fingerprint: &[u8; 32]) -> bool {
         self.get(&RecordId::ImportedMaterial(*fingerprint))
             .is_some()

@@ -131,7 +131,6 @@ impl Index {
         Some(*ends_ms)
     }
 
-    /// Policies whose end has come at `now_ms`.
     pub fn ended_policies(&self, now_ms: u64) -> impl Iterator<Item = (u64, &str)> {
         let first = RecordId::PolicyEnding(0, String::new());
         self.range((Included(first), Unbounded))

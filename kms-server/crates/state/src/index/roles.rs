@@ -5,7 +5,6 @@ use common::operator_role::OperatorRole;
 use crate::{IdentityState, Index, OperatorRoles, Record, RecordId, Role};
 
 impl Index {
-    /// The roles of an operator.
     pub fn operator_roles(&self, id: &str) -> OperatorRoles {
         let stored = self.roles_at(&RecordId::OperatorRoles(id.to_owned()));
         stored.unwrap_or(OperatorRoles::ADMINISTRATOR)

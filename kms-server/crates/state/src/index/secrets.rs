@@ -53,7 +53,6 @@ impl Index {
         })
     }
 
-    /// The size of all secrets.
     pub(crate) fn secret_bytes(&self) -> u64 {
         match self.get(&RecordId::SecretBytes) {
             Some(Record::SecretBytes(bytes)) => *bytes,

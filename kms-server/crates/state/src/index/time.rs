@@ -18,7 +18,6 @@ impl Index {
                 .any(|(_, token)| unrecorded.contains(&token.expires_ms))
     }
 
-    /// The rotation periods of all keys that have one.
     pub(crate) fn key_rotations(&self) -> impl Iterator<Item = (KeyId, KeyRotation)> {
         let first = RecordId::KeyRotation(KeyId::from_bytes([0; 16]));
         self.range((Included(first), Unbounded)).map_while(|found| {

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Sealed, SpkiHash};
 
-/// The id of one approval.
 pub type ApprovalId = [u8; APPROVAL_ID_BYTES];
 
 /// How long a request waits, and an approval holds.

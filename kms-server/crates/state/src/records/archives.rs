@@ -48,7 +48,6 @@ pub struct KeyCensus {
     pub ranges: Vec<CensusRange>,
 }
 
-/// The report about the archive of one gateway.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArchiveReport {
     pub gateway_id: String,
@@ -93,7 +92,6 @@ pub struct RewrapRecord {
     pub by: String,
 }
 
-/// How far one gateway is with a job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RewrapProgress {
     /// The number of the job; progress of another job does not count.

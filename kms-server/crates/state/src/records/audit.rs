@@ -40,7 +40,6 @@ pub struct Anchor {
 }
 
 impl AuditAnchors {
-    /// A log of which nothing is known.
     pub fn new(node_id: NodeId) -> Self {
         Self {
             node_id,

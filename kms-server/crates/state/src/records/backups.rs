@@ -13,11 +13,9 @@ pub struct BackupRecord {
     pub location: String,
     /// Its name in the target, without extension; none for one that was saved by hand.
     pub name: Option<String>,
-    /// The point of its snapshot.
     pub snapshot: BackupPoint,
     /// The point of its last increment, or of its snapshot.
     pub through: BackupPoint,
-    /// How many increments it has.
     pub increments: u32,
     /// The size of its file; 0 until it is complete.
     pub bytes: u64,

@@ -62,7 +62,6 @@ impl ContainmentRecord {
         }
     }
 
-    /// Whether the order no longer waits for gateways.
     pub fn is_settled(&self) -> bool {
         self.settled_epoch == self.epoch
     }

@@ -35,5 +35,4 @@ pub struct Deletion {
 
 /// The shortest waiting period, and how long a key must have been unused: seven days.
 pub const DESTRUCTION_WAIT_MIN_S: u32 = 7 * 24 * 60 * 60;
-/// The longest waiting period: thirty days.
 pub const DESTRUCTION_WAIT_MAX_S: u32 = 30 * 24 * 60 * 60;

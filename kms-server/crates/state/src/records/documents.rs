@@ -9,7 +9,6 @@ use crate::records::sealed::Sealed;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DocumentKey {
     pub kind: String,
-    /// Its name within that kind.
     pub name: String,
 }
 

@@ -25,13 +25,10 @@ impl From<u64> for NodeId {
 /// What a caller is, as its SPIFFE URI says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Role {
-    /// A member of the cluster.
     Node,
-    /// An edge or core gateway.
     Gateway,
     /// A medical device, spoken for by its edge gateway.
     Device,
-    /// An application that uses keys.
     App,
     Operator,
 }
@@ -87,7 +84,6 @@ impl From<Role> for net::identity::Role {
     }
 }
 
-/// On which side of the tunnel a gateway is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum GatewayRole {
     /// Beside the devices.

@@ -9,7 +9,6 @@ use crate::{Addresses, GatewayRole, NodeId, Role, Sealed};
 /// SHA-256 of a SubjectPublicKeyInfo in DER.
 pub type SpkiHash = [u8; 32];
 
-/// Whether an identity is accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum IdentityState {
     Active,
@@ -69,7 +68,6 @@ pub struct TokenRecord {
     pub consumed: Option<Consumption>,
 }
 
-/// How a token was consumed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Consumption {
     /// The only public key that may repeat the join.

@@ -5,10 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{KeyType, Role, Sealed};
 
-/// The id of one import.
 pub type ImportId = [u8; IMPORT_ID_BYTES];
 
-/// How many imports may be under way at once.
 pub(crate) const IMPORTS_MAX: usize = 64;
 
 /// The longest that one is under way.
@@ -19,9 +17,7 @@ pub const IMPORT_TTL_MAX_MS: u64 = 24 * 60 * 60 * 1_000;
 pub struct ImportRecord {
     /// Random.
     pub import_id: ImportId,
-    /// What the key will be called.
     pub name: String,
-    /// What the key will be.
     pub key_type: KeyType,
     pub role: Role,
     /// Which one; nobody else may use it.

@@ -53,12 +53,10 @@ impl KeyRingRecord {
         self.staged_term.unwrap_or(self.active_term)
     }
 
-    /// The seal with this name.
     pub fn seal(&self, name: &str) -> Option<&SealRecord> {
         self.seals.iter().find(|seal| seal.name == name)
     }
 
-    /// The name and kind of each seal.
     pub fn seal_kinds(&self) -> Vec<(String, SealKind)> {
         let seals = self.seals.iter();
         seals

@@ -42,7 +42,6 @@ impl KeyRecord {
     }
 }
 
-/// One version of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionRecord {
     /// Counts from 1.
@@ -60,7 +59,6 @@ pub struct VersionRecord {
 pub enum KeyType {
     #[default]
     Aes256Gcm,
-    /// Makes and verifies message authentication codes.
     HmacSha256,
     Ed25519,
     EcdsaP256,
@@ -121,7 +119,6 @@ pub struct KeyTraits {
 }
 
 impl KeyTraits {
-    /// What a new key of this type has.
     #[must_use]
     pub const fn of(key_type: KeyType) -> Self {
         Self {
@@ -162,7 +159,6 @@ pub const PERIOD_MAX_S: u32 = 10 * 365 * 24 * 60 * 60;
 /// A key is rotated at most this part of its period before the period's end.
 pub const EARLY_DIVISOR: u32 = 10;
 
-/// How often a key is rotated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyRotation {
     /// No version is the primary for longer than this.

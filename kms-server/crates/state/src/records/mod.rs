@@ -46,7 +46,6 @@ pub enum RecordId {
     Counters,
     Cluster,
     Key(#[serde(with = "super::wire::id16")] KeyId),
-    /// One version of a key.
     KeyVersion(#[serde(with = "super::wire::id16")] KeyId, u32),
     /// A key's id by its name.
     KeyName(String),
@@ -61,13 +60,11 @@ pub enum RecordId {
     Idempotency([u8; 32]),
     /// When such an answer may be forgotten.
     IdempotencyExpiry(u64, [u8; 32]),
-    /// How far a device is contained.
     Containment(String),
     /// What a gateway has acknowledged of a device's containment: device, gateway.
     Acknowledgement(String, String),
     /// A gateway that is no longer accepted and may still forward.
     FormerGateway(String),
-    /// What is known of a node's audit log.
     AuditTrail(NodeId),
     /// What a key has beside its record; none of one that has nothing special.
     KeyTraits(#[serde(with = "super::wire::id16")] KeyId),
@@ -84,7 +81,6 @@ pub enum RecordId {
     /// When such a key is to be rotated next; none while it is disabled.
     RotationDue(u64, #[serde(with = "super::wire::id16")] KeyId),
     Import(ImportId),
-    /// When such an import expires.
     ImportExpiry(u64, ImportId),
     /// That a key was imported.
     KeyOrigin(#[serde(with = "super::wire::id16")] KeyId),
@@ -94,7 +90,6 @@ pub enum RecordId {
     Quota(Role, String),
     /// A request that waits for a second operator, or was approved.
     Approval(ApprovalId),
-    /// When such a request expires.
     ApprovalExpiry(u64, ApprovalId),
     /// Who made a join token for an operator, by the token's id.
     TokenMakers([u8; 16]),
@@ -107,7 +102,6 @@ pub enum RecordId {
     DeletedPolicy(String),
     /// The last job of a key that rewraps.
     Rewrap(#[serde(with = "super::wire::id16")] KeyId),
-    /// That such a job runs.
     RunningRewrap(#[serde(with = "super::wire::id16")] KeyId),
     /// How far a gateway is with it: key, gateway.
     RewrapProgress(#[serde(with = "super::wire::id16")] KeyId, String),
@@ -151,13 +145,10 @@ pub enum RecordId {
     /// The roles that a join token gives, by the token's id.
     TokenRoles([u8; 16]),
     Document(DocumentKey),
-    /// The size of all documents.
     DocumentBytes,
     /// A secret without its values.
     Secret(String),
-    /// The value of one version of a secret.
     SecretValue(String, u32),
-    /// The size of all secrets.
     SecretBytes,
     /// The latest date of a document or enrolment, while it is after the state's time.
     LatestDate,
@@ -178,7 +169,6 @@ pub enum Record {
     Counters(Counters),
     Cluster(Box<ClusterRecord>),
     Key(KeyRecord),
-    /// One version of a key.
     KeyVersion(VersionRecord),
     /// A key's id by its name.
     KeyName(#[serde(with = "super::wire::id16")] KeyId),
@@ -191,23 +181,19 @@ pub enum Record {
     /// An answer kept for repetitions.
     Idempotency(IdempotencyRecord),
     IdempotencyExpiry,
-    /// How far a device is contained.
     Containment(Box<ContainmentRecord>),
     /// The newest epoch that a gateway has acknowledged.
     Acknowledgement(u64),
     /// A gateway that is no longer accepted and may still forward.
     FormerGateway(RevokedGateway),
-    /// What is known of a node's audit log.
     AuditTrail(AuditAnchors),
     /// What a key has beside its record.
     KeyTraits(KeyTraits),
     /// A SubjectPublicKeyInfo in DER.
     PublicKey(#[serde(with = "serde_bytes")] Vec<u8>),
-    /// The labels of a key.
     KeyLabels(Labels),
     Alias(AliasRecord),
     KeyAlias,
-    /// How often a key is rotated.
     KeyRotation(KeyRotation),
     RotationDue,
     Import(Box<ImportRecord>),
@@ -216,7 +202,6 @@ pub enum Record {
     KeyOrigin,
     /// Which key it became.
     ImportedMaterial(#[serde(with = "super::wire::id16")] KeyId),
-    /// The quota of an identity or a role.
     Quota(QuotaRecord),
     /// A request that waits for a second operator, or was approved.
     Approval(Box<ApprovalRecord>),
@@ -231,7 +216,6 @@ pub enum Record {
     /// The last job of a key that rewraps.
     Rewrap(Box<RewrapRecord>),
     RunningRewrap,
-    /// How far a gateway is with it.
     RewrapProgress(Box<RewrapProgress>),
     /// How well the archive of a gateway is known.
     ArchiveReport(Box<ArchiveReport>),
@@ -239,7 +223,6 @@ pub enum Record {
     KeyCensus(Box<KeyCensus>),
     /// How far the ledgers of a gateway's archives were followed.
     AnchoredArchives(Box<AnchoredArchives>),
-    /// In which incarnation an identity is.
     Incarnation(IncarnationRecord),
     /// The keys that gateways have for a device, newest last.
     HeldKeys(Vec<HeldKey>),
@@ -264,13 +247,10 @@ pub enum Record {
     /// The roles of an operator, or of a join token.
     OperatorRoles(OperatorRoles),
     Document(Box<DocumentRecord>),
-    /// The size of all documents.
     DocumentBytes(u64),
     /// A secret without its values.
     Secret(Box<SecretRecord>),
-    /// The value of one version of a secret.
     SecretValue(Sealed),
-    /// The size of all secrets.
     SecretBytes(u64),
     /// Milliseconds since 1970-01-01 UTC.
     LatestDate(u64),

@@ -20,7 +20,6 @@ pub enum Outcome {
         /// The new primary.
         version: u32,
     },
-    /// The key has this state.
     KeyStateSet {
         #[serde(with = "crate::wire::id16")]
         key_id: KeyId,
@@ -30,7 +29,6 @@ pub enum Outcome {
         #[serde(with = "crate::wire::id16")]
         key_id: KeyId,
     },
-    /// The token can be used.
     TokenCreated,
     /// The joiner is this identity.
     Joined {
@@ -50,13 +48,11 @@ pub enum Outcome {
     ContainmentOrdered,
     OfflineAllowanceSet,
     ContainmentAcknowledged,
-    /// Nobody waits for the order any more.
     ContainmentSettled,
     GatewayRevoked,
     /// The gateway can forward no longer.
     GatewayForgotten,
     AuditAnchored,
-    /// The node is no longer accepted.
     NodeRemoved,
     /// Everything stored from here on has a newer format.
     FormatRaised,
@@ -85,7 +81,6 @@ pub enum Outcome {
     QuotaPut {
         revision: u64,
     },
-    /// There is no such quota any more.
     QuotaDeleted,
     /// The request waits for a second operator.
     ApprovalRequested {
@@ -95,16 +90,13 @@ pub enum Outcome {
     },
     /// The request can be carried out.
     RequestApproved,
-    /// The request waits no longer.
     RequestRejected,
-    /// There is no such policy any more.
     PolicyDeleted,
     RewrapStarted {
         #[serde(with = "crate::wire::id16")]
         key_id: KeyId,
         number: u64,
     },
-    /// The job runs no longer.
     RewrapCancelled {
         #[serde(with = "crate::wire::id16")]
         key_id: KeyId,
@@ -112,11 +104,9 @@ pub enum Outcome {
     ArchiveReported,
     /// The ledger is followed so far.
     ArchiveAnchored,
-    /// The device is assigned to the gateway.
     DeviceMoved,
     /// The change is stored; the state has its result.
     Stored,
-    /// The routes and services are stored.
     RoutesChanged {
         /// The revision that has them.
         revision: u64,
@@ -127,7 +117,6 @@ pub enum Outcome {
     DocumentWritten {
         revision: u64,
     },
-    /// The secret has a new version.
     SecretWritten {
         version: u32,
     },

@@ -11,7 +11,6 @@ impl OperatorRoles {
     /// Those of an operator who was given none, as all were in the first release.
     pub const ADMINISTRATOR: Self = Self(bit(OperatorRole::Administrator));
 
-    /// Whether the set has this role.
     pub fn contains(self, role: OperatorRole) -> bool {
         self.0 & bit(role) != 0
     }

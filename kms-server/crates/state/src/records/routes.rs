@@ -40,7 +40,6 @@ pub struct RouteReportRecord {
     pub more_errors: bool,
 }
 
-/// Why a gateway cannot apply a route or service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportedError {
     pub entry: RouteKey,
@@ -59,7 +58,6 @@ pub struct RouteProgressRecord {
 }
 
 impl RouteKey {
-    /// The key of a service.
     pub fn service(name: &str) -> Self {
         Self {
             device_id: String::new(),
@@ -67,7 +65,6 @@ impl RouteKey {
         }
     }
 
-    /// Whether it names a service.
     pub fn is_service(&self) -> bool {
         self.device_id.is_empty()
     }

@@ -29,7 +29,6 @@ impl Sealed {
         RecordHeader::parse(&self.record).ok().map(|it| it.term)
     }
 
-    /// Whether the material was deleted.
     pub fn is_destroyed(&self) -> bool {
         self.record.is_empty()
     }

@@ -30,7 +30,6 @@ pub struct SecretVersion {
     pub written_ms: u64,
     /// The operator's id.
     pub author: String,
-    /// Whether the cluster generated the value.
     pub generated: bool,
 }
 

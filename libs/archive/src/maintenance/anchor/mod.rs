@@ -21,9 +21,6 @@ use crate::maintenance::kms::Kms;
 use crate::writer::SegmentFolder;
 
 /// Starts the job.
-///
-/// # Errors
-/// The system has no thread to give.
 pub fn start<K: Kms + 'static>(
     segments: &SegmentFolder,
     kms: impl FnOnce(watch::Receiver<bool>) -> K,

@@ -115,7 +115,6 @@ impl SegmentCatalog {
         }
     }
 
-    /// Forgets a segment that was deleted.
     pub(super) fn remove(&mut self, sequence: u64, summary: &Summary) {
         let entry = self.segments.remove(&sequence);
         if let Some(entry) = &entry {

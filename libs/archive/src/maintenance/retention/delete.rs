@@ -16,7 +16,6 @@ use super::ledger::LedgerWriter;
 use crate::maintenance::retention::ledger::reserve;
 use crate::reader::{DELETIONS, Deletions, HoldLock, HoldOrder, holds};
 
-/// The records of deletions, to append to.
 #[derive(Debug)]
 pub(super) struct DeletionLog {
     dir: PathBuf,

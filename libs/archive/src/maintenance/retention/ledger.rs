@@ -16,7 +16,6 @@ use rustix::fs::{FallocateFlags, fallocate};
 
 use crate::reader::{Deletions, LEDGER, Ledger};
 
-/// The ledger, to append to.
 #[derive(Debug)]
 pub(super) struct LedgerWriter {
     file: File,

@@ -35,7 +35,6 @@ pub(super) fn unsigned(segments: usize) {
     gauge!("ward_archive_unsigned_segments").set(segments as f64);
 }
 
-/// Whether the last step failed.
 pub(super) fn failing(failing: bool) {
     gauge!("ward_archive_retention_failing").set(if failing { 1.0 } else { 0.0 });
 }

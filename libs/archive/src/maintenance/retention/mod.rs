@@ -65,9 +65,6 @@ impl RetentionClock {
 
 /// Starts the job. Nothing expires while `clock_is_right` denies it. `sign_with` is the name of the
 /// key that signs closed segments.
-///
-/// # Errors
-/// The system has no thread to give.
 pub fn start<K: Kms + 'static>(
     segments: SegmentFolder,
     clock: RetentionClock,

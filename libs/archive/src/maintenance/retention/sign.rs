@@ -17,16 +17,12 @@ pub(super) struct Signer {
 }
 
 impl Signer {
-    /// Signs with the key of this name.
     pub(super) fn new(kms: impl Kms + 'static, key: String) -> Self {
         let kms = Box::new(kms);
         Self { kms, key }
     }
 
     /// Signs a closed segment, unless it is damaged.
-    ///
-    /// # Errors
-    /// What the KMS answers, or the file system.
     pub(super) fn sign(&self, dir: &Path, sequence: u64) -> Result<(), Error> {
         let Some(summary) = intact_summary(dir, sequence).map_err(failed)? else {
             return Ok(());

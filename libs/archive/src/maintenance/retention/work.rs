@@ -20,7 +20,6 @@ use crate::maintenance::job::Worker;
 use crate::reader::{Index, holds};
 use crate::writer::SegmentFolder;
 
-/// Maintains the segments of one archive.
 pub(super) struct RetentionWorker {
     segments: SegmentFolder,
     pub(super) clock: RetentionClock,

@@ -96,7 +96,6 @@ impl Job {
         self.reason = Some(reason);
     }
 
-    /// A pass over the side-cars has ended.
     pub(super) fn end_pass(&mut self) {
         self.failed = std::mem::take(&mut self.failing);
         if self.failed == 0 {

@@ -68,7 +68,6 @@ impl WrappedKeyIndex {
         self.whole
     }
 
-    /// Side-cars that cannot be read.
     pub(super) fn damaged(&self) -> u32 {
         u32::try_from(self.damaged.len()).unwrap_or(u32::MAX)
     }
@@ -181,7 +180,6 @@ impl WrappedKeyIndex {
         }
     }
 
-    /// Notes that a closed side-car was replaced.
     pub(super) fn replaced(&mut self, before: &SideCar, after: &SideCar) {
         counts::subtract(before, &mut self.in_closed);
         counts::add(after, &mut self.in_closed);

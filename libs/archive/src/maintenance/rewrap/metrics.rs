@@ -18,7 +18,6 @@ pub(super) fn left(count: u64) {
     gauge!("ward_rewrap_remaining_data_keys").set(count as f64);
 }
 
-/// Side-cars that cannot be read.
 pub(super) fn damaged(count: u32) {
     gauge!("ward_archive_side_cars_damaged").set(f64::from(count));
 }

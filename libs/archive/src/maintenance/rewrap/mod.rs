@@ -33,9 +33,6 @@ use crate::maintenance::kms::Kms;
 use crate::writer::SegmentFolder;
 
 /// Starts the job. Without an archive it only reports that there are no data keys.
-///
-/// # Errors
-/// The system has no thread to give.
 pub fn start<K: Kms + 'static>(
     segments: Option<SegmentFolder>,
     kms: impl FnOnce(watch::Receiver<bool>) -> K,

@@ -13,13 +13,10 @@ use envelope::segment::{SideCar, side_car_name};
 
 use crate::reader::{has_segment, read_side_car};
 
-/// Why a side-car was not replaced.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ReplaceError {
-    /// The disk does not take it.
     #[error("the side-car cannot be replaced")]
     Disk(#[from] io::Error),
-    /// What was read back is not what was written.
     #[error("the side-car that was read back differs from what was written")]
     Changed,
     /// The KMS does not open what was moved, or does not answer.

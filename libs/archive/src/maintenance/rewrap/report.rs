@@ -22,7 +22,6 @@ pub(super) struct CensusReporter {
 }
 
 impl CensusReporter {
-    /// Begins a session, without anything reported.
     pub(super) fn new() -> Self {
         Self {
             session: *SegmentId::random().as_bytes(),

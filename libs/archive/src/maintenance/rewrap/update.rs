@@ -73,7 +73,6 @@ impl<'a> SidecarUpdate<'a> {
         &self.after
     }
 
-    /// How many data keys were moved.
     pub(super) fn moved(&self) -> usize {
         self.moved.values().map(Vec::len).sum()
     }

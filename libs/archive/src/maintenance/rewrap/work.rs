@@ -25,7 +25,6 @@ use crate::maintenance::kms::Kms;
 use crate::reader::read_side_car;
 use crate::writer::SegmentFolder;
 
-/// Rewraps the data keys of one archive.
 pub(super) struct RewrapWorker<K> {
     pub(super) kms: K,
     pub(super) key_index: WrappedKeyIndex,

@@ -2,7 +2,6 @@
 
 use metrics::{counter, gauge};
 
-/// Bytes were sent to the store.
 pub(super) fn uploaded(bytes: u64) {
     counter!("ward_archive_store_uploaded_bytes_total").increment(bytes);
 }

@@ -32,9 +32,6 @@ use crate::maintenance::retention::ClockCheck;
 use crate::writer::{SegmentFolder, UploadSettings};
 
 /// Starts the job. Nothing is removed from this disk while `clock_is_right` denies it.
-///
-/// # Errors
-/// The system has no thread to give.
 pub fn start(
     segments: SegmentFolder,
     settings: UploadSettings,

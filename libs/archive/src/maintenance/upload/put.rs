@@ -159,7 +159,6 @@ impl UploadWorker {
         Ok(RemoteCopy::Same)
     }
 
-    /// Which version of a file the store has.
     pub(super) fn stored_version(&self, name: &str) -> io::Result<Option<Version>> {
         let length = match self.store.read(name, 0..1) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

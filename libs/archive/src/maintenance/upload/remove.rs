@@ -63,7 +63,6 @@ impl UploadWorker {
         self.upload_grown(DELETIONS)
     }
 
-    /// Brings the ledger to the store.
     pub(super) fn upload_ledger(&mut self) -> io::Result<()> {
         self.upload_grown(LEDGER)
     }

@@ -15,9 +15,6 @@ pub trait UploadTarget: Store {
 
     /// Makes or replaces a file by the first `length` bytes of `file`. Readers see the former one
     /// until the whole of it is there.
-    ///
-    /// # Errors
-    /// What the disk answers, or the store.
     fn put_file(&self, name: &str, file: &File, length: u64) -> io::Result<()>;
 
     /// Removes a file; one that is not there is removed already.
@@ -28,9 +25,6 @@ pub trait UploadTarget: Store {
     fn remove(&self, name: &str) -> io::Result<()>;
 
     /// Tries whether the store replaces a file that [`create`](Self::create) must not replace.
-    ///
-    /// # Errors
-    /// The store does not take a file.
     fn replaces(&self) -> io::Result<bool>;
 
     /// Ends all waiting calls; later ones fail.

@@ -15,7 +15,6 @@ use crate::maintenance::job::Worker;
 use crate::maintenance::retention::ClockCheck;
 use crate::writer::{SegmentFolder, UploadSettings};
 
-/// Uploads the segments of one archive.
 pub(super) struct UploadWorker {
     pub(super) segments: SegmentFolder,
     pub(super) settings: UploadSettings,

@@ -76,7 +76,6 @@ pub(super) fn rating(it: &Weakness) -> (&'static str, Tone) {
     }
 }
 
-/// How many devices, and of which models.
 pub(super) fn which_devices(it: &Weakness) -> Text {
     let strong = match it.critical_devices {
         0 => devices(it.devices),

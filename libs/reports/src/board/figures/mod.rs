@@ -92,7 +92,6 @@ impl Report {
         }
     }
 
-    /// The month that it is about.
     #[must_use]
     pub fn month(&self) -> Month {
         self.month

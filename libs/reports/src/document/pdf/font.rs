@@ -5,7 +5,6 @@ pub(super) fn encode(text: &str) -> Vec<u8> {
     text.chars().map(|it| code(it).unwrap_or(b'?')).collect()
 }
 
-/// Whether the encoding has all its characters.
 pub(super) fn can_encode(text: &str) -> bool {
     text.chars().all(|it| code(it).is_some())
 }

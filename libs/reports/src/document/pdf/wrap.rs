@@ -15,7 +15,6 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    /// A text as a paragraph.
     pub(super) fn paragraph(text: &Text, width: f32, size: f32) -> Self {
         let mut lines = Self::new(width, size);
         lines.push(&text.strong, true, text.tone);

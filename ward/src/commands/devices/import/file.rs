@@ -120,7 +120,6 @@ impl DeviceFile {
         }
     }
 
-    /// Its rows, read by the mapping.
     pub(crate) fn list(&self) -> Result<DeviceList<'_>, Failure> {
         let checked = self
             .mapping
