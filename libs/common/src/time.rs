@@ -40,12 +40,6 @@ pub fn parse_rfc3339(text: &str) -> Option<u64> {
     to_ms(text.parse().ok()?)
 }
 
-/// Such as `2026-12-26 19:35:41 UTC`.
-#[must_use]
-pub fn for_people(ms: u64) -> String {
-    in_utc(ms, "%Y-%m-%d %H:%M:%S UTC")
-}
-
 /// Such as `2026-12-26 19:35 UTC`.
 #[must_use]
 pub fn date_and_minute(ms: u64) -> String {
@@ -138,7 +132,6 @@ mod tests {
 
     #[test]
     fn people_read_times_in_utc() {
-        assert_eq!(for_people(TIME_MS), "2026-11-18 11:06:40 UTC");
         assert_eq!(date_and_minute(TIME_MS), "2026-11-18 11:06 UTC");
         assert_eq!(date(TIME_MS), "2026-11-18");
         assert_eq!(date(u64::MAX), "unknown");
