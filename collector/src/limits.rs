@@ -11,8 +11,6 @@ pub(crate) const HANDSHAKES_PER_ADDRESS_MAX: usize = 32;
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const CONNECTIONS_MAX: usize = 4096;
 pub(crate) const CONNECTIONS_PER_IDENTITY_MAX: usize = 64;
-/// After `accept` has failed, as without file descriptors.
-pub(crate) const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub(crate) const STREAMS_MAX: u32 = 32;
 pub(crate) const HEADERS_BYTES_MAX: u32 = 16 << 10;
 /// Between pings, and for the answer to one.

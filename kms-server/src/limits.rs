@@ -33,8 +33,6 @@ pub(crate) const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
 pub(crate) const HANDSHAKES_PER_SECOND: u32 = 1_000;
 /// A handshake that takes longer is given up.
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause of the accept loop when the process has no file descriptor or memory left.
-pub(crate) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Accepted connections that wait for the gRPC server to take them.
 pub(crate) const ACCEPTED_QUEUE_MAX: usize = 64;
 /// Not yet accepted connections that the kernel keeps.

@@ -12,7 +12,6 @@ use net::listener::Listener;
 use tokio::net::TcpListener;
 
 use crate::cache::Cache;
-use crate::limits::ACCEPT_PAUSE;
 use crate::oidc::{Oidc, OidcOptions};
 use crate::privileges::Privileges;
 use crate::server::{self, Tls};
@@ -85,7 +84,7 @@ impl Console {
         });
         Ok(Self {
             state,
-            listener: Listener::new("console", listener, ACCEPT_PAUSE),
+            listener: Listener::new("console", listener),
             tls,
         })
     }

@@ -19,9 +19,6 @@ pub(crate) const CONNECTION_AGE_MAX: Duration = Duration::from_secs(600);
 /// How long it then has to finish its response.
 pub(crate) const CONNECTION_DRAIN_MAX: Duration = Duration::from_secs(90);
 
-/// The pause after a failed accept, as when no descriptor is free.
-pub(crate) const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-
 /// The head of a request. Other services of a domain add their cookies to it.
 pub(crate) const HEAD_BYTES_MAX: usize = 64 << 10;
 

@@ -11,7 +11,7 @@ use net::listener::Listener;
 use net::page_server::{PageListener, with_help};
 use tokio::net::TcpListener;
 
-use crate::limits::{ACCEPT_PAUSE, OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX};
+use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX};
 use crate::state::Collector;
 
 /// Serves the pages, if there is a listener for them.
@@ -21,7 +21,7 @@ pub(super) async fn serve(
     recorder: PrometheusHandle,
 ) -> Infallible {
     if let Some(listener) = listener {
-        let listener = Listener::new("ops", listener, ACCEPT_PAUSE);
+        let listener = Listener::new("ops", listener);
         let listener = PageListener::new(listener, OPS_CONNECTIONS_MAX)
             .with_connection_age_max(OPS_CONNECTION_AGE_MAX);
         let measured = Arc::clone(&collector);

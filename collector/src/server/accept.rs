@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio_rustls::server::TlsStream;
 
 use crate::limits::{
-    ACCEPT_PAUSE, CONNECTIONS_MAX, CONNECTIONS_PER_IDENTITY_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_MAX,
+    CONNECTIONS_MAX, CONNECTIONS_PER_IDENTITY_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_MAX,
     HANDSHAKES_PER_ADDRESS_MAX,
 };
 
@@ -38,7 +38,7 @@ pub(super) async fn run(
     client: &Client,
     queue: mpsc::Sender<Connection>,
 ) -> Infallible {
-    let listener = Listener::new("collector", listener, ACCEPT_PAUSE);
+    let listener = Listener::new("collector", listener);
     let handshakes = KeyedLimiter::new(HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX);
     let connections = KeyedLimiter::new(CONNECTIONS_MAX, CONNECTIONS_PER_IDENTITY_MAX);
     let mut running = JoinSet::new();

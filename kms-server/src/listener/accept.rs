@@ -32,8 +32,8 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 use crate::limits::{
-    ACCEPT_PAUSE, ACCEPTED_QUEUE_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_MAX,
-    HANDSHAKES_PER_ADDRESS_MAX, HANDSHAKES_PER_SECOND,
+    ACCEPTED_QUEUE_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX,
+    HANDSHAKES_PER_SECOND,
 };
 
 /// The connections that gRPC serves.
@@ -69,7 +69,7 @@ impl Acceptor {
     }
 
     async fn run(self, queue: mpsc::Sender<io::Result<Connection>>) {
-        let listener = Listener::new(self.name, self.listener, ACCEPT_PAUSE);
+        let listener = Listener::new(self.name, self.listener);
         let handshakes = KeyedLimiter::new(HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX);
         let rate: DefaultDirectRateLimiter = RateLimiter::direct(Quota::per_second(RATE));
         let connections = KeyedLimiter::new(self.connections_max, self.per_address_max);

@@ -23,7 +23,7 @@ use tokio::net::TcpListener;
 use self::status_cache::StatusCache;
 use crate::api::context::NodeContext;
 use crate::api::health::has_quorum;
-use crate::limits::{ACCEPT_PAUSE, OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
+use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
 use crate::raft::ReplicaRole;
 
 #[derive(Clone)]
@@ -99,7 +99,7 @@ impl Ops {
             .route("/health", get(health))
             .route("/metrics", get(metrics_page))
             .with_state(self);
-        let listener = Listener::new("ops", listener, ACCEPT_PAUSE);
+        let listener = Listener::new("ops", listener);
         let listener = PageListener::new(listener, OPS_CONNECTIONS_MAX)
             .with_connection_age_max(OPS_CONNECTION_AGE_MAX);
         axum::serve(listener, pages)

@@ -28,12 +28,14 @@ use tokio_rustls::server::TlsStream;
 use crate::address::network_prefix;
 use crate::limiter::{KeyedLimiter, KeyedPermit};
 
+/// After an error that may repeat at once, as when no file descriptor is free.
+const ERROR_PAUSE: Duration = Duration::from_millis(50);
+
 /// A TCP listener that outlasts a shortage of file descriptors or memory.
 #[derive(Debug)]
 pub struct Listener {
     name: &'static str,
     tcp: TcpListener,
-    error_pause: Duration,
 }
 
 /// A connection within the limits.
@@ -55,14 +57,10 @@ pub enum AcceptError {
 }
 
 impl Listener {
-    /// `name` is for the log. After an error that may repeat, it pauses for `error_pause`.
+    /// `name` is for the log.
     #[must_use]
-    pub fn new(name: &'static str, tcp: TcpListener, error_pause: Duration) -> Self {
-        Self {
-            name,
-            tcp,
-            error_pause,
-        }
+    pub fn new(name: &'static str, tcp: TcpListener) -> Self {
+        Self { name, tcp }
     }
 
     /// Where it listens.
@@ -109,7 +107,7 @@ impl Listener {
             ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset
         );
         if !is_of_one_client {
-            tokio::time::sleep(self.error_pause).await;
+            tokio::time::sleep(ERROR_PAUSE).await;
         }
     }
 }

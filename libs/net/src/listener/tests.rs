@@ -1,5 +1,7 @@
 //! The listener's limits, with the dialer as its client.
 
+use std::task::{Context, Waker};
+
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
@@ -12,7 +14,7 @@ const LONG: Duration = Duration::from_secs(3_600);
 
 async fn listener() -> (Listener, SocketAddr) {
     let tcp = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let listener = Listener::new("test", tcp, LONG);
+    let listener = Listener::new("test", tcp);
     let address = listener.local_addr().unwrap();
     (listener, address)
 }
@@ -45,8 +47,9 @@ async fn a_shortage_pauses_the_listener_and_a_client_s_error_does_not() {
         (ErrorKind::ConnectionAborted, false),
     ] {
         let error = kind.into();
-        let paused = tokio::time::timeout(Duration::ZERO, listener.pause_after(&error));
-        assert_eq!(paused.await.is_err(), pauses, "{kind}");
+        let mut pause = std::pin::pin!(listener.pause_after(&error));
+        let first_poll = pause.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+        assert_eq!(first_poll.is_pending(), pauses, "{kind}");
     }
 }
 

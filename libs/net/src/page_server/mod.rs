@@ -90,7 +90,7 @@ mod tests {
     async fn one_connection_more_waits_until_another_ends() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let listener = Listener::new("pages", listener, Duration::ZERO);
+        let listener = Listener::new("pages", listener);
         let mut limited = PageListener::new(listener, 1);
         let _clients = [
             TcpStream::connect(address).await.unwrap(),
