@@ -134,7 +134,7 @@ fn suggestion(typed: &str, known: &BTreeSet<String>) -> String {
     let (part, names) = (typed.to_lowercase(), known.iter().map(String::as_str));
     let mut meant: Vec<_> = names
         .clone()
-        .filter(|it| it.to_lowercase().contains(&part))
+        .filter(|it| part.len() >= PART_BYTES_MIN && it.to_lowercase().contains(&part))
         .collect();
     if meant.is_empty() {
         meant.extend(nearest(typed, names));
@@ -147,6 +147,8 @@ fn suggestion(typed: &str, known: &BTreeSet<String>) -> String {
 }
 
 const NAMES_MAX: usize = 10_000;
+/// A shorter text is a part of unrelated names.
+const PART_BYTES_MIN: usize = 3;
 const SUGGESTIONS_MAX: usize = 5;
 
 #[cfg(test)]
@@ -212,5 +214,11 @@ mod tests {
         for expected in ["ContainDevice", "did you mean alice?", "about mon-2"] {
             assert!(hints.contains(expected), "{hints}");
         }
+    }
+
+    #[test]
+    fn one_letter_suggests_no_action() {
+        let hints = filter("", "", "X").hints().join("\n");
+        assert!(!hints.contains("did you mean"), "{hints}");
     }
 }

@@ -1,6 +1,6 @@
 //! `ward audit tail`: the newest records of running nodes, and those that follow.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
 use clap::Args;
@@ -73,7 +73,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Res
             return missing;
         }
     }
-    if filter.is_set() && !extents.is_empty() {
+    if filter.is_set() && arguments.limit > 0 && !extents.is_empty() {
         let found = counted(shown.len() as u64, "record");
         print_note(format_args!("{found}; searched {}", extents.join(", ")));
         for hint in filter.hints() {
@@ -94,9 +94,11 @@ async fn follow(format: Format, tails: &mut [Tail], filter: &mut Filter) -> Resu
     loop {
         for tail in &mut *tails {
             let mut found = Vec::new();
+            let mut requests = std::mem::take(&mut tail.requests);
             let read = tail
-                .read(|record| found.extend(filter.selects(&record.json).then_some(record)))
+                .read(|record| found.extend(requests.select(filter, record)))
                 .await;
+            tail.requests = requests;
             for record in found {
                 if !record.write(format)? {
                     return Ok(());
@@ -122,6 +124,7 @@ struct Tail {
     pending: Vec<u8>,
     /// Whether it was already printed that the node does not answer.
     silent: bool,
+    requests: Requests,
 }
 
 impl Tail {
@@ -141,6 +144,7 @@ impl Tail {
             offset: 0,
             pending: Vec::new(),
             silent: false,
+            requests: Requests::default(),
         };
         let mut back_bytes = (count.max(1) as u64).saturating_mul(LINE_BYTES);
         loop {
@@ -151,19 +155,19 @@ impl Tail {
             // Reading may begin in the middle of a line.
             let mut is_cut = tail.offset > 0;
             let (mut found, mut oldest) = (VecDeque::new(), None);
+            let mut requests = Requests::default();
             let examine = |record: Shown| {
                 if std::mem::take(&mut is_cut) {
                     return;
                 }
                 oldest.get_or_insert_with(|| record.time.clone());
-                if filter.selects(&record.json) {
-                    found.push_back(record);
-                }
-                if found.len() > count {
+                found.extend(requests.select(filter, record));
+                while found.len() > count {
                     found.pop_front();
                 }
             };
             tail.read(examine).await?;
+            tail.requests = requests;
             let is_full = found.len() == count;
             let oldest = found
                 .front()
@@ -236,6 +240,41 @@ fn position(files: &[AuditFile], mut back_bytes: u64) -> (String, u64) {
     (first.unwrap_or_default(), 0)
 }
 
+/// The requests whose `text` records were read and whose call was not, by principal, action and
+/// resource. Only the texts may name a device, and only the call names a person and the outcome.
+#[derive(Default)]
+struct Requests(HashMap<[String; 3], Request>);
+
+#[derive(Default)]
+struct Request {
+    is_selected: bool,
+    unshown: Vec<Shown>,
+}
+
+impl Requests {
+    /// The records to show next: all of a request, once the filter selects one of them.
+    fn select(&mut self, filter: &mut Filter, record: Shown) -> Vec<Shown> {
+        let is_selected = filter.selects(&record.json);
+        let is_text = record.json["kind"] == "text";
+        if !is_text && (self.0.is_empty() || record.json["kind"] != "call") {
+            return Vec::from_iter(is_selected.then_some(record));
+        }
+        let key = ["principal", "action", "resource"].map(|name| record.json[name].to_string());
+        let mut request = self.0.remove(&key).unwrap_or_default();
+        request.is_selected |= is_selected;
+        request.unshown.push(record);
+        let shown = if request.is_selected {
+            std::mem::take(&mut request.unshown)
+        } else {
+            Vec::new()
+        };
+        if is_text {
+            self.0.insert(key, request);
+        }
+        shown
+    }
+}
+
 struct Shown {
     time: String,
     json: Value,
@@ -273,7 +312,7 @@ impl Shown {
             "peer",
         ];
         let event = ["kind", "why", "bytes"];
-        let text = ["action", "resource", "text"];
+        let text = ["action", "resource", screen::choose("principal", "text")];
         let names: &[&str] = match self.json["kind"].as_str() {
             Some("call") => &call,
             Some("text") => &text,
@@ -309,8 +348,30 @@ impl Shown {
                 text += &format!(" {label}{}", visible_value(&field(name)));
             }
         }
+        if screen::get().is_some() {
+            text += &indented(&field("text"));
+        }
         text
     }
+}
+
+/// The lines of a policy, or of changed routes with their JSON as `name=value`, below a record.
+fn indented(text: &str) -> String {
+    let readable = |line: &str| {
+        let (start, json) = line.split_at(line.find('{')?);
+        let fields: serde_json::Map<String, Value> = serde_json::from_str(json).ok()?;
+        let fields = fields.iter().map(|(name, value)| match value.as_str() {
+            Some(text) if !text.contains(' ') => format!("{name}={text}"),
+            Some(_) | None => format!("{name}={value}"),
+        });
+        Some(format!("{start}{}", fields.collect::<Vec<_>>().join(" ")))
+    };
+    let mut shown = String::new();
+    for line in text.lines() {
+        let line = readable(line).unwrap_or_else(|| line.to_owned());
+        shown += &format!("\n    {}", visible_value(&line));
+    }
+    shown
 }
 
 /// More than most lines have.
@@ -365,5 +426,40 @@ mod tests {
             let text = Shown::new(1, line.as_bytes()).text();
             assert!(text.contains(expected) && !text.contains('\n'), "{text}");
         }
+    }
+
+    #[test]
+    fn the_records_of_a_request_are_selected_together() {
+        #[derive(clap::Parser)]
+        struct Line {
+            #[command(flatten)]
+            filter: FilterArguments,
+        }
+        let records = [
+            r#""kind":"text","principal":"a","text":"first part""#,
+            r#""kind":"text","principal":"a","text":"\"mon-1\"""#,
+            r#""kind":"call","principal":"b""#,
+            r#""kind":"call","principal":"a","subject":"ada""#,
+            r#""kind":"call","principal":"a""#,
+        ];
+        for option in ["--device=mon-1", "--by=ada"] {
+            let line = <Line as clap::Parser>::parse_from(["tail", option]);
+            let (mut filter, mut requests) = (Filter::new(line.filter, None), Requests::default());
+            let mut selected = Vec::new();
+            for (seq, fields) in records.iter().enumerate() {
+                let record = Shown::new(1, format!(r#"{{"seq":{seq},{fields}}}"#).as_bytes());
+                selected.extend(requests.select(&mut filter, record));
+            }
+            let numbers: Vec<_> = selected.iter().map(|it| it.json["seq"].clone()).collect();
+            assert_eq!(numbers, [0, 1, 3], "{option}");
+        }
+    }
+
+    #[test]
+    fn a_change_of_routes_has_a_line_for_each_route() {
+        assert_eq!(
+            indented("- route {\"device\":\"mon-1\"}\n+ route {\"dev\u{1b}"),
+            "\n    - route device=mon-1\n    + route {\"dev\\u{1b}"
+        );
     }
 }
