@@ -81,6 +81,11 @@ fn coloured_line(line: &str) -> String {
     cells.collect::<Vec<_>>().join("  ")
 }
 
+pub(crate) fn is_state(text: &str) -> bool {
+    let mut names = STATES.iter().flat_map(|(_, names)| names.split(','));
+    names.any(|name| name == text)
+}
+
 fn styled(text: &str, style: Style) -> String {
     format!("{style}{text}{style:#}")
 }

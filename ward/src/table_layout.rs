@@ -1,6 +1,10 @@
 //! Fits a table to the width of a terminal. Lines are broken only at blanks, so that an id can
 //! always be copied whole.
 
+use unicode_width::UnicodeWidthStr;
+
+use crate::screen;
+
 pub(crate) const GAP: u16 = 2;
 
 /// The width of each column, with the widest narrowed first; none if the words alone are too wide.
@@ -14,7 +18,10 @@ pub(crate) fn widths(
     for row in rows {
         for ((cell, widest), minimum) in row.iter().zip(&mut widths).zip(&mut minima) {
             *widest = width(cell).max(*widest);
-            *minimum = cell.split(' ').map(width).fold(*minimum, usize::max);
+            *minimum = pieces(cell)
+                .iter()
+                .map(|it| width(it))
+                .fold(*minimum, usize::max);
         }
     }
     let gaps = usize::from(GAP) * heading.len().saturating_sub(1);
@@ -38,12 +45,12 @@ pub(crate) fn broken(cell: &str, columns: usize) -> String {
 /// The lines of a text that is broken at blanks. A longer word has a line of its own.
 pub(crate) fn wrapped(text: &str, columns_max: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for part in text.split_whitespace() {
+    for part in pieces(text) {
         match lines.last_mut() {
-            Some(line) if line.chars().count() + part.chars().count() < columns_max => {
-                line.extend([" ", part]);
+            Some(line) if width(line) + width(&part) < columns_max => {
+                line.extend([" ", &part]);
             }
-            Some(_) | None => lines.push(part.to_owned()),
+            Some(_) | None => lines.push(part),
         }
     }
     lines
@@ -55,7 +62,8 @@ pub(crate) fn paragraphs(heading: &[String], rows: &[Vec<String>], columns: usiz
     let mut text = String::new();
     for row in rows {
         for (name, cell) in heading.iter().zip(row) {
-            let mut name = name.to_lowercase();
+            // In capitals, a name such as CONTAINED is not taken for a state.
+            let mut name = name.clone();
             for line in wrapped(cell, columns.saturating_sub(indent)) {
                 text += &format!("{:indent$}{line}\n", std::mem::take(&mut name));
             }
@@ -65,6 +73,67 @@ pub(crate) fn paragraphs(heading: &[String], rows: &[Vec<String>], columns: usiz
     text
 }
 
-fn width(text: &str) -> usize {
-    text.chars().count()
+/// The pieces between which a line may break: never within a time or a state, or after `not`.
+fn pieces(text: &str) -> Vec<String> {
+    if screen::is_state(text) {
+        return vec![text.to_owned()];
+    }
+    let (mut pieces, mut previous) = (Vec::<String>::new(), "");
+    for part in text.split_whitespace() {
+        let is_joined = previous == "not"
+            || (has_shape(previous.trim_start_matches('('), "0000-00-00")
+                && has_shape(part, "00:00"))
+            || (has_shape(previous, "00:00") && (has_shape(part, "AAA") || has_shape(part, "-00")));
+        match pieces.last_mut() {
+            Some(piece) if is_joined => piece.extend([" ", part]),
+            Some(_) | None => pieces.push(part.to_owned()),
+        }
+        previous = part;
+    }
+    pieces
+}
+
+/// Whether a text begins with a shape, in which 0 is a digit, A a capital, and - either sign.
+fn has_shape(text: &str, shape: &str) -> bool {
+    let class = |byte: u8| match byte {
+        b'0'..=b'9' => b'0',
+        b'A'..=b'Z' => b'A',
+        b'+' => b'-',
+        other => other,
+    };
+    text.bytes().map(class).take(shape.len()).eq(shape.bytes())
+}
+
+/// The columns that a terminal uses for it.
+pub(crate) fn width(text: &str) -> usize {
+    text.width()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_or_a_state_is_never_broken() {
+        for whole in [
+            "2026-12-24 14:03:05 CET",
+            "2026-12-24 14:03 +03",
+            "never seen",
+            "not healthy",
+        ] {
+            assert_eq!(wrapped(whole, 4), [whole]);
+        }
+        let cell = "until 2026-12-24 14:03:05 CET, by ada";
+        assert_eq!(
+            wrapped(cell, 4),
+            ["until", "2026-12-24 14:03:05 CET,", "by", "ada"]
+        );
+        assert_eq!(widths(&["A".into()], &[vec![cell.into()]], 23), None);
+    }
+
+    #[test]
+    fn widths_are_columns() {
+        assert_eq!(wrapped("病棟 病棟", 8), ["病棟", "病棟"]);
+        assert_eq!(wrapped("e\u{301} e\u{301}", 3).len(), 1);
+    }
 }

@@ -52,6 +52,27 @@ impl Table {
     }
 }
 
+/// The beginning of a text: at most so many columns on a screen, and characters in a pipe.
+pub(crate) fn beginning(text: &str, length_max: usize) -> &str {
+    if screen::get().is_some() {
+        return first_columns(text, length_max);
+    }
+    let end = text.char_indices().nth(length_max);
+    end.map_or(text, |(end, _)| &text[..end])
+}
+
+fn first_columns(text: &str, columns_max: usize) -> &str {
+    let mut letters = text.char_indices();
+    let excess = letters
+        .find(|(at, letter)| table_layout::width(&text[..at + letter.len_utf8()]) > columns_max);
+    excess.map_or(text, |(end, _)| &text[..end])
+}
+
+/// An identity as it is typed on a screen, and as its SPIFFE URI in a pipe.
+pub(crate) fn shown_identity(uri: &str) -> String {
+    screen::choose(identity(uri), uri.to_owned())
+}
+
 /// An identity as it is typed, `operator:alice`, from its SPIFFE URI.
 pub(crate) fn identity(uri: &str) -> String {
     match *uri.splitn(5, '/').collect::<Vec<_>>() {
@@ -85,7 +106,7 @@ mod tests {
             text(21),
             "ID          WHY\nmonitor-17  it has no\n            route\n"
         );
-        assert_eq!(text(16), "id   monitor-17\nwhy  it has no\n     route\n\n");
+        assert_eq!(text(16), "ID   monitor-17\nWHY  it has no\n     route\n\n");
     }
 
     #[test]
@@ -95,5 +116,11 @@ mod tests {
         for line in table.text().lines() {
             assert_eq!(line, line.trim_end());
         }
+    }
+
+    #[test]
+    fn a_text_is_cut_by_columns() {
+        assert_eq!(first_columns("病棟病棟", 5), "病棟");
+        assert_eq!(first_columns("e\u{301}e\u{301}e", 2), "e\u{301}e\u{301}");
     }
 }
