@@ -34,6 +34,7 @@ mod loopback_console;
 mod new_policy;
 mod node_names;
 mod notices;
+mod out_file;
 mod output;
 pub(crate) mod ports;
 mod progress;

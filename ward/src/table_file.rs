@@ -10,7 +10,7 @@ use spreadsheet::{Account, Charset, FILE_BYTES_MAX, Options};
 use sys::terminal::visible_value;
 
 use crate::error::Failure;
-use crate::output;
+use crate::out_file::OutArguments;
 use crate::progress;
 
 /// How a table is read.
@@ -32,6 +32,8 @@ pub(crate) struct WriteArguments {
     #[arg(long, value_name = "WHEN", value_enum, default_value = "auto")]
     #[arg(num_args = 0..=1, default_missing_value = "always")]
     bom: Mark,
+    #[command(flatten)]
+    pub(crate) out: OutArguments,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -56,12 +58,14 @@ impl ReadArguments {
 impl WriteArguments {
     pub(crate) fn print(&self, csv: &str) -> Result<(), Failure> {
         let is_marked = match self.bom {
-            Mark::Auto => !csv.is_ascii() && is_output_an_empty_file(),
+            Mark::Auto => {
+                !csv.is_ascii() && (self.out.path().is_some() || is_output_an_empty_file())
+            }
             Mark::Always => true,
             Mark::Never => false,
         };
         let mark = if is_marked { BYTE_ORDER_MARK } else { "" };
-        output::stored(&format!("{mark}{csv}"))
+        self.out.write(&format!("{mark}{csv}"))
     }
 }
 

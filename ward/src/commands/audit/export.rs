@@ -1,17 +1,15 @@
 //! `ward audit export`: everything that an auditor needs, in one file or stream.
 
-use std::fs::OpenOptions;
-use std::io::BufWriter;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use audit_reader::{Exporter, LogSource};
+use audit_reader::Exporter;
 use clap::Args;
 
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::log_source;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
+use crate::out_file::OutFile;
 use crate::output::Stdout;
 
 #[derive(Args, Debug)]
@@ -34,7 +32,12 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: ExportArguments) -> R
         out.finish()?;
         missing
     } else {
-        to_file(&source, &arguments.out).await?
+        let mut file = OutFile::create(&arguments.out)?;
+        let mut exporter = Exporter::begin(&mut file.writer)?;
+        source.read(&mut exporter).await?;
+        let (_, missing) = exporter.finish();
+        file.finish()?;
+        missing
     };
     match missing {
         None => Ok(()),
@@ -44,26 +47,4 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: ExportArguments) -> R
             Err(Failure::from(why).of(format!("the export omits the log of node-{number}")))
         }
     }
-}
-
-/// Writes beside `path` first: a file of that name is always whole.
-async fn to_file(
-    source: &LogSource,
-    path: &Path,
-) -> Result<Option<(u64, audit_reader::Error)>, Failure> {
-    let partial = path.with_added_extension("partial");
-    let failed = |error| Failure::io(format!("cannot write {}", path.display()), &error);
-    let mut options = OpenOptions::new();
-    // It names people and devices: for its owner alone, until the owner decides otherwise.
-    options.write(true).create(true).truncate(true).mode(0o600);
-    let file = options.open(&partial).map_err(failed)?;
-    let mut exporter = Exporter::begin(BufWriter::new(file))?;
-    source.read(&mut exporter).await?;
-    let (out, missing) = exporter.finish();
-    let file = out
-        .into_inner()
-        .map_err(|error| failed(error.into_error()))?;
-    sys::durable::sync(&file).map_err(failed)?;
-    sys::file::rename(&partial, path).map_err(failed)?;
-    Ok(missing)
 }

@@ -7,6 +7,7 @@ use collector_api::{CollectorClient, v1};
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::{bound_to, members};
 use crate::error::Failure;
+use crate::out_file::{OutArguments, OutFile};
 use crate::output::{self, line_at_once};
 
 /// Which records, and how.
@@ -21,6 +22,8 @@ pub(crate) struct ExportArguments {
     /// Only records with a greater number.
     #[arg(long, value_name = "N", default_value_t = 0)]
     after: u64,
+    #[command(flatten)]
+    out: OutArguments,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -40,6 +43,7 @@ enum StreamName {
 struct Printer {
     format: Format,
     is_quoted: bool,
+    file: Option<OutFile>,
     after: u64,
 }
 
@@ -54,21 +58,23 @@ pub(super) async fn run(
         FormatName::Cef => Format::Cef,
         FormatName::Atna => Format::Atna,
     };
-    let printer = Printer {
+    let mut printer = Printer {
         format,
         is_quoted: format != Format::Ocsf && matches!(global.format(), output::Format::Json),
         after: arguments.after,
+        file: arguments.out.path().map(OutFile::create).transpose()?,
     };
     match arguments.stream {
         StreamName::Events => printer.stored(&collector.await?, false).await,
         StreamName::Findings => printer.stored(&collector.await?, true).await,
         StreamName::Audit => printer.audit(global).await,
-    }
+    }?;
+    printer.file.map_or(Ok(()), OutFile::finish)
 }
 
 impl Printer {
     /// The collector lists the newest first, so this requests one range of numbers after the other.
-    async fn stored(&self, from: &CollectorClient, of_findings: bool) -> Result<(), Failure> {
+    async fn stored(&mut self, from: &CollectorClient, of_findings: bool) -> Result<(), Failure> {
         let newest = page(from, of_findings, 0, 1).await?;
         let (mut done, last) = (self.after, newest.first().map_or(0, Record::number));
         while done < last {
@@ -88,7 +94,7 @@ impl Printer {
         Ok(())
     }
 
-    async fn audit(&self, global: &GlobalOptions) -> Result<(), Failure> {
+    async fn audit(&mut self, global: &GlobalOptions) -> Result<(), Failure> {
         for node in members(global).await? {
             let client = bound_to(global, node)?;
             for file in client.audit_files().await? {
@@ -110,7 +116,7 @@ impl Printer {
     }
 
     /// Answers whether standard output is still open.
-    fn print(&self, records: impl Iterator<Item = Record>) -> Result<bool, Failure> {
+    fn print(&mut self, records: impl Iterator<Item = Record>) -> Result<bool, Failure> {
         for record in records.filter(|it| it.number() > self.after) {
             let line = self.format.render(&record);
             let line = if self.is_quoted {
@@ -118,7 +124,9 @@ impl Printer {
             } else {
                 line
             };
-            if !line_at_once(&line)? {
+            if let Some(file) = &mut self.file {
+                file.append(&(line + "\n"))?;
+            } else if !line_at_once(&line)? {
                 return Ok(false);
             }
         }

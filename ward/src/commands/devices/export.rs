@@ -8,7 +8,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use super::filter::Filter;
 use crate::error::{Failure, Reason};
 use crate::notices::print_notices;
-use crate::output::{Format, json, print_note, stored};
+use crate::output::{Format, json, print_note};
 use crate::table_file::WriteArguments;
 
 /// Which devices, in which format.
@@ -39,13 +39,13 @@ enum ExportFormat {
     Cyclonedx,
 }
 
-/// Writes the devices that match to standard output.
+/// Writes the devices that match.
 pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<(), Failure> {
     let snapshot = Snapshot::load(client).await?;
     print_notices(&snapshot.notices, Format::Text);
     let mut rows = arguments.filter.select(&snapshot)?;
     rows.retain(|row| row.is_enrolled() || arguments.filter.wants_hosts());
-    stored(&match arguments.format {
+    arguments.write.out.write(&match arguments.format {
         ExportFormat::Csv => return arguments.write.print(&export::csv(&rows)),
         ExportFormat::Netbox => {
             let (text, warnings) = export::netbox(&rows, &arguments.site);

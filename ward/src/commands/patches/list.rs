@@ -6,10 +6,10 @@ use serde::Serialize;
 
 use crate::error::{Failure, Reason};
 use crate::listing::{count_line, is_in_location};
-use crate::output::{Format, Output, print};
+use crate::output::{Format, Output, json, print};
 use crate::route::DeviceName;
 use crate::table_file::WriteArguments;
-use crate::text::Table;
+use crate::text::{Table, beginning};
 use crate::time::formatted;
 
 /// Filters; a row must pass all that are given.
@@ -53,11 +53,11 @@ pub(super) fn export(
     filter: &Filter,
     write: &WriteArguments,
 ) -> Result<(), Failure> {
-    if format == Format::Json {
-        return self::list(format, list, filter);
-    }
     filter.apply(&mut list)?;
-    write.print(&list.csv())
+    match format {
+        Format::Json => write.out.write(&(json(&list.items)? + "\n")),
+        Format::Text => write.print(&list.csv()),
+    }
 }
 
 impl Filter {
@@ -104,7 +104,7 @@ impl Output for Listed {
                 status.state.clone(),
                 format!("{}{mark}", status.due),
                 status.work_order.clone(),
-                status.note.chars().take(NOTE_CHARS_MAX).collect(),
+                beginning(&status.note, NOTE_CHARS_MAX).to_owned(),
             ]);
         }
         table.text() + &count_line(self.shown.len(), self.all, "row")

@@ -23,7 +23,7 @@ pub(crate) enum PatchVerb {
     /// Record the state of a fix; it applies until the device has another version.
     #[command(alias = "set")]
     Edit(SetArguments),
-    /// Write the same list to standard output as CSV, for the maintenance system.
+    /// Write the same list as CSV, for the maintenance system.
     Export {
         #[command(flatten)]
         filter: Filter,

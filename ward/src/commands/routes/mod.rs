@@ -41,7 +41,7 @@ pub(crate) enum RouteVerb {
     Edit(edit::EditArguments),
     /// Remove a route; the device stays enrolled, and its archive stays.
     Remove(edit::RemoveArguments),
-    /// Write routes to standard output as CSV that `import` reads.
+    /// Write routes as CSV that `import` reads.
     Export {
         #[command(flatten)]
         filter: list::ListArguments,
