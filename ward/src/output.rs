@@ -159,6 +159,10 @@ pub(crate) fn prompt(question: &str) -> Result<String, Failure> {
     out.flush().map_err(failed)?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).map_err(failed)?;
+    if !answer.ends_with('\n') {
+        // Ctrl-D has left the cursor behind the question.
+        writeln!(out).map_err(failed)?;
+    }
     Ok(answer)
 }
 

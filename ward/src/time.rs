@@ -32,6 +32,25 @@ pub(crate) fn shown_again(rfc3339: &str) -> String {
     }
 }
 
+/// A stored sentence with its times, `2026-12-24 13:03 UTC`, as [`local`] on a screen.
+pub(crate) fn with_shown_times(sentence: &str) -> String {
+    screen::choose(with_local_times(sentence), sentence.to_owned())
+}
+
+fn with_local_times(sentence: &str) -> String {
+    let pieces = sentence.split_inclusive(" UTC").map(|piece| {
+        let replaced = || {
+            let at = piece.len().checked_sub("2026-12-24 13:03 UTC".len())?;
+            let (before, time) = piece.split_at_checked(at)?;
+            let (day, minute) = time.strip_suffix(" UTC")?.split_once(' ')?;
+            let ms = parse_rfc3339(&format!("{day}T{minute}:00Z"))?;
+            Some(format!("{before}{}", local(ms)))
+        };
+        replaced().unwrap_or_else(|| piece.to_owned())
+    });
+    pieces.collect()
+}
+
 /// A time on the command line: a day, a time of day, or both, with or without a zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TypedTime {
@@ -373,5 +392,13 @@ mod tests {
         for typed in others.split(',') {
             assert_eq!(period(typed, ""), Err(USAGE.to_owned()), "{typed}");
         }
+    }
+
+    #[test]
+    fn a_time_in_a_stored_sentence_becomes_local() {
+        assert_eq!(
+            with_local_times("until 1970-01-01 00:01 UTC by ada, in UTC"),
+            format!("until {} by ada, in UTC", local(60_000))
+        );
     }
 }

@@ -186,7 +186,8 @@ impl Diagnoser<'_> {
             return Diagnosis::unknown(
                 Cause::NotObserved,
                 format!("not known: {routes}, and no collector says what its gateway has seen."),
-                "Look at the gateway's log, or at its open connections (ward gateway flows).",
+                "Look at the gateway's log, or at its open connections (ward gateway flows \
+                 --config FILE, on its host).",
             );
         }
         let Some(diagnosis) = self.by_answers(exchanges) else {

@@ -79,8 +79,8 @@ fn advice(reason: RefusalReason) -> &'static str {
         }
         RefusalReason::ServiceUnknown => ADD_SERVICE,
         RefusalReason::Overloaded => {
-            "Look for connections that are never closed (ward gateway flows, on the gateway's \
-             host)."
+            "Look for connections that are never closed (ward gateway flows --config FILE, on the \
+             gateway's host)."
         }
         RefusalReason::DeviceTls => {
             "Check its certificate and its TLS version against the TLS settings of its route."

@@ -9,16 +9,22 @@ use serde::Serialize;
 use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
-use crate::output::{Format, json_lines, table_pages, text_lines};
+use crate::output::{Format, json_lines, line, table_pages, text_lines};
 use crate::screen;
 use crate::time::shown_again;
 
 /// Lists the gaps, in the order they were recorded.
 pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
-    let gaps = archive(global)?.gaps()?.map(|gap| Ok(GapView::from(gap?)));
+    let mut gaps = archive(global)?
+        .gaps()?
+        .map(|gap| Ok(GapView::from(gap?)))
+        .peekable();
     match global.format_of_lists() {
         Format::Json => json_lines(gaps),
         Format::Text if screen::get().is_some() => {
+            if gaps.peek().is_none() {
+                return line("No gap is recorded.");
+            }
             table_pages(COLUMNS, gaps.map(|gap| Ok(gap?.cells())))
         }
         Format::Text => text_lines(HEADING, gaps.map(|gap| Ok(gap?.line()))),

@@ -12,6 +12,7 @@ use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print, print_note};
 use crate::route::DeviceName;
+use crate::time::shown_again;
 
 /// Whose objects, and why.
 #[derive(Args, Debug)]
@@ -98,6 +99,7 @@ impl HoldView {
             ..
         } = self;
         let [by, reason] = [by, reason].map(|it| visible_value(it));
+        let time = shown_again(time);
         format!("held: {device}, by {by} since {time}: {reason}\n")
     }
 }

@@ -46,7 +46,7 @@ pub(crate) enum ArchiveVerb {
     Get(GetArguments),
     /// Check that everything in the archive is intact and can be decrypted.
     ///
-    /// It also fails if there is nothing to verify.
+    /// It also fails if there is nothing to verify: no object, no gap and no ledger.
     Verify(VerifyArchiveArguments),
     /// List the gaps: bytes that were forwarded and not archived.
     Gaps,

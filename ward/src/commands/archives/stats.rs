@@ -2,6 +2,7 @@
 //! KMS.
 
 use archive::reader::{Counts, Stats};
+use common::text::counted;
 use common::time::rfc3339_or_unknown;
 use serde::Serialize;
 
@@ -10,6 +11,7 @@ use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print};
+use crate::screen;
 use crate::text::Table;
 use crate::time::shown_again;
 
@@ -91,12 +93,14 @@ impl StatsView {
 
 impl Output for StatsView {
     fn text(&self) -> String {
+        let count =
+            |number, noun| screen::choose(counted(number, noun), format!("{number} {noun}s"));
         let none = || "-".to_owned();
         let mut text = format!(
-            "{} objects in {} segments, {} bytes, from {} to {}\n",
-            self.objects,
-            self.segments,
-            self.bytes,
+            "{} in {}, {}, from {} to {}\n",
+            count(self.objects, "object"),
+            count(self.segments, "segment"),
+            count(self.bytes, "byte"),
             self.from.as_deref().map_or_else(none, shown_again),
             self.to.as_deref().map_or_else(none, shown_again),
         );
@@ -104,8 +108,8 @@ impl Output for StatsView {
             let CountsView {
                 segments, objects, ..
             } = self.deleted;
-            let line =
-                format!("deleted: {objects} objects in {segments} segments, up to {up_to}\n");
+            let (objects, segments) = (count(objects, "object"), count(segments, "segment"));
+            let line = format!("deleted: {objects} in {segments}, up to {up_to}\n");
             text.push_str(&line);
         }
         for hold in &self.holds {

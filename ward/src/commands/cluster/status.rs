@@ -14,6 +14,7 @@ use crate::error::Failure;
 use crate::gateway_health;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
+use crate::screen;
 use crate::text::Table;
 use crate::time::shown;
 
@@ -208,15 +209,23 @@ impl NodeView {
         }
     }
 
-    fn row(&self) -> [String; 8] {
+    fn row(&self, is_on_screen: bool) -> [String; 8] {
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+        // A pipe keeps the released values also for a node that does not answer.
+        let reported = |text: String| {
+            if is_on_screen && self.pid.is_none() && !self.sealed {
+                "unknown".to_owned()
+            } else {
+                text
+            }
+        };
         [
             name(self.id, self.node_id),
             self.role.to_owned(),
             self.address.clone(),
-            if self.sealed { "yes" } else { "no" }.to_owned(),
-            self.applied_index.to_string(),
-            or_dash(self.lag_entries.map(|lag| lag.to_string())),
+            reported(if self.sealed { "yes" } else { "no" }.to_owned()),
+            reported(self.applied_index.to_string()),
+            reported(or_dash(self.lag_entries.map(|lag| lag.to_string()))),
             or_dash(self.pid.map(|pid| pid.to_string())),
             self.state.clone(),
         ]
@@ -278,7 +287,7 @@ impl Output for StatusView {
             "NODE", "ROLE", "ADDRESS", "SEALED", "APPLIED", "LAG", "PID", "HEALTH",
         ]);
         for node in &self.nodes {
-            nodes.row(node.row());
+            nodes.row(node.row(screen::get().is_some()));
         }
         let mut gateways = Table::new(&["GATEWAY", "ROLE", "TUNNEL", "PID", "HEALTH"]);
         for gateway in &self.gateways {
@@ -316,5 +325,36 @@ impl Output for StatusView {
             "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\
              {postponed}\n{nodes}\n{gateways}"
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_screen_shows_no_values_of_a_node_that_does_not_answer() {
+        let mut node = NodeView {
+            id: Some(2),
+            node_id: 2,
+            address: String::new(),
+            role: "follower",
+            voter: true,
+            sealed: false,
+            applied_index: 0,
+            pid: None,
+            healthy: false,
+            ailments: Vec::new(),
+            last_contact_ms: None,
+            lag_entries: Some(2),
+            caught_up_ms: None,
+            format_known: None,
+            seal_hint: None,
+            state: String::new(),
+        };
+        assert_eq!(node.row(true)[3..6], ["unknown"; 3]);
+        assert_eq!(node.row(false)[3..6], ["no", "0", "2"]);
+        node.pid = Some(1);
+        assert_eq!(node.row(true), node.row(false));
     }
 }

@@ -15,7 +15,8 @@ use crate::duration;
 use crate::error::Failure;
 use crate::known_device::known;
 use crate::notices::print_notices;
-use crate::output::{Format, Output, print};
+use crate::output::{Format, Output, line, print};
+use crate::screen;
 use crate::time::{Period, TypedTime};
 
 /// Which device, and when; without options its absences are shown.
@@ -47,25 +48,43 @@ pub(super) async fn run(
     arguments: &AbsenceArguments,
 ) -> Result<(), Failure> {
     let id = arguments.device.id.as_str();
-    let mut absences = match arguments.absence()? {
+    let mut ended = Vec::new();
+    let absences = match arguments.absence()? {
         Some(absence) => known(client, id, edit::add_absence(client, id, &absence)).await?,
-        None if arguments.end => known(client, id, edit::end_absences(client, id)).await?,
-        None => {
-            let declared = known(client, id, Declared::load_device(client, id)).await?;
-            print_notices(&declared.notices, Format::Json);
-            let devices = declared.devices.iter();
-            devices
-                .flat_map(|it| declared.absences(it).to_vec())
-                .collect()
+        None if arguments.end => {
+            if screen::get().is_some() {
+                ended = not_over(&load(client, id).await?);
+            }
+            known(client, id, edit::end_absences(client, id)).await?
         }
+        None => load(client, id).await?,
     };
-    let now_ms = sys::clock::wall_ms();
-    absences.retain(|absence| absence.period_ms.end > now_ms);
     let view = AbsencesView {
         device_id: id,
-        absences: absences.iter().map(AbsenceView::from).collect(),
+        absences: not_over(&absences),
     };
+    for absence in ended {
+        line(format_args!(
+            "ended the absence {}",
+            visible_value(&absence.text)
+        ))?;
+    }
     print(format, &view)
+}
+
+async fn load(client: &Client, id: &str) -> Result<Vec<Absence>, Failure> {
+    let declared = known(client, id, Declared::load_device(client, id)).await?;
+    print_notices(&declared.notices, Format::Json);
+    let devices = declared.devices.iter();
+    Ok(devices
+        .flat_map(|it| declared.absences(it).to_vec())
+        .collect())
+}
+
+fn not_over(absences: &[Absence]) -> Vec<AbsenceView> {
+    let now_ms = sys::clock::wall_ms();
+    let absences = absences.iter().filter(|it| it.period_ms.end > now_ms);
+    absences.map(AbsenceView::from).collect()
 }
 
 impl AbsenceArguments {

@@ -21,6 +21,7 @@ use crate::notices::print_notices;
 use crate::output::{Format, Output, print, print_note};
 use crate::route::DeviceName;
 use crate::text::Table;
+use crate::text::shown_identity;
 use crate::time::{formatted, local, local_or};
 
 /// A device, by whatever a person knows of it.
@@ -91,8 +92,8 @@ fn is_named(row: &Row, name: &str) -> bool {
 }
 
 pub(super) async fn run(client: &Client, format: Format, name: &AnyName) -> Result<(), Failure> {
-    let (detail, plain) = futures::join!(Box::pin(name.load(client)), plaintext::orders(client));
-    let detail = detail?;
+    let (detail, plain) = futures::join!(Box::pin(name.load(client)), client.list_policies());
+    let (detail, plain) = (detail?, plaintext::orders(plain));
     if !detail.row.is_enrolled() {
         print_notices(&detail.notices, format);
         let diagnosis = DiagnosisView::from(&detail);
@@ -206,7 +207,14 @@ fn declared(view: &ContainmentView) -> String {
     let orders = order_lines(view.containment_history.as_deref().unwrap_or_default());
     if !orders.is_empty() {
         let orders = orders.into_iter();
-        let rows = orders.map(|order| [local(order.time_ms), order.action, order.by, order.case]);
+        let rows = orders.map(|order| {
+            [
+                local(order.time_ms),
+                order.action,
+                shown_identity(&order.by),
+                order.case,
+            ]
+        });
         text += &format!("\n{}", table(["CONTAINMENT", "ORDER", "BY", "CASE"], rows));
     }
     text

@@ -19,7 +19,7 @@ use crate::error::Failure;
 use crate::listing::{self, count_line};
 use crate::notices::print_notices;
 use crate::output::{Format, Output, print};
-use crate::text::Table;
+use crate::text::{Table, beginning};
 use crate::time::local;
 
 /// Which devices, in which order.
@@ -61,8 +61,9 @@ pub(super) async fn run(
     format: Format,
     arguments: &ListArguments,
 ) -> Result<(), Failure> {
-    let (halves, plain) = futures::join!(Snapshot::load_halves(client), plaintext::orders(client));
+    let (halves, plain) = futures::join!(Snapshot::load_halves(client), client.list_policies());
     let (declared, observed) = halves?;
+    let plain = plaintext::orders(plain);
     let snapshot = Snapshot::join(&declared, &observed);
     print_notices(&snapshot.notices_with_loss(), format);
     let mut rows = arguments.filter.select(&snapshot)?;
@@ -252,9 +253,9 @@ impl DeviceList<'_> {
 
 /// A device must not make a column as wide as it likes.
 fn shortened(text: &str) -> String {
-    match text.char_indices().nth(CELL_LETTERS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
+    match beginning(text, CELL_LETTERS_MAX) {
+        whole if whole == text => text.to_owned(),
+        part => format!("{part}…"),
     }
 }
 

@@ -18,6 +18,7 @@ use crate::duration;
 use crate::error::Failure;
 use crate::new_policy::{quoted, warn_of_early_end};
 use crate::output::{Output, print_note};
+use crate::time::shown_again;
 
 /// Which device, how long, why; or no longer.
 #[derive(Args, Debug)]
@@ -75,8 +76,10 @@ pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<P
 /// Until when flows of devices may go in plain text, by the ids of the orders.
 /// Without a leader it is unknown, and a note is printed; so it is, without a note, for a role that
 /// may not read policies.
-pub(super) async fn orders(client: &Client) -> Option<BTreeMap<String, u64>> {
-    let listed = client.list_policies().await.inspect_err(|error| {
+pub(super) fn orders(
+    listed: Result<Vec<Policy>, kms_client::Error>,
+) -> Option<BTreeMap<String, u64>> {
+    let listed = listed.inspect_err(|error| {
         if error.reason() != KmsReason::Denied {
             print_note(format!("only the leader reports plaintext orders: {error}"));
         }
@@ -104,8 +107,9 @@ impl Output for PlainView {
             format!("connections of {device} go in plain text no longer\n")
         } else {
             format!(
-                "connections of {device} may go in plain text until {until}, while no core can carry \
-                 them\nend it: ward device allow-plaintext {device} --end\n"
+                "connections of {device} may go in plain text until {}, while no core can carry \
+                 them\nend it: ward device allow-plaintext {device} --end\n",
+                shown_again(until)
             )
         }
     }

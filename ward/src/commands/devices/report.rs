@@ -20,7 +20,8 @@ use crate::error::{Failure, Reason};
 use crate::notices::{print_notices, print_plain};
 use crate::output::{self, Format, Output, print, print_note, prompt};
 use crate::table_file::{ReadArguments, account_text};
-use crate::text::Table;
+use crate::text::{Table, shown_identity};
+use crate::time::shown_again;
 
 /// Which report, and what is done with it.
 #[derive(Args, Debug)]
@@ -281,7 +282,18 @@ impl Serialize for ReportText<'_> {
 impl Output for ReportText<'_> {
     fn text(&self) -> String {
         let heading = self.report.heading(self.signed).into_iter();
-        let line = |(label, value): (_, String)| format!("{label:<14} {}\n", visible_value(&value));
+        let line = |(label, value): (_, String)| {
+            let value = match label {
+                "period" => value
+                    .split(' ')
+                    .map(shown_again)
+                    .collect::<Vec<_>>()
+                    .join(" "),
+                "signed by" => shown_identity(&value),
+                _ => value,
+            };
+            format!("{label:<14} {}\n", visible_value(&value))
+        };
         let mut text: String = heading.map(line).collect();
         for kind in Kind::ALL {
             let mut findings = self.report.of(kind).peekable();

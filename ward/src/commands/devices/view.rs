@@ -16,7 +16,12 @@ use sys::terminal::visible_value;
 
 use super::observed::ObservedView;
 use crate::output::Output;
+use crate::text::shown_identity;
 use crate::time::local;
+use crate::{screen, table_layout};
+
+/// The column at which values begin.
+const INDENT: usize = 18;
 
 #[derive(Serialize)]
 pub(super) struct ReportView {
@@ -110,9 +115,13 @@ impl Output for AnswerView {
 /// A line for each row that has a value.
 fn lines(rows: impl Iterator<Item = (&'static str, String)>) -> String {
     let known = rows.filter(|(_, value)| !value.is_empty());
-    known
-        .map(|(name, value)| format!("{name:<17} {}\n", visible_value(&value)))
-        .collect()
+    let columns = screen::get().map_or(usize::MAX, |screen| screen.columns);
+    let line = |(name, value): (_, String)| {
+        let value = table_layout::broken(&visible_value(&value), columns.saturating_sub(INDENT));
+        let value = value.replace('\n', &format!("\n{:INDENT$}", ""));
+        format!("{:INDENT$}{value}\n", format!("{name} "))
+    };
+    known.map(line).collect()
 }
 
 #[derive(Serialize)]
@@ -301,12 +310,12 @@ impl DeviceView {
         let order = &self.containment;
         if self.retired {
             rows.push(("retired", local(order.ordered_ms)));
-            rows.push(("by", order.by.clone()));
+            rows.push(("by", shown_identity(&order.by)));
         } else if self.is_contained() {
             rows.push(("contained", order.level.to_string()));
             rows.push(("services", order.services.join(", ")));
             rows.push(("ordered", local(order.ordered_ms)));
-            rows.push(("by", order.by.clone()));
+            rows.push(("by", shown_identity(&order.by)));
             rows.push(("case", order.case_id.clone()));
         }
         rows

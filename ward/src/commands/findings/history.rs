@@ -12,7 +12,7 @@ use crate::duration::span;
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
 use crate::text::Table;
-use crate::time::local;
+use crate::time::{local, with_shown_times};
 
 /// Which changes.
 #[derive(Args, Debug)]
@@ -86,7 +86,7 @@ impl Output for History {
                 it.finding.iter().map(|finding| finding.id()).collect(),
                 it.occurrence.iter().map(|on| &*on.device_id).collect(),
                 it.kind.replace('_', " "),
-                it.message.clone(),
+                with_shown_times(&it.message),
             ]);
         }
         table.text()
