@@ -42,8 +42,8 @@ fn success_message(gateway_id: &str) -> String {
         "{gateway_id} is revoked, and other gateways refuse its certificates. If it runs somewhere, \
          orders wait for it until its last lease and each device's offline allowance have run out. \
          If you know that its host is off: `ward cluster confirm-gateway-off {gateway_id}`. \
-         To enrol another edge with this id: `ward token add --role edge --id {gateway_id}`; \
-         another core: `ward token add --role core --id {gateway_id}`"
+         To enrol another edge with this id: `ward token add {gateway_id} --role edge`; \
+         another core: `ward token add {gateway_id} --role core`"
     )
 }
 

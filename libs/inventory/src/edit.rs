@@ -38,6 +38,30 @@ pub async fn update_device(
     changes: &Changes,
     expected: Option<Revisions>,
 ) -> Result<(Device, Fields), Error> {
+    let edited = edit_device(client, id, changes, expected).await?;
+    Ok((edited.device, edited.after))
+}
+
+/// A device with its fields before and after a change. Those of its document are read only if the
+/// change names one.
+#[derive(Debug)]
+pub struct Edited {
+    pub device: Device,
+    pub before: Fields,
+    pub after: Fields,
+}
+
+/// As [`update_device`], and also returns the former fields.
+///
+/// # Errors
+///
+/// As [`update_device`].
+pub async fn edit_device(
+    client: &Client,
+    id: &str,
+    changes: &Changes,
+    expected: Option<Revisions>,
+) -> Result<Edited, Error> {
     check(changes)?;
     let mut attempts = 1;
     loop {
@@ -68,7 +92,7 @@ async fn update_once(
     id: &str,
     changes: &Changes,
     expected: Option<Revisions>,
-) -> Result<(Device, Fields), Error> {
+) -> Result<Edited, Error> {
     let mut device = client.describe_device(id).await?;
     if device.inventory.is_none() {
         let message = "this identity may not read the inventory, so it cannot update it";
@@ -104,7 +128,11 @@ async fn update_once(
     if changes_document {
         put(client, DocumentKind::Device, id, &document, revision).await?;
     }
-    Ok((device, after))
+    Ok(Edited {
+        device,
+        before,
+        after,
+    })
 }
 
 /// Names all devices with this fingerprint, in place of the class with this `revision`, which is 0

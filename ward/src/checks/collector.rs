@@ -54,7 +54,7 @@ fn identity(report: &mut Report, dir: &Path) {
     if let Ok(identity) = IdentityDir::new(dir).load()
         && identity.id().role() != Role::App
     {
-        let remedy = "give it one of its own: ward token add --role app --id collector";
+        let remedy = "give it one of its own: ward token add collector --role app";
         report.fail(
             "identity_dir",
             format!("{} is no application", identity.id()),

@@ -27,7 +27,7 @@ pub(crate) struct BoardReportArguments {
     /// conclusion is printed; --output json has all figures and acceptances.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// The format of the file [default: html if its name ends in .html or .htm, otherwise pdf].
+    /// The format of the file [default: by its extension, .pdf, .html or .htm; pdf without one].
     #[arg(long, value_enum, requires = "out")]
     format: Option<FileFormat>,
     /// The released spelling of `--out FILE --format html`.
@@ -45,6 +45,16 @@ enum FileFormat {
 }
 
 impl BoardReportArguments {
+    /// Refuses a name that promises another format than the file would have.
+    pub(crate) fn conflict(&self) -> Option<String> {
+        let path = self.out.as_ref().filter(|_| self.format.is_none())?;
+        let is_known = path.extension()?.eq_ignore_ascii_case("pdf")
+            || FileFormat::of(path) == FileFormat::Html;
+        (!is_known).then(|| {
+            "a report is PDF or HTML: end the name in .pdf or .html, or give --format".to_owned()
+        })
+    }
+
     /// The files to write.
     fn files(&self) -> Vec<(PathBuf, FileFormat)> {
         let files = [

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Command};
+use clap::{Arg, ArgAction, Args, Command};
 use clap_complete::Shell;
 
 use crate::error::{Failure, Reason};
@@ -31,9 +31,46 @@ pub(super) fn completions(root: Command, arguments: &CompletionsArguments) -> Re
 
 fn script(mut root: Command, shell: Shell) -> Result<String, Failure> {
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut root, "ward", &mut script);
+    root.build();
+    clap_complete::generate(shell, &mut visible(&root), "ward", &mut script);
     String::from_utf8(script)
         .map_err(|_| Failure::new(Reason::INTERNAL, "the completion script is not text"))
+}
+
+/// A copy of a built command without what is hidden, which clap would also complete. clap takes
+/// only static names, and a process makes one script.
+fn visible(command: &Command) -> Command {
+    let arguments = command.get_arguments().filter(|it| !it.is_hide_set());
+    let below = command.get_subcommands().filter(|it| !it.is_hide_set());
+    Command::new(leaked(command.get_name()))
+        .about(command.get_about().cloned().unwrap_or_default())
+        .disable_help_flag(true)
+        .disable_help_subcommand(true)
+        .args(arguments.map(completed))
+        .subcommands(below.map(visible))
+}
+
+/// An argument without its relations to others, which may be hidden.
+fn completed(argument: &Arg) -> Arg {
+    let aliases = argument.get_visible_aliases().unwrap_or_default();
+    let copy = Arg::new(argument.get_id())
+        .long(argument.get_long().map(leaked))
+        .short(argument.get_short())
+        .visible_aliases(aliases.into_iter().map(leaked))
+        .help(argument.get_help().cloned().unwrap_or_default());
+    if !argument.get_action().takes_values() {
+        return copy.action(ArgAction::SetTrue);
+    }
+    copy.action(argument.get_action().clone())
+        .required(argument.is_required_set())
+        .num_args(argument.get_num_args().unwrap_or_default())
+        .value_names(argument.get_value_names().unwrap_or_default())
+        .value_parser(argument.get_value_parser().clone())
+        .value_hint(argument.get_value_hint())
+}
+
+fn leaked(name: &str) -> &'static str {
+    name.to_owned().leak()
 }
 
 /// Writes a page for the tool and each verb.
@@ -76,10 +113,14 @@ mod tests {
         use clap::ValueEnum;
 
         for shell in Shell::value_variants() {
+            let script = script(Cli::command(), *shell).unwrap();
             assert!(
-                script(Cli::command(), *shell).unwrap().contains("contain"),
+                script.contains("contain") && script.contains("rotate-every"),
                 "{shell}"
             );
+            for hidden in ["set-rotation", "--pdf", "-l pdf"] {
+                assert!(!script.contains(hidden), "{shell}: {hidden}");
+            }
         }
     }
 }

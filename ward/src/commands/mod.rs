@@ -280,6 +280,7 @@ impl Cli {
             Verb::Up(arguments) => arguments.conflict(),
             Verb::Device(verb) => verb.conflict(),
             Verb::Key(verb) => verb.conflict(),
+            Verb::Report(arguments) => arguments.conflict(),
             Verb::Archive(verb) => verb.conflict(),
             Verb::Seal(arguments) => arguments.conflict(),
             Verb::Encrypt(EncryptArguments { context, .. })
@@ -301,7 +302,6 @@ impl Cli {
             | Verb::Service(_)
             | Verb::Route(_)
             | Verb::Console(_)
-            | Verb::Report(_)
             | Verb::Class(_)
             | Verb::Finding(_)
             | Verb::Patch(_)

@@ -44,6 +44,7 @@ fn lines(command: &Command, path: &str) -> Vec<&'static str> {
     };
     command
         .get_subcommands()
+        .filter(|below| !below.is_hide_set())
         .take(3)
         .filter_map(first)
         .collect()

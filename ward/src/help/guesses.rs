@@ -1,7 +1,7 @@
 //! What people guess, and what it is called in Ward. Names are separated by blanks.
 
 /// The command below which a name is guessed, the names, and the answer.
-pub(super) const COMMANDS: [(&str, &str, &str); 34] = [
+pub(super) const COMMANDS: [(&str, &str, &str); 33] = [
     (
         "",
         "user users operator operators people role roles app apps whoami",
@@ -61,8 +61,8 @@ pub(super) const COMMANDS: [(&str, &str, &str); 34] = [
     ("identity", "show describe roles", IDENTITIES),
     (
         "identity",
-        "edit update grant set-role role",
-        "use `ward identity set-roles`",
+        "update grant set-role role",
+        "use `ward identity edit ID --roles ROLE`",
     ),
     (
         "approval",
@@ -71,8 +71,8 @@ pub(super) const COMMANDS: [(&str, &str, &str); 34] = [
     ),
     (
         "secret",
-        "edit update",
-        "`ward secret add` stores a new value, `ward secret set-owner` changes the owner",
+        "update",
+        "`ward secret add` stores a new value, `ward secret edit` changes the owner",
     ),
     (
         "policy",
@@ -83,11 +83,6 @@ pub(super) const COMMANDS: [(&str, &str, &str); 34] = [
         "quota",
         "edit update set",
         "`ward quota add` also replaces the earlier limits",
-    ),
-    (
-        "key",
-        "edit update",
-        "use `ward key label` or `ward key set-rotation`",
     ),
     (
         "class",
@@ -173,12 +168,13 @@ pub(super) const SIMILAR_OPTIONS: [&str; 18] = [
 pub(super) const DANGEROUS: &str = "revoke revoke-gateway retire contain isolate release \
     allow-plaintext plain destroy disable set-minimum-version set-minimum seal remove delete \
     restore replay drain approve reject --yes --force --forget --plaintext --include-orders \
-    --delete-backups --allow-older --restore --take-over --anew confirm-gateway-off";
+    --delete-backups --allow-older --restore --take-over --anew confirm-gateway-off \
+    --minimum-encrypt --minimum-decrypt";
 
 const IDENTITIES: &str = "`ward identity list` shows people, applications and gateways, with \
     their roles and certificates";
-const INVITE: &str = "`ward token add --role operator --id ID --as ROLE` invites a person";
-const REVOKE: &str = "`ward identity set-roles` gives a person fewer rights; `ward identity \
+const INVITE: &str = "`ward token add ID --role operator --as ROLE` invites a person";
+const REVOKE: &str = "`ward identity edit` gives a person fewer rights; `ward identity \
     revoke` ends all access permanently, and asks first";
 const SEARCH: &str = "`ward archive list --device ID --from TIME --to TIME` finds messages, and \
     `ward archive show` shows one";

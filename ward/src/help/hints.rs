@@ -42,6 +42,7 @@ pub(crate) fn with_hint(
     } else {
         return error;
     };
+    suggest_visible_names(&mut error, typed.command);
     for kind in SUGGESTIONS {
         let suggested = error.get(kind).map(ToString::to_string).unwrap_or_default();
         if tip.is_some() || suggested.split([' ', ',', '\'']).any(is_dangerous) {
@@ -56,6 +57,38 @@ pub(crate) fn with_hint(
         error.insert(ContextKind::Suggested, tips);
     }
     error
+}
+
+/// clap also suggests hidden spellings. An alias becomes its visible name; the others are dropped.
+fn suggest_visible_names(error: &mut clap::Error, command: &Command) {
+    if let Some(ContextValue::Strings(names)) = error.remove(ContextKind::SuggestedSubcommand) {
+        let meant = names.iter().filter_map(|it| command.find_subcommand(it));
+        let meant = meant.filter(|it| !it.is_hide_set());
+        let mut names: Vec<_> = meant.map(|it| it.get_name().to_owned()).collect();
+        names.sort();
+        names.dedup();
+        if !names.is_empty() {
+            error.insert(
+                ContextKind::SuggestedSubcommand,
+                ContextValue::Strings(names),
+            );
+        }
+    }
+    if let Some(suggested) = error.remove(ContextKind::SuggestedArg) {
+        let suggested = suggested.to_string();
+        let name = suggested.trim_start_matches('-');
+        let has_alias = |it: &&clap::Arg| it.get_all_aliases().unwrap_or_default().contains(&name);
+        let meant = find_option(command, name).or_else(|| command.get_arguments().find(has_alias));
+        if let Some(name) = meant
+            .filter(|it| !it.is_hide_set())
+            .and_then(clap::Arg::get_long)
+        {
+            error.insert(
+                ContextKind::SuggestedArg,
+                ContextValue::String(format!("--{name}")),
+            );
+        }
+    }
 }
 
 /// Refuses Ward's own `--version` in a line that was meant to do something: it would do nothing and
@@ -99,6 +132,8 @@ struct Typed<'a> {
     command: &'a Command,
     /// How many arguments are neither commands nor global options.
     other_arguments: usize,
+    /// The options of the command that were typed, such as `--shares`.
+    options: Vec<String>,
 }
 
 impl<'a> Typed<'a> {
@@ -106,7 +141,7 @@ impl<'a> Typed<'a> {
     fn find(root: &'a Command, args: &[OsString], unknown: &str) -> Self {
         let (mut path, mut command) = (String::new(), root);
         let mut args = args.iter().skip(1).map(|arg| arg.to_string_lossy());
-        let mut other_arguments = 0;
+        let (mut other_arguments, mut options) = (0, Vec::new());
         while let Some(arg) = args.next() {
             if let Some(below) = command.find_subcommand(&*arg) {
                 (path, command) = (path_below(&path, below.get_name()), below);
@@ -116,6 +151,12 @@ impl<'a> Typed<'a> {
                 .strip_prefix("--")
                 .and_then(|rest| rest.split('=').next());
             let option = name.and_then(|name| find_option(command, name));
+            options.extend(
+                option
+                    .filter(|it| !it.is_global_set())
+                    .and(name)
+                    .map(|it| format!("--{it}")),
+            );
             other_arguments += usize::from(!option.is_some_and(clap::Arg::is_global_set));
             if option.is_some_and(|option| option.get_action().takes_values()) && !arg.contains('=')
             {
@@ -128,6 +169,7 @@ impl<'a> Typed<'a> {
             path,
             command,
             other_arguments,
+            options,
         }
     }
 
@@ -140,9 +182,13 @@ impl<'a> Typed<'a> {
     }
 
     fn option_tip(&self, argument: &str) -> Option<String> {
+        if self.path.ends_with(" export") && !argument.starts_with('-') {
+            return Some("to name where it is written, use --out".to_owned());
+        }
         let name = argument.strip_prefix("--")?.split('=').next()?;
         self.listed_tip(&OPTIONS, name).or_else(|| {
-            let exists = |it: &&str| find_option(self.command, it).is_some();
+            let exists =
+                |it: &&str| find_option(self.command, it).is_some_and(|it| !it.is_hide_set());
             match similar(&SIMILAR_OPTIONS, name).find(exists) {
                 Some(meant) => Some(format!("write --{meant}")),
                 // The option of a value that this command takes by its position.
@@ -166,9 +212,11 @@ impl<'a> Typed<'a> {
         }
     }
 
-    /// The command's first example, or where its commands are listed.
+    /// The first example with most of the typed options, or where its commands are listed.
     fn general_tip(&self, kind: ErrorKind) -> String {
-        let example = section(&self.path).find(|line| !line.starts_with('#'));
+        let lacks = |line: &&str| self.options.iter().filter(|it| !line.contains(*it)).count();
+        let examples = section(&self.path).filter(|line| !line.starts_with('#'));
+        let example = examples.min_by_key(lacks);
         match example.filter(|_| kind != ErrorKind::InvalidSubcommand) {
             Some(example) => format!("for example: {example}"),
             None => format!("`ward {}` has examples", path_below(&self.path, "--help")),

@@ -29,6 +29,7 @@ fn hidden_and_mistyped_names_are_found() {
             Some("--pdf"),
         ),
         ("`ward --data-dir d audit tail --lines=5`", Some("--lines")),
+        ("`ward key label k`", Some("label")),
         ("`ward devise list`", Some("devise")),
         (
             "```sh\nward key list | head --lines 1 # ward foo\n```",
@@ -117,7 +118,8 @@ fn unknown_argument(root: &Command, tokens: &[&str]) -> Option<String> {
                 tokens.next();
             }
         } else if command.has_subcommands() {
-            match command.get_subcommands().find(|it| it.get_name() == token) {
+            let mut visible = command.get_subcommands().filter(|it| !it.is_hide_set());
+            match visible.find(|it| it.get_name() == token) {
                 Some(below) => command = below,
                 None if token == "demo" && !cfg!(feature = "demo") => return None,
                 // Anything else is a placeholder.

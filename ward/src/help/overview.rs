@@ -66,6 +66,7 @@ fn entry(command: &Command) -> String {
     );
     let mut text = format!("  {literal}{name:NAME_COLUMNS$}{literal:#}{about}\n");
     let mut verbs: Vec<_> = command.get_subcommands().collect();
+    verbs.retain(|verb| !verb.is_hide_set());
     verbs.sort_by_key(|verb| verb.get_display_order());
     let verbs: Vec<_> = verbs.into_iter().map(Command::get_name).collect();
     let indent = NAME_COLUMNS + 4;

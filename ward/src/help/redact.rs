@@ -20,6 +20,8 @@ pub(crate) fn redact(
         // Of a key, only what may be its material.
         Some("key") => args.iter().any(|arg| arg == "import"),
         Some("secret") => takes_value(&args),
+        // Also a token that has lost its beginning.
+        Some("enroll") => refusal.kind() == ErrorKind::UnknownArgument,
         Some(verb) => reads(verb),
         // Data may be in the verb's position, before a verb that reads it.
         None => args.iter().any(|arg| reads(arg)),
@@ -27,7 +29,8 @@ pub(crate) fn redact(
     let is_surplus = [ErrorKind::UnknownArgument, ErrorKind::TooManyValues];
     if verb(&root, &args) == Some("secret") && data && is_surplus.contains(&refusal.kind()) {
         // A value may begin with `-`, or follow an option that does not exist.
-        return root.error(refusal.kind(), VALUE_IS_NO_ARGUMENT);
+        let problem = format!("{}. {VALUE_IS_NO_ARGUMENT}", surplus(&refusal, &root));
+        return root.error(refusal.kind(), problem);
     }
     let is_data = |text: &str| data && !text.starts_with('-') && args.iter().any(|it| it == text);
     let quoted: Vec<(ContextKind, String)> = refusal
@@ -40,6 +43,10 @@ pub(crate) fn redact(
             refusal.insert(kind, ContextValue::String("…".to_owned()));
             // The suggestion would repeat the argument.
             refusal.remove(ContextKind::Suggested);
+            if verb(&root, &args) == Some("enroll") {
+                let tips = ContextValue::StyledStrs(vec![PRINTED_COMMAND.into()]);
+                refusal.insert(ContextKind::Suggested, tips);
+            }
         }
     }
     if refusal.use_stderr() && args.iter().any(|arg| has_share(arg)) {
@@ -56,6 +63,33 @@ pub(crate) fn redact(
     } else {
         refusal
     }
+}
+
+/// What a command of `ward secret` has refused. An option is repeated only if some command of Ward
+/// has it: any other may be a value.
+fn surplus(refusal: &clap::Error, root: &Command) -> String {
+    let context = |kind| refusal.get(kind).map(ToString::to_string);
+    let typed = context(ContextKind::InvalidArg).unwrap_or_default();
+    let is_unknown = refusal.kind() == ErrorKind::UnknownArgument;
+    let Some(name) = typed.strip_prefix("--").filter(|_| is_unknown) else {
+        return "unexpected argument".to_owned();
+    };
+    let problem = if has_option(root, name) {
+        format!("this command has no option --{name}")
+    } else {
+        "unknown option, which is not repeated since it may be a value".to_owned()
+    };
+    match context(ContextKind::SuggestedArg) {
+        Some(meant) => format!("{problem} (did you mean {meant}?)"),
+        None => problem,
+    }
+}
+
+fn has_option(command: &Command, name: &str) -> bool {
+    command
+        .get_arguments()
+        .any(|it| it.get_long() == Some(name))
+        || command.get_subcommands().any(|it| has_option(it, name))
 }
 
 /// Whether somebody might pass a value to this command of `ward secret`.
@@ -98,7 +132,9 @@ fn verb<'a>(root: &Command, args: &'a [String]) -> Option<&'a str> {
     None
 }
 
-const VALUE_IS_NO_ARGUMENT: &str = "unexpected argument. The value of a secret is never an \
+const PRINTED_COMMAND: &str = "run the whole command that `ward token add` has printed";
+
+const VALUE_IS_NO_ARGUMENT: &str = "The value of a secret is never an \
     argument: `ward secret add NAME` asks for it, or reads standard input or --file. If you have \
     typed one, remove it from the history of your shell";
 
@@ -126,6 +162,7 @@ mod tests {
     fn a_secret_in_a_wrong_place_is_not_said() {
         for line in [
             "ward enroll wardj1.SECRET",
+            "ward enroll SECRET",
             "ward enroll --tokn wardj1.SECRET",
             "ward enroll --tokn=wardj1.SECRET",
             "ward enroll --role wardj1.SECRET",
@@ -165,6 +202,7 @@ mod tests {
         assert!(refusal("ward key lst").contains("lst"));
         assert!(refusal("ward key list --output yaml").contains("yaml"));
         assert!(refusal("ward encrypt --key k --contxt a=b").contains("--contxt"));
+        assert!(refusal("ward secret add x --device mon-1").contains("no option --device"));
         // These read nothing.
         assert!(refusal("ward audit verify strayword").contains("strayword"));
         assert!(refusal("ward key describe mac strayword").contains("strayword"));

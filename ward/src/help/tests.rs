@@ -26,9 +26,9 @@ fn parse(line: &str) -> Result<Cli, clap::Error> {
     Cli::read(args.map(OsString::from))
 }
 
-/// Every command with its path.
+/// Every visible command with its path.
 fn commands(command: &Command, path: &str) -> Vec<(String, Command)> {
-    let below = command.get_subcommands();
+    let below = command.get_subcommands().filter(|it| !it.is_hide_set());
     let below = below.flat_map(|it| commands(it, &path_below(path, it.get_name())));
     below.chain([(path.to_owned(), command.clone())]).collect()
 }
@@ -91,6 +91,12 @@ fn former_spellings_are_accepted() {
         "ward archive replay --device d --from 14:00 --until 15:00 --to engine:2575",
         "ward archive export --readable d",
         "ward report --html h --pdf p",
+        "ward report --out z.txt --format pdf",
+        "ward token add --role app --id portal",
+        "ward key label k --set a=1",
+        "ward key set-rotation k --never",
+        "ward secret set-owner s lab",
+        "ward device offline-allowance mon-1 60",
         "ward device report --against f --sign --comment c --html",
         "ward patch set F-1 forbidden --all --note n",
     ] {
@@ -132,6 +138,11 @@ fn a_wrong_guess_is_answered_with_the_right_command() {
         ("ward user list", "`ward identity list`"),
         ("ward device revok x", "`ward device --help`"),
         ("ward devices", "'device'"),
+        ("ward device descibe mon-1", "'show'"),
+        ("ward audit tail --line 3", "'--limit'"),
+        ("ward unseal --shares", "ward unseal --shares --config"),
+        ("ward device export devices.csv", "--out"),
+        ("ward enroll wardj1.x", "`ward token add`"),
         ("ward key ls", "`ward key list`"),
         ("ward key list --json", "--output json"),
         (

@@ -33,7 +33,7 @@ fn a_terminal_gets_fitted_tables_short_answers_and_progress() {
     let Some(edited) = screen(&stack, "", "device edit mon-1 --location ICU-2") else {
         return;
     };
-    assert!(edited.contains("mon-1: location is ICU-2"), "{edited}");
+    assert!(edited.contains("location is ICU-2 (was empty)"), "{edited}");
 
     let key = stack.json(&["key", "show", "device/mon-1"]);
     let keys = screen(&stack, "NO_COLOR=1", "key list").unwrap();
@@ -65,6 +65,60 @@ fn a_terminal_gets_fitted_tables_short_answers_and_progress() {
         progress.contains("working") && !failure.contains("working"),
         "{waited}"
     );
+}
+
+#[test]
+fn a_terminal_shows_what_has_changed() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    for line in ["device add mon-1", "key add k", "secret add s --generate"] {
+        assert_prints(run(&stack, line), &[]);
+    }
+    for (line, expected) in [
+        ("device edit mon-1 --offline-allowance 7200", "2h (was 1h)"),
+        ("device edit mon-1 --offline-allowance 7200", "is unchanged"),
+        ("device edit mon-1 --location ''", "is unchanged"),
+        ("device absence mon-1 --for 4h", "is absent"),
+        ("device show mon-1", "\n                  "),
+        ("device absence mon-1 --end", "ended the absence"),
+        (
+            "device contain mon-1 --level observe --yes",
+            "operator:operator",
+        ),
+        ("key edit k --label a=1 --rotate-every 90d", "k is changed"),
+        ("key edit k --remove-label zz", "k is unchanged"),
+        ("key disable k", "k is disabled"),
+        ("key disable k", "k is unchanged"),
+        ("secret confirm s --version 1", "version 1 is recorded"),
+        ("archive gaps", "No gap"),
+        ("device revoke mon-1", "again: \nerror["),
+    ] {
+        let Some(shown) = screen(&stack, "NO_COLOR=1", line) else {
+            return;
+        };
+        assert!(shown.contains(expected), "{line}: {shown}");
+    }
+    let unsearched = run(&stack, "audit tail --device mon-9 --limit 0");
+    assert!(!String::from_utf8_lossy(&unsearched.stderr).contains("no record"));
+}
+
+#[test]
+fn exports_take_a_file_and_a_token_its_id() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    assert_prints(run(&stack, "device add mon-1"), &[]);
+    let dir = tempfile::tempdir().unwrap();
+    for (export, expected) in [
+        ("device export", "mon-1"),
+        ("route export", "listen"),
+        ("collector export --stream audit", "mon-1"),
+    ] {
+        let path = dir.path().join("export");
+        let line = format!("{export} --out {}", path.display());
+        assert_eq!(assert_prints(run(&stack, &line), &[]), "");
+        let written = std::fs::read_to_string(path).unwrap();
+        assert!(written.contains(expected), "{export}: {written}");
+    }
+    let token = stack.json(&["token", "add", "bob", "--role", "operator"]);
+    assert_eq!(token["id"], "bob");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! `ward backup verify`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -30,12 +30,12 @@ pub(crate) struct VerifyArguments {
 
 /// What opens the backup.
 #[derive(Args, Debug)]
-#[group(required = true, multiple = false)]
+#[group(multiple = false)]
 struct SealChoice {
     /// With shares, typed without echo; if standard input is no terminal, one a line from it.
     #[arg(long)]
     shares: bool,
-    /// With this seal file.
+    /// With this seal file [default: seal/root in the data directory].
     #[arg(long, value_name = "FILE")]
     seal: Option<PathBuf>,
     /// With the seal file or the PKCS#11 token of this node.toml.
@@ -51,7 +51,8 @@ pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<
         return Err(foreign(global, &backup));
     }
     let secret = match (arguments.seal.seal, arguments.seal.config) {
-        (None, None) => secret_of_shares(&backup)?,
+        (None, None) if arguments.seal.shares => secret_of_shares(&backup)?,
+        (None, None) => backup.secret(&own_seal(&global.data_dir)?)?,
         (_, Some(config)) => secret_of_node(
             &backup,
             Config::load(&config).map_err(NodeError::from)?.seals,
@@ -79,6 +80,22 @@ pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<
         }),
     };
     print(global.format(), &view)
+}
+
+/// The file seal of a data directory or of a node's folder.
+fn own_seal(data_dir: &Path) -> Result<SealSettings, Failure> {
+    let file = data_dir.join("seal").join("root");
+    if !file.exists() {
+        let sentence = format!(
+            "there is no seal file {}: open the backup with --seal FILE, --config FILE or --shares",
+            file.display()
+        );
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    Ok(SealSettings {
+        file: Some(file),
+        pkcs11: None,
+    })
 }
 
 /// Tries both the token and the file of a node, and names the one that fails while the other opens.
@@ -198,5 +215,16 @@ mod tests {
         }
         let both = either_seal(failed("locked"), failed("absent")).unwrap_err();
         assert!(both.sentence().contains("locked") && both.sentence().contains("absent"));
+    }
+
+    #[test]
+    fn the_seal_file_of_the_data_directory_is_the_default() {
+        let dir = tempfile::tempdir().unwrap();
+        let missing = own_seal(dir.path()).err().unwrap();
+        assert!(missing.sentence().contains("--config FILE or --shares"));
+        let file = dir.path().join("seal/root");
+        std::fs::create_dir(dir.path().join("seal")).unwrap();
+        sys::private_file::write(&file, b"seal").unwrap();
+        assert_eq!(own_seal(dir.path()).unwrap().file, Some(file));
     }
 }

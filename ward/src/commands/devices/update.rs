@@ -1,12 +1,15 @@
 //! The inventory's options of `ward device add`, and `ward device edit`.
 
+use std::time::Duration;
+
 use clap::{Arg, ArgGroup, ArgMatches, Args, Command, FromArgMatches};
-use inventory::edit::{self, Changes};
+use inventory::edit::{self, Changes, Edited};
 use inventory::{FIELDS, Field, FieldSpec, Fields};
 use kms_client::Client;
 
 use super::arguments::DeviceArguments;
 use super::view::DeviceView;
+use crate::duration::written;
 use crate::error::Failure;
 use crate::route::DeviceName;
 
@@ -44,24 +47,10 @@ pub(crate) struct UpdateArguments {
     pub(super) device: DeviceArguments,
     #[command(flatten)]
     inventory: InventoryArguments,
-}
-
-impl UpdateArguments {
-    /// What holds once the change is made.
-    pub(super) fn sentence(&self) -> String {
-        let fields = self.inventory.changes().into_iter().map(|(field, value)| {
-            let name = field.as_str().replace('_', " ");
-            match value.as_str() {
-                "" => format!("{name} is empty"),
-                value => format!("{name} is {}", sys::terminal::visible_value(value)),
-            }
-        });
-        format!(
-            "{}: {}",
-            self.device.id,
-            fields.collect::<Vec<_>>().join("; ")
-        )
-    }
+    /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400.
+    #[arg(long, value_name = "SECONDS", group = GROUP,
+          value_parser = clap::value_parser!(u32).range(0..=86_400))]
+    offline_allowance: Option<u32>,
 }
 
 impl InventoryArguments {
@@ -122,18 +111,60 @@ fn option(row: &FieldSpec) -> Arg {
         .help(help)
 }
 
-/// Changes the fields that were given; the others stay, also if they change meanwhile.
+/// Changes the fields that were given; the others stay, also if they change meanwhile. Returns the
+/// device, and a sentence about what has changed.
 pub(super) async fn run(
     client: &Client,
     arguments: &UpdateArguments,
-) -> Result<DeviceView, Failure> {
+) -> Result<(DeviceView, String), Failure> {
     let (id, changes) = (arguments.device.id.as_str(), arguments.inventory.changes());
-    let (device, fields) = edit::update_device(client, id, &changes, None).await?;
+    let Edited {
+        mut device,
+        before,
+        after,
+    } = if changes.is_empty() {
+        Edited {
+            device: client.describe_device(id).await?,
+            before: Fields::default(),
+            after: Fields::default(),
+        }
+    } else {
+        edit::edit_device(client, id, &changes, None).await?
+    };
+    let of_field =
+        |field: &Field| change(field.spaced_name(), before.get(*field), after.get(*field));
+    let mut changed: Vec<_> = changes.keys().filter_map(of_field).collect();
+    if let Some(seconds) = arguments.offline_allowance {
+        let allowance = Duration::from_secs(seconds.into());
+        let (former, new) = (
+            written(device.offline_allowance, "hm"),
+            written(allowance, "hm"),
+        );
+        device = match client.set_offline_allowance(id, allowance).await {
+            Ok(device) => device,
+            Err(error) if changed.is_empty() => return Err(error.into()),
+            Err(error) => return Err(Failure::from(error).of("only the inventory is changed")),
+        };
+        changed.extend(change("offline allowance", &former, &new));
+    }
+    let sentence = if changed.is_empty() {
+        format!("{id} is unchanged")
+    } else {
+        format!("{id}: {}", changed.join("; "))
+    };
     let view = DeviceView::from(device);
     if changes.keys().any(|field| field.is_in_document()) {
-        return Ok(view.with_document(&fields));
+        return Ok((view.with_document(&after), sentence));
     }
-    Ok(view)
+    Ok((view, sentence))
+}
+
+fn change(name: &str, former: &str, new: &str) -> Option<String> {
+    let shown = |value| match value {
+        "" => "empty".into(),
+        value => sys::terminal::visible_value(value),
+    };
+    (former != new).then(|| format!("{name} is {} (was {})", shown(new), shown(former)))
 }
 
 const GROUP: &str = "InventoryArguments";

@@ -37,7 +37,8 @@ pub(crate) enum DeviceVerb {
     /// Enrol a device and make its key `device/ID`; `ward route add` also connects it.
     #[command(alias = "enroll")]
     Add(Box<EnrollArguments>),
-    /// Correct a device's inventory; only the fields that are given change, and '' empties one.
+    /// Change a device's inventory or offline allowance; only what is given changes, and '' empties
+    /// a field.
     #[command(alias = "update")]
     Edit(Box<UpdateArguments>),
     /// Assign a device to another edge gateway, with its routes.
@@ -73,7 +74,7 @@ pub(crate) enum DeviceVerb {
     ///
     /// Lines that begin with `# ` are comments.
     Import(ImportArguments),
-    /// Write devices to standard output: CSV, CSV for NetBox, or CycloneDX.
+    /// Write devices as CSV, CSV for NetBox, or CycloneDX.
     Export(ExportArguments),
     /// Write a CSAF VEX document: which vulnerabilities affect a device, and what Ward mitigates.
     ///
@@ -96,7 +97,7 @@ pub(crate) enum DeviceVerb {
     /// Asks for confirmation at a terminal.
     Revoke(RevokeArguments),
     /// Set for how long gateways that cannot reach the KMS serve a device.
-    #[command(alias = "allowance")]
+    #[command(alias = "allowance", hide = true)]
     OfflineAllowance(AllowanceArguments),
     /// Let a device's connections go to its server in plain text while no core can forward them.
     /// Another operator must approve it.
@@ -174,8 +175,8 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
         }
         DeviceVerb::Edit(arguments) => {
             let id = arguments.device.id.as_str();
-            let device = known(client, id, update::run(client, &arguments)).await?;
-            print_change(format, &device, arguments.sentence())
+            let (device, change) = known(client, id, update::run(client, &arguments)).await?;
+            print_change(format, &device, change)
         }
         DeviceVerb::OfflineAllowance(arguments) => {
             let allowance = Duration::from_secs(arguments.seconds.into());

@@ -26,6 +26,17 @@ pub(crate) enum IdentityVerb {
     /// Replace the roles of a person; in force for their next request.
     ///
     /// Somebody who is no longer an administrator loses their unused invitations.
+    Edit {
+        /// The person, as `ward identity list` shows it.
+        #[arg(value_name = "operator:ID", value_parser = operator_id)]
+        id: String,
+        /// All roles that the person has from now on, separated by commas.
+        #[arg(long, value_name = "ROLE", required = true, value_delimiter = ',',
+              value_parser = role())]
+        roles: Vec<OperatorRole>,
+    },
+    /// The released spelling of `edit --roles`.
+    #[command(hide = true)]
     SetRoles(RolesArguments),
     /// Revoke a person, application or gateway: its certificates are refused permanently.
     ///
@@ -59,7 +70,8 @@ pub(super) async fn run(global: &GlobalOptions, verb: IdentityVerb) -> Result<()
     let client = client(global)?;
     match verb {
         IdentityVerb::List(arguments) => list::run(&client, global.format(), &arguments).await,
-        IdentityVerb::SetRoles(RolesArguments { id, mut roles }) => {
+        IdentityVerb::Edit { id, mut roles }
+        | IdentityVerb::SetRoles(RolesArguments { id, mut roles }) => {
             check_known(&client, Role::Operator, &id).await?;
             roles.sort();
             roles.dedup();

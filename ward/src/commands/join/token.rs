@@ -32,7 +32,10 @@ pub(crate) struct TokenArguments {
     #[arg(long, value_name = "ROLE", value_enum)]
     pub(crate) role: TokenRole,
     /// Its id: 1 to 64 of a-z 0-9 - . _; a node gets its own from the cluster.
-    #[arg(long, value_name = "ID")]
+    #[arg(value_name = "ID")]
+    pub(crate) name: Option<String>,
+    /// The released spelling of the argument.
+    #[arg(long, value_name = "ID", hide = true, conflicts_with = "name")]
     pub(crate) id: Option<String>,
     /// With --role operator: what the person may do; may be repeated [default: administrator, or
     /// the roles that this operator has already].
@@ -91,14 +94,15 @@ pub(crate) async fn create(
     arguments: TokenArguments,
 ) -> Result<(), Failure> {
     let role = arguments.role.role();
-    check_id(role, arguments.id.as_deref())?;
+    let name = arguments.name.or(arguments.id);
+    check_id(role, name.as_deref())?;
     if role != Role::Operator && !arguments.roles.is_empty() {
         let sentence = "--as goes with --role operator; policies decide what the others may do";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
     let client = client(global)?;
     let endpoint = join_endpoint(&client).await?;
-    let (id, ttl) = (arguments.id.as_deref(), arguments.ttl);
+    let (id, ttl) = (name.as_deref(), arguments.ttl);
     let (created, roles) = match (id.filter(|_| role == Role::Operator), &*arguments.roles) {
         (None, _) => (client.create_join_token(role, id, ttl).await?, Vec::new()),
         (Some(id), []) => {
@@ -122,7 +126,7 @@ pub(crate) async fn create(
         joiner: arguments.role,
         has_default_roles: arguments.roles.is_empty(),
         roles,
-        id: arguments.id,
+        id: name,
         endpoint,
         ca_sha256: hex::encode(created.token.ca_spki_sha256),
         token: &token,
@@ -144,9 +148,9 @@ async fn default_roles(client: &Client, id: &str) -> Vec<OperatorRole> {
 
 fn check_id(role: Role, id: Option<&str>) -> Result<(), Failure> {
     let sentence = match (role, id) {
-        (Role::Node, Some(_)) => "the cluster gives nodes their ids: leave --id out",
+        (Role::Node, Some(_)) => "the cluster gives nodes their ids: leave the id out",
         (Role::Node, None) => return Ok(()),
-        (_, None) => "give its name with --id",
+        (_, None) => "give its id: `ward token add ID --role ROLE`",
         (_, Some(_)) => return Ok(()),
     };
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))

@@ -3,6 +3,7 @@
 pub(crate) mod aliases;
 pub(crate) mod census;
 mod destruction;
+mod edit;
 pub(crate) mod import;
 mod key_type;
 mod list;
@@ -20,6 +21,7 @@ use kms_client::model::{Key, NewKey};
 
 use self::aliases::{AliasVerb, Label, LabelArguments, gather_labels};
 use self::destruction::{DestroyArguments, DestructionArguments};
+use self::edit::EditArguments;
 use self::import::{ImportArguments, ParametersArguments, WrappedArguments};
 use self::key_type::KeyTypeArgument;
 use self::list::ListKeysArguments;
@@ -31,7 +33,8 @@ use crate::arguments::GlobalOptions;
 use crate::backup_wait;
 use crate::client::client;
 use crate::error::Failure;
-use crate::output::{Output, print, print_change};
+use crate::output::{Format, Output, print, print_change};
+use crate::screen;
 use crate::time::local;
 
 /// What to do with keys.
@@ -40,6 +43,8 @@ pub(crate) enum KeyVerb {
     /// Create a key with its first version.
     #[command(alias = "create")]
     Add(CreateKeyArguments),
+    /// Change a key's rotation, labels or minimum versions; only what is given changes.
+    Edit(EditArguments),
     /// Create a key from existing material, which is sealed on this machine.
     Import(ImportArguments),
     /// Get the parameters with which another program seals material.
@@ -65,9 +70,10 @@ pub(crate) enum KeyVerb {
     #[command(disable_version_flag = true)]
     Enable(StateArguments),
     /// Refuse every use of versions below a minimum, or allow it again.
-    #[command(alias = "set-minimum")]
+    #[command(alias = "set-minimum", hide = true)]
     SetMinimumVersion(MinimumArguments),
     /// Let the cluster rotate a key periodically, or stop that.
+    #[command(hide = true)]
     SetRotation(RotationArguments),
     /// Count the archived data keys under each version of a key, as gateways reported them.
     Census(CensusArguments),
@@ -82,6 +88,7 @@ pub(crate) enum KeyVerb {
     /// Show how far a key and its versions are destroyed, or the certificates of that.
     Destruction(DestructionArguments),
     /// Set and remove labels, by which `ward key list --label` finds keys.
+    #[command(hide = true)]
     Label(LabelArguments),
     /// Manage aliases: names of keys, `alias/NAME`, that can be moved from key to key.
     #[command(subcommand)]
@@ -104,6 +111,7 @@ impl KeyVerb {
             Self::SetMinimumVersion(_) => "has a new minimum version",
             Self::SetRotation(_) => "has a new schedule of rotation",
             Self::Label(_) => "has new labels",
+            Self::Edit(_) => "is changed",
             Self::List(_)
             | Self::Show(_)
             | Self::ImportParameters(_)
@@ -117,10 +125,25 @@ impl KeyVerb {
         Some(change.to_owned())
     }
 
+    /// The key of a verb that may find it as it shall be.
+    fn edited_key(&self) -> Option<&String> {
+        let (Self::Edit(EditArguments { name, .. })
+        | Self::Disable(StateArguments { name, .. })
+        | Self::Enable(StateArguments { name, .. })
+        | Self::SetMinimumVersion(MinimumArguments { name, .. })
+        | Self::SetRotation(RotationArguments { name, .. })
+        | Self::Label(LabelArguments { name, .. })) = self
+        else {
+            return None;
+        };
+        Some(name)
+    }
+
     /// What one argument alone does not show.
     pub(crate) fn conflict(&self) -> Option<String> {
         let labels = match self {
             Self::Add(arguments) => &arguments.label,
+            Self::Edit(arguments) => &arguments.label,
             Self::List(arguments) => &arguments.label,
             Self::Label(arguments) => &arguments.set,
             Self::Show(_)
@@ -144,30 +167,29 @@ impl KeyVerb {
 }
 
 pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Failure> {
-    let client = client(global)?;
+    let (client, format) = (client(global)?, global.format());
     let is_new = matches!(
         verb,
         KeyVerb::Add(_) | KeyVerb::Import(_) | KeyVerb::ImportWrapped(_)
     );
     let change = verb.change();
+    let before = match verb.edited_key().filter(|_| screen::get().is_some()) {
+        Some(name) => Some(client.describe_key(name.clone()).await),
+        None => None,
+    };
     let key = match verb {
-        KeyVerb::List(filter) => return list::run(&client, global.format(), &filter).await,
-        KeyVerb::Alias(verb) => return aliases::run(&client, global.format(), verb).await,
+        KeyVerb::Edit(arguments) => edit::run(&client, arguments).await?,
+        KeyVerb::List(filter) => return list::run(&client, format, &filter).await,
+        KeyVerb::Alias(verb) => return aliases::run(&client, format, verb).await,
         KeyVerb::Label(arguments) => {
             let set = gather_labels(&arguments.set)?;
             client
                 .set_key_labels(arguments.name, &set, &arguments.remove)
                 .await?
         }
-        KeyVerb::PublicKey(which) => {
-            return public_key::run(&client, global.format(), which).await;
-        }
-        KeyVerb::Census(arguments) => {
-            return census::run(&client, global.format(), arguments).await;
-        }
-        KeyVerb::Rewrap(arguments) => {
-            return rewrap::run(&client, global.format(), arguments).await;
-        }
+        KeyVerb::PublicKey(which) => return public_key::run(&client, format, which).await,
+        KeyVerb::Census(arguments) => return census::run(&client, format, arguments).await,
+        KeyVerb::Rewrap(arguments) => return rewrap::run(&client, format, arguments).await,
         KeyVerb::Destroy(what) => return destruction::destroy(global, &client, what).await,
         KeyVerb::Destruction(key) => return destruction::describe(global, &client, key).await,
         KeyVerb::Add(key) => {
@@ -177,12 +199,12 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         KeyVerb::Import(arguments) => import::import(&client, arguments).await?,
         KeyVerb::ImportWrapped(arguments) => import::wrapped(&client, arguments).await?,
         KeyVerb::ImportParameters(arguments) => {
-            return import::parameters(&client, global.format(), arguments).await;
+            return import::parameters(&client, format, arguments).await;
         }
         KeyVerb::Show(key) => client.describe_key(key.name).await?,
         KeyVerb::Rotate(key) => {
             if let Some(age) = key.older_than {
-                return old_keys::rotate(&client, global.format(), age, &key).await;
+                return old_keys::rotate(&client, format, age, &key).await;
             }
             let expected = key.expected_primary.map(KeyVersion);
             let name = key.name.unwrap_or_default();
@@ -204,14 +226,20 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
     if is_new {
         backup_wait::warn_if_failing(&client).await;
     }
-    match change {
-        Some(change) => print_change(
-            global.format(),
-            &key,
-            format!("{} {change}\n\n{}", key.name, key.text().trim_end()),
-        ),
-        None => print(global.format(), &key),
-    }
+    let change = match before {
+        Some(Ok(before)) if before.text() == key.text() => Some("is unchanged".to_owned()),
+        Some(Err(_)) => None,
+        Some(Ok(_)) | None => change,
+    };
+    print_key(format, &key, change)
+}
+
+fn print_key(format: Format, key: &Key, change: Option<String>) -> Result<(), Failure> {
+    let Some(change) = change else {
+        return print(format, key);
+    };
+    let text = format!("{} {change}\n\n{}", key.name, key.text().trim_end());
+    print_change(format, key, text)
 }
 
 async fn set_minimum(client: &Client, arguments: MinimumArguments) -> Result<Key, Failure> {
@@ -344,6 +372,9 @@ mod tests {
             "ward key destroy k --in 30",
             "ward key destroy k --in 30d --cancel",
             "ward key destroy k --cancel --force",
+            "ward key edit k",
+            "ward key edit k --rotate-every 59m",
+            "ward key edit k --label a=1 --label a=2",
             "ward key label k",
             "ward key label k --set a=1 --set a=2",
             "ward key alias",

@@ -61,7 +61,7 @@ pub(super) async fn create(
     set.map_err(|error| {
         let sentence = format!(
             "the key was made, but it has no rotation period yet: {}; when that is fixed, use \
-             `ward key set-rotation`",
+             `ward key edit NAME --rotate-every TIME`",
             error.message()
         );
         Failure::new(Reason::parse(error.reason().as_str()), sentence)

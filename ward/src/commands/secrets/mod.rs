@@ -22,7 +22,7 @@ use crate::client::client;
 use crate::confirm::confirm_secret;
 use crate::duration;
 use crate::error::Failure;
-use crate::output::print;
+use crate::output::{print, print_change};
 
 /// What to do with secrets.
 #[derive(Debug, Subcommand)]
@@ -64,6 +64,16 @@ pub(crate) enum SecretVerb {
         version: u32,
     },
     /// Change who is responsible for a secret; that grants nothing.
+    Edit {
+        #[command(flatten)]
+        secret: NameArgument,
+        /// A person or a team.
+        #[arg(long, value_name = "TEXT",
+              value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        owner: String,
+    },
+    /// The released spelling of `edit --owner`.
+    #[command(hide = true)]
     SetOwner {
         #[command(flatten)]
         secret: NameArgument,
@@ -150,11 +160,13 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
         }
         SecretVerb::Confirm { secret, version } => {
             let updated = client.update_secret(&secret.name, Some(version), None);
-            print(format, &SecretView::of(updated.await?))
+            let change = format!("{}: version {version} is recorded as in use", secret.name);
+            print_change(format, &SecretView::of(updated.await?), change)
         }
-        SecretVerb::SetOwner { secret, owner } => {
+        SecretVerb::Edit { secret, owner } | SecretVerb::SetOwner { secret, owner } => {
             let updated = client.update_secret(&secret.name, None, Some(&owner));
-            print(format, &SecretView::of(updated.await?))
+            let change = format!("{}: the owner is {owner}", secret.name);
+            print_change(format, &SecretView::of(updated.await?), change)
         }
         SecretVerb::Remove { secret, version } => {
             let name = secret.name;

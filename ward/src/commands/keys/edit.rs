@@ -1,0 +1,84 @@
+//! `ward key edit`.
+
+use std::time::Duration;
+
+use clap::{ArgGroup, Args, value_parser};
+use envelope::id::KeyVersion;
+use kms_client::Client;
+use kms_client::model::Key;
+
+use super::aliases::{Label, gather_labels};
+use super::rotation::period;
+use crate::error::{Failure, Reason};
+
+/// Which key, and what changes.
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("changes").required(true).multiple(true))]
+pub(crate) struct EditArguments {
+    /// The key's name, or an alias; a device's key is `device/ID`.
+    #[arg(value_name = "NAME")]
+    pub(super) name: String,
+    /// Let the cluster rotate it after this time: 12h, 90d, 2y (one hour to ten years), or never.
+    ///
+    /// A rotation by hand restarts the period. `ward key show` has the next time.
+    #[arg(long, value_name = "TIME", group = "changes", value_parser = schedule)]
+    rotate_every: Option<Schedule>,
+    /// Set a label, by which `ward key list --label` finds it. May be repeated; at most 16.
+    #[arg(long, value_name = "K=V", group = "changes")]
+    pub(super) label: Vec<Label>,
+    /// Remove a label. May be repeated.
+    #[arg(long, value_name = "K", group = "changes")]
+    remove_label: Vec<String>,
+    /// The lowest version that may encrypt, sign or authenticate; at most the primary.
+    #[arg(long, value_name = "N", group = "changes", value_parser = value_parser!(u32).range(1..))]
+    minimum_encrypt: Option<u32>,
+    /// The lowest version that may be used at all; raises the other minimum where needed.
+    #[arg(long, value_name = "N", group = "changes", value_parser = value_parser!(u32).range(1..))]
+    minimum_decrypt: Option<u32>,
+}
+
+/// The period of rotation; none for `never`.
+#[derive(Clone, Copy, Debug)]
+struct Schedule(Option<Duration>);
+
+fn schedule(text: &str) -> Result<Schedule, &'static str> {
+    if text == "never" {
+        return Ok(Schedule(None));
+    }
+    let every = period(text).map_err(|_| "write never, or a time from 1h to 10y, such as 90d")?;
+    Ok(Schedule(Some(every)))
+}
+
+/// Minimum, rotation and labels are a write each, which is permitted by itself.
+pub(super) async fn run(client: &Client, arguments: EditArguments) -> Result<Key, Failure> {
+    let (name, labels) = (arguments.name, gather_labels(&arguments.label)?);
+    let encrypt = arguments.minimum_encrypt.map(KeyVersion);
+    let decrypt = arguments.minimum_decrypt.map(KeyVersion);
+    let (mut key, mut done) = (None, Vec::new());
+    if encrypt.or(decrypt).is_some() {
+        key = Some(
+            client
+                .set_key_minimum(name.clone(), encrypt, decrypt)
+                .await?,
+        );
+        done.push("the minimum");
+    }
+    if let Some(Schedule(every)) = arguments.rotate_every {
+        let set = client.set_key_rotation(name.clone(), every).await;
+        key = Some(set.map_err(|error| after(&done, error.into()))?);
+        done.push("the rotation");
+    }
+    if !labels.is_empty() || !arguments.remove_label.is_empty() {
+        let set = client.set_key_labels(name, &labels, &arguments.remove_label);
+        key = Some(set.await.map_err(|error| after(&done, error.into()))?);
+    }
+    key.ok_or_else(|| Failure::new(Reason::INVALID_ARGUMENT, "name what to change"))
+}
+
+/// A failure that names the writes before it.
+fn after(done: &[&str], failure: Failure) -> Failure {
+    if done.is_empty() {
+        return failure;
+    }
+    failure.of(format!("failed after setting {}", done.join(" and ")))
+}
