@@ -90,7 +90,7 @@ fn own_seal(data_dir: &Path) -> Result<SealSettings, Failure> {
             "there is no seal file {}: open the backup with --seal FILE, --config FILE or --shares",
             file.display()
         );
-        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence).into_wrong_usage());
     }
     Ok(SealSettings {
         file: Some(file),
