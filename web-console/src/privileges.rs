@@ -50,7 +50,7 @@ impl Privileges {
         }
         let message = format!(
             "--listen needs an identity that may only read, and {} may change or decrypt (by {}); \
-             enrol one with `ward token add --role operator --id console --as viewer`",
+             enrol one with `ward token add console --role operator --as viewer`",
             self.name(),
             first_of(&policies, 3)
         );
