@@ -33,6 +33,11 @@ fn each_reading_is_one_line_with_its_purpose_count_and_reason() {
     let mut stack = Stack::up(&["--route", &routes[0], "--route", &routes[1]]);
     send_messages(second, &[message(0)]);
     send_messages(first, &[message(1)]);
+    // The gateway fetches its first data key after it has forwarded the message.
+    wait_for("an object of the first version", || {
+        let objects = listed(&stack);
+        objects.into_iter().find(|it| it["device"] == "mon-1")
+    });
     // A second data key, so that a reading has several records.
     stack.json(&["key", "rotate", "device/mon-1"]);
     let objects = wait_for("an object of the new version", || {

@@ -202,7 +202,7 @@ fn replacing_shares_lists_and_deletes_the_backups_that_the_old_ones_open() {
     let output = nodes.ward(&["seal", "rotate", "term", "--delete-backups"]);
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(
-        stderr.contains(&format!("delete {moved_id} --forget")),
+        stderr.contains(&format!("remove {moved_id} --forget")),
         "{stderr}"
     );
     assert_prints(
