@@ -93,6 +93,7 @@ fn former_spellings_are_accepted() {
         "ward report --html h --pdf p",
         "ward report --out z.txt --format pdf",
         "ward token add --role app --id portal",
+        "ward token add portal --role application",
         "ward key label k --set a=1",
         "ward key set-rotation k --never",
         "ward secret set-owner s lab",

@@ -57,6 +57,7 @@ pub(crate) enum TokenRole {
     /// A gateway on the servers' side.
     Core,
     /// An application that uses keys.
+    #[value(alias = "application")]
     App,
     /// A person or script; --as says what it may do.
     Operator,
