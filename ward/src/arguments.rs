@@ -40,6 +40,7 @@ pub(crate) struct GlobalOptions {
 pub(crate) const DATA_DIR: &str = "./ward-data";
 
 impl GlobalOptions {
+    #[cfg(feature = "demo")]
     pub(crate) fn typed_data_dir(&self) -> Option<PathBuf> {
         self.data_dir_typed.then(|| self.data_dir.clone())
     }
