@@ -109,8 +109,11 @@ fn a_month_without_totals_says_so() {
 fn no_advisories_are_not_presented_as_no_weaknesses() {
     let mut hospital = Hospital::new();
     hospital.listed.totals.as_mut().unwrap().advisories = 0;
-    let summary = summary(&hospital, "2031-03");
-    assert!(summary.contains("most weaknesses cannot show"), "{summary}");
+    // January has no figures, so its report speaks of today.
+    for month in ["2031-03", "2031-01"] {
+        let summary = summary(&hospital, month);
+        assert!(summary.contains("most weaknesses cannot show"), "{summary}");
+    }
 }
 
 #[test]

@@ -13,7 +13,10 @@ pub(super) fn conclusion(report: &Report) -> Text {
         let month = report.month.format("%B %Y");
         let strong = format!("There are no figures for {month}, because none were recorded then.");
         let now = &report.today.exposure;
-        let rest = format!("The rest of this report is as of today. {}", headline(now));
+        let mut rest = format!("The rest of this report is as of today. {}", headline(now));
+        if let Some(warning) = unchecked(report, now) {
+            rest = format!("{rest} {warning}");
+        }
         return Text::new(strong, rest);
     };
     if exposure.devices == 0 {
