@@ -156,7 +156,8 @@ fn the_device_waits_while_a_part_is_missing(lab: &mut Lab) {
 }
 
 fn containment_cuts_the_routes_only(lab: &Lab) {
-    lab.ward("device contain mon-1 --level isolate --case INC-1");
+    let ordered = lab.ward("device contain mon-1 --level isolate --case INC-1");
+    assert!(ordered.contains("block it in the network too"), "{ordered}");
     lab.assert_unanswered();
     lab.assert_other_traffic_passes(MOVED, "contained");
     lab.ward("device release mon-1");
@@ -239,6 +240,10 @@ fn a_stolen_box_is_revoked(lab: &Lab) {
         (!printed.contains(" said ")).then_some(())
     });
     lab.assert_unanswered();
+    let (_, status) = lab.run("server", &format!("{OPERATOR} cluster status"));
+    assert!(status.contains("bed-17 have no gateway"), "{status}");
+    let (_, why) = lab.run("server", &format!("{OPERATOR} device diagnose mon-1"));
+    assert!(why.contains("--role edge --group bed-17"), "{why}");
 }
 
 fn a_new_box_takes_the_settings_of_the_stolen_one(lab: &mut Lab) {

@@ -83,13 +83,8 @@ impl Join<'_> {
         row.is_port_filtered = self.is_port_filtered(device);
         self.summarize(&mut row);
         row.state = self.state(&row, device);
-        let unserved = self.declared.groups.unserved();
-        let lacks_edge = unserved
-            .iter()
-            .any(|it| device.gateway.as_ref() == Some(it));
-        let waits_for_revoked = lacks_edge && !device.containment.settled;
         row.is_order_unconfirmed = row.state == State::Contained
-            && (waits_for_revoked || self.diagnoser.may_miss_orders(&row.gateway));
+            && (!device.containment.settled || self.diagnoser.may_miss_orders(&row.gateway));
         finish(row)
     }
 

@@ -88,7 +88,7 @@ pub struct Row {
     pub absences: Vec<Absence>,
     /// The containment order in force; `None` for an unknown host.
     pub containment: Option<Containment>,
-    /// Whether it is contained, and its edge gateway may not enforce that.
+    /// Whether it is contained, and the order is pending or its edge gateway may not enforce it.
     pub is_order_unconfirmed: bool,
     /// When it was enrolled; 0 for an unknown host.
     pub enrolled_ms: u64,

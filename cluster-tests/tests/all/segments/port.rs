@@ -57,8 +57,18 @@ fn a_box_audits_its_port_enforces_the_segment_within_the_subnet_and_isolates() {
         assert_eq!(order["complete"], false, "nothing has loaded it");
         assert!(exchanges(&mut alarms, ANSWER_WAIT));
         assert!(ward.reaches(OWN));
+        assert!(
+            ward.printed("device list")
+                .contains("isolated, unconfirmed")
+        );
         let follower = ward.follow();
         ward.json("device contain mon-1 --level isolate --yes --wait=60");
+        until("the box has confirmed the isolation", || {
+            let shown = ward.printed("device show mon-1");
+            let is_confirmed = shown.contains("drops all its traffic");
+            assert!(!(is_confirmed && shown.contains("block it in")), "{shown}");
+            is_confirmed.then_some(())
+        });
         assert!(!exchanges(&mut alarms, NO_ANSWER_WAIT));
         assert!(connect(&network, "mon-1", OWN, NO_ANSWER_WAIT).is_none());
         assert!(ward.passes_udp(68, 67) && !ward.passes_udp(69, 69));
@@ -139,6 +149,8 @@ impl Ward<'_> {
             "segment allow icu out tcp {ALARMS} --device mon-1 --reason alarms"
         ));
         assert_eq!(self.blocked_ports(), [445]);
+        let checked = self.printed("segment check icu");
+        assert!(checked.contains("--box with one of: bed-1"), "{checked}");
         let device = self.json("device show mon-1");
         assert_eq!(device["observed"]["protection"], "past_ward");
         let order = self.json("device contain mon-1 --level isolate --yes --wait=60");
@@ -203,6 +215,11 @@ impl Ward<'_> {
 
     fn run(&self, line: &str) -> Output {
         self.stack.ward(&line.split(' ').collect::<Vec<_>>())
+    }
+
+    fn printed(&self, line: &str) -> String {
+        let output = self.run(line);
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
     }
 
     fn json(&self, line: &str) -> Value {

@@ -252,17 +252,19 @@ fn traffic_in_one_direction_is_not_described_as_a_fault() {
 }
 
 #[test]
-fn an_order_is_unconfirmed_while_the_edge_lacks_its_lease_or_firewall_rules() {
-    for (without_lease_ms, fault, expected) in [
-        (None, "NO_DATA_KEY", false),
-        (Some(1), "NO_DATA_KEY", true),
-        (None, "NO_FIREWALL_RULES", true),
+fn an_order_is_unconfirmed_while_it_is_pending_or_the_edge_lacks_its_lease_or_rules() {
+    for (is_settled, without_lease_ms, fault, expected) in [
+        (true, None, "NO_DATA_KEY", false),
+        (false, None, "NO_DATA_KEY", true),
+        (true, Some(1), "NO_DATA_KEY", true),
+        (true, None, "NO_FIREWALL_RULES", true),
     ] {
         let mut site = site();
         let edge = &mut site.declared.gateways[0];
         (edge.without_lease_ms, edge.faults) = (without_lease_ms, vec![fault.into()]);
         assert!(!site.row("ct-2").is_order_unconfirmed);
-        site.declared.devices[0].containment.level = ContainLevel::Isolate;
+        let order = &mut site.declared.devices[0].containment;
+        (order.level, order.settled) = (ContainLevel::Isolate, is_settled);
         assert_eq!(site.row("ct-2").is_order_unconfirmed, expected);
     }
 }
