@@ -194,7 +194,8 @@ fn invalid_credentials_are_refused_and_scanners_find_nothing() {
     for tool in tls::TOOLS.iter().filter(|tool| !tls::is_installed(tool)) {
         skip(&format!("a look at every TLS port (install {tool})"));
     }
-    let Some(report) = tls::run(Path::new(WARD), dir.path()) else {
+    let full = tls::FullScan::EachConfiguration;
+    let Some(report) = tls::run(Path::new(WARD), dir.path(), full) else {
         return;
     };
     eprintln!("{report}");

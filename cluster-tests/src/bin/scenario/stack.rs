@@ -131,7 +131,7 @@ pub(super) fn tls(ward: &Path, dir: &Path) {
     for tool in tls::TOOLS.iter().filter(|tool| !tls::is_installed(tool)) {
         println!("skipped: {tool} (not installed)");
     }
-    let Some(seen) = tls::run(ward, dir) else {
+    let Some(seen) = tls::run(ward, dir, tls::FullScan::EveryPort) else {
         return;
     };
     println!("{seen}");

@@ -15,7 +15,7 @@ use std::time::Duration;
 use self::attempts::{TestedPort, TestedRequest};
 use self::credentials::TestCredentials;
 use self::pki::TestPki;
-pub use self::scans::{Scan, TOOLS, accepted, is_installed};
+pub use self::scans::{FullScan, Scan, TOOLS, accepted, is_installed};
 use crate::peers::hl7::AckServer;
 use crate::process::ports::free_address;
 use crate::process::wait;
@@ -38,7 +38,7 @@ pub struct Report {
 ///
 /// # Panics
 /// When the site does not start.
-pub fn run(ward: &Path, dir: &Path) -> Option<Report> {
+pub fn run(ward: &Path, dir: &Path, full: FullScan) -> Option<Report> {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let server = AckServer::start();
     let mut site = Site::with_clocks(runtime.handle(), ward, &dir.join("site"))?;
@@ -46,7 +46,7 @@ pub fn run(ward: &Path, dir: &Path) -> Option<Report> {
     let expired = expired(&mut site, &server);
     let [segment, tunnel] = gateways(&mut site, &server, &pki);
     let doors = tested_ports(&site, segment, tunnel);
-    let scans = scans::run(&site, segment, tunnel);
+    let scans = scans::run(&site, segment, tunnel, full);
     let mut report = Report {
         scans,
         refused: BTreeMap::new(),

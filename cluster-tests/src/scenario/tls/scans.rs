@@ -8,6 +8,16 @@ use crate::site::Site;
 
 pub const TOOLS: [&str; 2] = ["sslscan", "testssl"];
 
+/// Where testssl.sh also tries suites and vulnerabilities, which takes most of its time. It checks
+/// protocols and certificates at every port, and sslscan protocols, suites and groups.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FullScan {
+    EveryPort,
+    /// At the devices' port, which alone speaks TLS 1.2, and at the join port. The other ports get
+    /// their versions, suites and groups from the same function as the join port.
+    EachConfiguration,
+}
+
 /// One scanner at one port.
 #[derive(Debug)]
 pub struct Scan {
@@ -85,10 +95,17 @@ struct Port {
     address: SocketAddr,
     /// Whether TLS 1.2 is spoken there, too.
     tls12: bool,
+    /// See [`FullScan`].
+    is_scanned_fully: bool,
 }
 
 /// Runs each scanner at each port, all at the same time.
-pub(super) fn run(site: &Site, segment: SocketAddr, tunnel: SocketAddr) -> Vec<Scan> {
+pub(super) fn run(
+    site: &Site,
+    segment: SocketAddr,
+    tunnel: SocketAddr,
+    full: FullScan,
+) -> Vec<Scan> {
     let listen = site.cluster.listen(1);
     let ports = [
         ("segment", segment),
@@ -101,6 +118,7 @@ pub(super) fn run(site: &Site, segment: SocketAddr, tunnel: SocketAddr) -> Vec<S
         name,
         address,
         tls12: name == "segment",
+        is_scanned_fully: full == FullScan::EveryPort || matches!(name, "segment" | "join"),
     });
     let scanners = [(TOOLS[0], sslscan as fn(Port) -> Scan), (TOOLS[1], testssl)];
     let installed = scanners.into_iter().filter(|(tool, _)| is_installed(tool));
@@ -171,20 +189,15 @@ fn testssl(port: Port) -> Scan {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let json = folder.path().join("found.json");
     let mut command = Command::new("testssl");
-    // Protocols, suites, forward secrecy, preferences, the certificate, and every vulnerability:
-    // all but the headers of web sites and the tables of what browsers would agree on.
-    command.args([
-        "--quiet",
-        "--warnings",
-        // With `batch` it would end at a warning, see `OPENSSL_REFUSED`.
-        "off",
-        "-p",
-        "-s",
-        "-f",
-        "-P",
-        "-S",
-        "-U",
-    ]);
+    // With `--warnings batch` it would end at a warning, see `OPENSSL_REFUSED`.
+    command.args(["--quiet", "--warnings", "off"]);
+    // Protocols and the certificate.
+    command.args(["-p", "-S"]);
+    if port.is_scanned_fully {
+        // Suites, forward secrecy, preferences and every vulnerability. That leaves the headers of
+        // web sites and the tables of what browsers would agree on.
+        command.args(["-s", "-f", "-P", "-U"]);
+    }
     command.arg("--jsonfile").arg(&json);
     command.arg(port.address.to_string());
     command.stdin(Stdio::null()).stdout(Stdio::null());
