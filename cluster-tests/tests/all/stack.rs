@@ -16,11 +16,12 @@ fn folder() -> tempfile::TempDir {
 #[test]
 fn python_hl7_messages_are_answered_in_order_and_archived_exactly() {
     let dir = folder();
-    match scenario::hl7::run(Path::new(WARD), dir.path(), 200) {
+    // Each object is read by a process of its own. `just scenario hl7` sends more.
+    match scenario::hl7::run(Path::new(WARD), dir.path(), 50) {
         Some(report) => {
-            assert_eq!(report.messages, (200, 200));
+            assert_eq!(report.messages, (50, 50));
             assert!(
-                report.objects.values().eq(&[200, 200]),
+                report.objects.values().eq(&[50, 50]),
                 "one object a message and direction"
             );
         }
