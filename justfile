@@ -55,7 +55,7 @@ vectors:
 wycheproof:
     cargo test -q -p envelope -p kms-server -p kms-server-seal --lib wycheproof -- --nocapture
 
-# The hybrid key exchange between gateways (feature `pq`) against aws-lc's (needs a C compiler).
+# The hybrid key exchange against aws-lc's (needs a C compiler).
 interop:
     cargo test --manifest-path libs/net/interop/Cargo.toml
 

@@ -28,6 +28,10 @@ pub struct ConfigFile {
     /// IEEE's `oui.csv`, which names the makers of MAC addresses; by default that of the package
     /// ieee-data. `mam.csv`, `oui36.csv` and `iab.csv` beside it are read too.
     pub oui_file: Option<PathBuf>,
+    /// Refuses connections to and from processes of Ward without the post-quantum key exchange
+    /// X25519MLKEM768, such as earlier releases.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub require_hybrid_key_exchange: bool,
     /// Health and metrics, in plain HTTP; not served without this table.
     pub ops: Option<OpsSection>,
     /// A destination for events, findings and audit logs; at most eight. Relative paths start at
@@ -62,6 +66,8 @@ pub struct Config {
     pub store_bytes_max: u64,
     /// IEEE's list, if the settings name one.
     pub oui_file: Option<PathBuf>,
+    /// Whether peers without the hybrid key exchange are refused.
+    pub require_hybrid_key_exchange: bool,
 }
 
 impl ConfigFile {
@@ -128,6 +134,7 @@ impl Config {
             data_dir: dir(file.data_dir),
             store_bytes_max: file.store_max_mib.unwrap_or(STORE_MIB_DEFAULT) << 20,
             oui_file: file.oui_file.map(|file| folder.join(file)),
+            require_hybrid_key_exchange: file.require_hybrid_key_exchange,
         })
     }
 }

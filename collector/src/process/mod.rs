@@ -26,6 +26,9 @@ use crate::state::Collector;
 ///
 /// When its identity, its store or its ports cannot be used.
 pub async fn run(config: Config, stop: impl Future<Output = ()>) -> Result<(), Error> {
+    if config.require_hybrid_key_exchange {
+        net::tls::KeyExchange::HybridRequired.set_for_process();
+    }
     let client = Client::open(&config.identity_dir)?;
     if client.id().role() != Role::App {
         let message = format!(

@@ -70,6 +70,10 @@ async fn metrics(
 ) -> Result<String, StatusCode> {
     let rendered = collector.blocking(move |collector| {
         collector.update_gauges();
+        for (key_exchange, total) in net::tls::Handshakes::since_start().labelled() {
+            metrics::counter!("ward_tls_handshakes_total", "key_exchange" => key_exchange)
+                .absolute(total);
+        }
         metrics::gauge!("ward_collector_ready").set(u8::from(collector.faults().is_empty()));
         let page = recorder.render() + &collector.case_metrics();
         Ok(with_help(&page, include_str!("metrics.txt")))

@@ -79,6 +79,10 @@ pub struct ConfigFile {
     /// Memory for data that waits in connections, at least 64; by default a quarter of what the
     /// machine or the service has.
     pub memory_max_mib: Option<usize>,
+    /// Refuses connections to and from processes of Ward without the post-quantum key exchange
+    /// X25519MLKEM768, such as earlier releases.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub require_hybrid_key_exchange: bool,
 }
 
 /// Which half of a pair a gateway is.

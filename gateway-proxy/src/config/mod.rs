@@ -66,6 +66,8 @@ pub struct Config {
     pub drain: Duration,
     /// Most bytes of memory for what waits in flows; `None` leaves it to how much there is.
     pub memory_max: Option<usize>,
+    /// Whether peers without the hybrid key exchange are refused.
+    pub require_hybrid_key_exchange: bool,
     pub role: RoleConfig,
     /// What it provides for routes and services of the cluster.
     pub cluster: ClusterSettings,
@@ -264,6 +266,7 @@ impl Config {
             threads: threads(written.threads)?,
             drain: drain(written.drain_seconds)?,
             memory_max: memory_max(written.memory_max_mib)?,
+            require_hybrid_key_exchange: written.require_hybrid_key_exchange,
             role,
         })
     }

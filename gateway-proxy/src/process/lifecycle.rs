@@ -75,6 +75,9 @@ impl GatewayProcess {
             bound,
         } = start;
         memory::limit_to(config.memory_max);
+        if config.require_hybrid_key_exchange {
+            net::tls::KeyExchange::HybridRequired.set_for_process();
+        }
         let mut gateway = control_plane::prepare(&config).await?;
         let drain = Drain::default();
         let watchdog = Watchdog::new(sys::notify::watchdog(), config.threads);

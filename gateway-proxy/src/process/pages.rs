@@ -51,6 +51,10 @@ pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<Abort
 }
 
 fn page(recorder: &PrometheusHandle) -> String {
+    for (key_exchange, total) in net::tls::Handshakes::since_start().labelled() {
+        metrics::counter!("ward_tls_handshakes_total", "key_exchange" => key_exchange)
+            .absolute(total);
+    }
     with_released_names(with_help(&recorder.render(), include_str!("metrics.txt")))
 }
 

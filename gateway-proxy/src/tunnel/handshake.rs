@@ -7,13 +7,14 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use net::identity::CertificateInfo;
+use net::tls::ClassicalPeer;
 use rustls::{ClientConfig, ServerConfig};
 use tokio::net::TcpStream;
 
 use super::receive::TunnelSide;
 use super::{Tunnel, TunnelError};
 use crate::socket::ReadMode;
-use crate::socket::tls::session::TlsSession;
+use crate::socket::tls::session::{TlsError, TlsSession};
 
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
@@ -56,9 +57,21 @@ async fn run(mut tunnel: Box<Tunnel>) -> Result<(Box<Tunnel>, CertificateInfo), 
     // The connecting end sends first: without input, its session writes the ClientHello. Only once:
     // a second call would drop the part of a record that has come since.
     tunnel.open(&mut [])?;
-    poll_fn(|context| poll(&mut tunnel, context)).await?;
+    let finished = poll_fn(|context| poll(&mut tunnel, context)).await;
+    finished.map_err(explain)?;
+    tunnel.session.record_handshake();
     let peer = tunnel.session.peer().map_err(TunnelError::from)?;
     Ok((tunnel, peer))
+}
+
+/// Names the setting, where a handshake has failed because of it.
+fn explain(error: TunnelError) -> TunnelError {
+    if let TunnelError::Tls(TlsError::Protocol(tls)) = &error
+        && let Some(refusal) = ClassicalPeer::of(tls)
+    {
+        return TlsError::from(refusal).into();
+    }
+    error
 }
 
 fn poll(tunnel: &mut Tunnel, context: &mut Context<'_>) -> Poll<Result<(), TunnelError>> {

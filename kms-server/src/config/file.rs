@@ -17,6 +17,10 @@ pub struct ConfigFile {
     /// changed, and firmware approved, without a second operator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub one_machine: bool,
+    /// Refuses connections to and from processes of Ward without the post-quantum key exchange
+    /// X25519MLKEM768, such as earlier releases.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub require_hybrid_key_exchange: bool,
     /// The addresses that the node binds, each as `HOST:PORT`.
     pub listen: ListenSection,
     /// The addresses by which others reach the node, where they differ from those of `[listen]`.

@@ -45,6 +45,8 @@ pub struct Config {
     pub destruction_wait_min_s: u32,
     /// Whether one operator may change a service that is in use, and approve firmware.
     pub one_machine: bool,
+    /// Whether peers without the hybrid key exchange are refused.
+    pub require_hybrid_key_exchange: bool,
 }
 
 /// The four listeners of a node. Port 0 lets the system choose.
@@ -177,6 +179,7 @@ impl Config {
             lease: LEASE,
             destruction_wait_min_s: DESTRUCTION_WAIT_MIN_S,
             one_machine: file.one_machine,
+            require_hybrid_key_exchange: file.require_hybrid_key_exchange,
         })
     }
 }

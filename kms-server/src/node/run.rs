@@ -51,6 +51,9 @@ pub async fn run_until(
     config: Config,
     stop: impl Future<Output = Result<(), NodeError>>,
 ) -> Result<(), NodeError> {
+    if config.require_hybrid_key_exchange {
+        net::tls::KeyExchange::HybridRequired.set_for_process();
+    }
     let layout = Layout::new(&config.data_dir);
     let file = IdentityFile::load(layout.root())?.ok_or_else(|| NodeError::NotInitialised {
         path: layout.root().to_owned(),

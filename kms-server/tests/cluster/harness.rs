@@ -251,6 +251,7 @@ impl RunningNode {
 pub(crate) fn config_file(dir: &Path, n: u64) -> ConfigFile {
     ConfigFile {
         one_machine: false,
+        require_hybrid_key_exchange: false,
         data_dir: dir.join(format!("node-{n}")),
         listen: ListenSection {
             api: free_address(),

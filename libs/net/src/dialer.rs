@@ -12,10 +12,13 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::tls::{ClassicalPeer, Handshakes, server_name};
+
 /// Connects to `address`, `host:port`, and does the handshake. The caller limits its time.
 ///
 /// # Errors
-/// Nothing answers there, or the handshake failed; then the error has the `rustls::Error` inside.
+/// Nothing answers there, or the handshake failed; then the error has the `rustls::Error` inside,
+/// or [`ClassicalPeer`].
 pub async fn connect(address: &str, config: Arc<ClientConfig>) -> io::Result<TlsStream<TcpStream>> {
     handshake(sys::connect::tcp(address).await?, config).await
 }
@@ -41,7 +44,10 @@ pub async fn connect_from(
 async fn handshake(tcp: TcpStream, config: Arc<ClientConfig>) -> io::Result<TlsStream<TcpStream>> {
     tcp.set_nodelay(true)?;
     let connector = TlsConnector::from(config);
-    connector.connect(crate::tls::server_name(), tcp).await
+    let connected = connector.connect(server_name(), tcp).await;
+    let stream = connected.map_err(ClassicalPeer::explain)?;
+    Handshakes::record(stream.get_ref().1);
+    Ok(stream)
 }
 
 /// The settings of a [`channel`], to which the caller adds its timeouts. `address` only fills the

@@ -55,6 +55,7 @@ impl Settings<'_> {
         let path = self.layout.config(ProcessName::Node(number));
         let file = ConfigFile {
             one_machine: true,
+            require_hybrid_key_exchange: false,
             data_dir: self.layout.home(ProcessName::Node(number)),
             listen: ListenSection {
                 api: local(own.api).to_string(),
@@ -199,6 +200,7 @@ impl Settings<'_> {
             siem: written.iter().flat_map(|it| it.siem.clone()).collect(),
             store_max_mib: written.as_ref().and_then(|it| it.store_max_mib),
             oui_file: written.and_then(|it| it.oui_file),
+            require_hybrid_key_exchange: false,
             ops: Some(collector::OpsSection {
                 listen: local(ports.ops),
                 any_address: false,
@@ -245,6 +247,7 @@ impl Settings<'_> {
             threads: None,
             drain_seconds: None,
             memory_max_mib: None,
+            require_hybrid_key_exchange: false,
         }
     }
 }

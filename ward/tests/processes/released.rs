@@ -232,6 +232,43 @@ fn hand_over(released: &Path, archive: &str, order: [&str; 2]) {
     }
 }
 
+#[test]
+fn a_released_edge_is_counted_and_then_refused_until_it_is_upgraded() {
+    let Some(released) = builds::find(builds::SECOND) else {
+        return;
+    };
+    let (server, device, this) = (Server::echo(), free_address(), Path::new(WARD));
+    let route = format!("mon-1:tcp@{device}={}", server.address);
+    let mut stack = Stack::new(&["--nodes", "1", "--archive", "off", "--route", &route]);
+    stack.run_by(&released);
+    stack.start();
+    stack.stop();
+    let _node = Process::start(&stack, "node-1", "node", this);
+    let mut core = Process::start(&stack, "core", "gateway", this);
+    let mut edge = Process::start(&stack, "edge", "gateway", &released);
+    let classical = "ward_tls_handshakes_total{key_exchange=\"classical\"}";
+    wait_for("a flow", || connect(device));
+    assert!(core.metric(classical).unwrap() > 0);
+
+    let settings = std::fs::read_to_string(&core.config).unwrap();
+    let settings = format!("require_hybrid_key_exchange = true\n{settings}");
+    std::fs::write(&core.config, settings).unwrap();
+    core = core.restart(&stack, this);
+    wait_for("a refused tunnel", || {
+        // The edge makes a tunnel for a device that connects.
+        let _flow = TcpStream::connect(device).ok()?;
+        core.metric("ward_tunnels_refused_total{reason=\"HANDSHAKE\"}")
+    });
+
+    edge = edge.restart(&stack, this);
+    wait_for("a flow through the upgraded edge", || connect(device));
+    for gateway in [&edge, &core] {
+        assert_eq!(gateway.metric(classical), Some(0));
+        let hybrid = gateway.metric("ward_tls_handshakes_total{key_exchange=\"hybrid\"}");
+        assert!(hybrid.unwrap() > 0);
+    }
+}
+
 /// A flow that forwards data.
 fn connect(device: std::net::SocketAddr) -> Option<TcpStream> {
     let mut flow = TcpStream::connect(device).ok()?;
@@ -274,6 +311,25 @@ impl Process {
             program: link,
             child,
         }
+    }
+
+    /// Kills a gateway, and starts `program` with its settings.
+    fn restart(self, stack: &Stack, program: &Path) -> Self {
+        let id = self.id;
+        std::fs::remove_file(&self.program).unwrap();
+        drop(self);
+        Self::start(stack, id, "gateway", program)
+    }
+
+    /// A gateway's counter, by its name and labels.
+    fn metric(&self, series: &str) -> Option<u64> {
+        let settings = std::fs::read_to_string(&self.config).unwrap();
+        let settings: toml::Table = toml::from_str(&settings).unwrap();
+        let mut ops = TcpStream::connect(settings["ops"]["listen"].as_str().unwrap()).ok()?;
+        ops.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").ok()?;
+        let page = std::io::read_to_string(ops).ok()?;
+        let value = page.lines().find_map(|line| line.strip_prefix(series))?;
+        value.trim().parse().ok()
     }
 
     /// Installs another build where the running one was.

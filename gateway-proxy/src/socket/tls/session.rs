@@ -12,7 +12,7 @@ use std::ops::DerefMut;
 use std::sync::Arc;
 
 use net::identity::{CertificateInfo, Lineage};
-use net::tls::{ALPN_TUNNEL, peer_facts, peer_lineage, server_name};
+use net::tls::{ALPN_TUNNEL, ClassicalPeer, Handshakes, peer_facts, peer_lineage, server_name};
 use rustls::client::{ClientConnectionData, UnbufferedClientConnection};
 use rustls::server::{ServerConnectionData, UnbufferedServerConnection};
 use rustls::unbuffered::{
@@ -64,6 +64,8 @@ pub enum TlsError {
     Protocol(#[from] rustls::Error),
     #[error("the peer's certificate is not one of Ward")]
     Identity(#[from] common::error::Error),
+    #[error(transparent)]
+    KeyExchange(#[from] ClassicalPeer),
     #[error("the peer does not speak ward/1")]
     OtherProtocol,
     #[error("the session's keys are used up")]
@@ -174,6 +176,11 @@ impl TlsSession {
     /// It has no identity of ours.
     pub fn lineage(&self) -> Result<Lineage, TlsError> {
         Ok(peer_lineage(self.common().peer_certificates())?)
+    }
+
+    /// Counts a tunnel's completed handshake by its key exchange.
+    pub(crate) fn record_handshake(&self) {
+        Handshakes::record(self.common());
     }
 
     pub fn is_handshaking(&self) -> bool {

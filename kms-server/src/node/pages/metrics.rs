@@ -53,6 +53,10 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let unreadable = node.policies.with_current(|set| set.unreadable().count());
     gauge!("ward_policies_unreadable").set(count(unreadable as u64));
     audit(node);
+    for (key_exchange, total) in net::tls::Handshakes::since_start().labelled() {
+        metrics::counter!("ward_tls_handshakes_total", "key_exchange" => key_exchange)
+            .absolute(total);
+    }
     match HANDLE.get().and_then(Option::as_ref) {
         Some(handle) => {
             handle.run_upkeep();

@@ -27,6 +27,7 @@ use tokio_rustls::server::TlsStream;
 
 use crate::address::network_prefix;
 use crate::limiter::{KeyedLimiter, KeyedPermit};
+use crate::tls::{ClassicalPeer, Handshakes};
 
 /// After an error that may repeat at once, as when no file descriptor is free.
 const ERROR_PAUSE: Duration = Duration::from_millis(50);
@@ -121,5 +122,8 @@ pub async fn handshake(
     config: Arc<ServerConfig>,
     timeout: Duration,
 ) -> io::Result<TlsStream<TcpStream>> {
-    tokio::time::timeout(timeout, TlsAcceptor::from(config).accept(tcp)).await?
+    let accepted = tokio::time::timeout(timeout, TlsAcceptor::from(config).accept(tcp)).await?;
+    let stream = accepted.map_err(ClassicalPeer::explain)?;
+    Handshakes::record(stream.get_ref().1);
+    Ok(stream)
 }

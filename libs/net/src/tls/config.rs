@@ -167,7 +167,7 @@ pub(super) fn client_preferring(
     identity: Option<&Identity>,
     alpn: &[u8],
 ) -> Result<ClientConfig, Error> {
-    let builder = ClientConfig::builder_with_provider(provider_for(alpn, preference))
+    let builder = ClientConfig::builder_with_provider(provider_for(preference))
         .with_protocol_versions(&[&TLS13])
         .map_err(unusable_provider)?
         .dangerous()
@@ -200,7 +200,7 @@ pub(super) fn server_preferring(
     alpn: &[u8],
 ) -> Result<ServerConfig, Error> {
     let own = SingleCertAndKey::from(CertifiedKey::clone(&own));
-    let mut config = ServerConfig::builder_with_provider(provider_for(alpn, preference))
+    let mut config = ServerConfig::builder_with_provider(provider_for(preference))
         .with_protocol_versions(&[&TLS13])
         .map_err(unusable_provider)?
         .with_client_cert_verifier(verifier)

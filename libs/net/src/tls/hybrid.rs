@@ -1,6 +1,6 @@
 //! X25519MLKEM768, the hybrid key exchange of TLS 1.3 (draft-ietf-tls-ecdhe-mlkem): what is
 //! recorded today stays closed to a quantum computer of later, and is never less safe than X25519
-//! alone. For tunnels, with the feature `pq`; the classical half is ring's.
+//! alone. The classical half is ring's.
 //!
 //! | | first | then |
 //! |---|---|---|

@@ -1,5 +1,6 @@
-//! TLS as Ward uses it everywhere: 1.3 only, both sides authenticated, `ring` alone, no
-//! resumption (it would skip the check of a peer's identity), no 0-RTT.
+//! TLS as Ward uses it everywhere: 1.3 only, both sides authenticated, no resumption (it would skip
+//! the check of a peer's identity), no 0-RTT. The key exchange is hybrid wherever the peer knows it
+//! ([`KeyExchange`]).
 //!
 //! Used by the client, by nodes and by gateways. Three ways to know a peer:
 //! - by the cluster's authority and a SPIFFE identity ([`client_config`], [`server_config`]);
@@ -12,9 +13,9 @@ mod cipher;
 mod coalescing;
 mod config;
 mod foreign;
-#[cfg(feature = "pq")]
 mod hybrid;
 mod join;
+mod key_exchange;
 pub mod pem_file;
 mod pinned;
 mod signatures;
@@ -32,8 +33,9 @@ pub use config::{
     pinned_client_config, pinned_server_config, server_config, server_config_with, server_name,
 };
 pub use foreign::{PinnedCertificate, certified_key};
+pub use key_exchange::{ClassicalPeer, Handshakes, KeyExchange};
 pub use pinned::TrustedKeys;
-use rustls::crypto::{CryptoProvider, SupportedKxGroup};
+use rustls::crypto::CryptoProvider;
 use rustls_pki_types::CertificateDer;
 
 use self::cipher::Preference;
@@ -42,21 +44,13 @@ use crate::identity::{CertificateInfo, Lineage, SpiffeId};
 use common::error::Error;
 use common::reason::Reason;
 
-/// What a connection of this protocol uses: tunnels prefer the hybrid key exchange where it is
-/// built in.
-fn provider_for(alpn: &[u8], preference: Preference) -> Arc<CryptoProvider> {
+/// What a connection between processes of Ward uses.
+fn provider_for(preference: Preference) -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
     preference.order(&mut provider.cipher_suites);
-    if alpn == ALPN_TUNNEL {
-        provider.kx_groups = [HYBRID, &provider.kx_groups].concat();
-    }
+    provider.kx_groups = KeyExchange::of_process().groups();
     Arc::new(provider)
 }
-
-#[cfg(feature = "pq")]
-const HYBRID: &[&dyn SupportedKxGroup] = &[hybrid::X25519_MLKEM768];
-#[cfg(not(feature = "pq"))]
-const HYBRID: &[&dyn SupportedKxGroup] = &[];
 
 /// Returns the identity of a connection's peer, from the certificates of its verified handshake.
 ///

@@ -310,24 +310,92 @@ fn tls_sessions_cannot_be_resumed() {
     assert_eq!(config.max_early_data_size, 0);
 }
 
-/// Mutation: a key exchange that is offered on every connection, or on none.
 #[test]
-fn tunnels_alone_prefer_the_hybrid_key_exchange_where_it_is_built_in() {
+fn every_kind_of_connection_has_the_hybrid_key_exchange() {
     let authority = Authority::new("ward.test");
     let node = authority.identity(Role::Node, "1");
     let app = authority.identity(Role::App, "portal");
-    for alpn in [ALPN_H2, ALPN_TUNNEL] {
-        let client = client_config(&app, nodes(&authority), alpn).unwrap();
-        let server = server_config(&node, apps(&authority), ExpiryCheck::Checked, alpn).unwrap();
-        let agreed = shake(client, server).1.unwrap();
-        let agreed = agreed.negotiated_key_exchange_group().unwrap().name();
-        let expected = if cfg!(feature = "pq") && alpn == ALPN_TUNNEL {
-            rustls::NamedGroup::X25519MLKEM768
-        } else {
-            rustls::NamedGroup::X25519
-        };
-        assert_eq!(agreed, expected);
+    let pin = spki_sha256(&node.ca()[0]).unwrap();
+    let anyone: TrustedKeys = Arc::new(|_| true);
+    let issued = |alpn: &[u8]| {
+        let client = client_config(&app, nodes(&authority), alpn);
+        (
+            client,
+            server_config(&node, apps(&authority), ExpiryCheck::Checked, alpn),
+        )
+    };
+    let pinned = (
+        pinned_client_config(&node, Arc::clone(&anyone), ALPN_H2),
+        pinned_server_config(&node, anyone, ALPN_H2),
+    );
+    let join = (join_client_config(pin), join_server_config(&node));
+    for (client, server) in [issued(ALPN_H2), issued(ALPN_TUNNEL), pinned, join] {
+        let server = shake(client.unwrap(), server.unwrap()).1.unwrap();
+        let agreed = server.negotiated_key_exchange_group().unwrap().name();
+        assert_eq!(agreed, rustls::NamedGroup::X25519MLKEM768);
     }
+}
+
+/// A handshake between processes that have made these choices.
+fn shake_choosing(
+    client: KeyExchange,
+    server: KeyExchange,
+) -> (
+    Result<(), rustls::Error>,
+    Result<ServerConnection, rustls::Error>,
+) {
+    let provider = |choice: KeyExchange| {
+        let mut provider = rustls::crypto::ring::default_provider();
+        provider.kx_groups = choice.groups();
+        Arc::new(provider)
+    };
+    let authority = Authority::new("ward.test");
+    let node = authority.identity(Role::Node, "1");
+    let verifier = ServerVerifier::new(node.ca(), nodes(&authority)).unwrap();
+    let client = ClientConfig::builder_with_provider(provider(client))
+        .with_protocol_versions(&[&rustls::version::TLS13])
+        .unwrap()
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier))
+        .with_no_client_auth();
+    let server = ServerConfig::builder_with_provider(provider(server))
+        .with_protocol_versions(&[&rustls::version::TLS13])
+        .unwrap()
+        .with_no_client_auth()
+        .with_cert_resolver(serve(&authority, ExpiryCheck::Checked).cert_resolver);
+    shake(client, server)
+}
+
+/// Mutation: a client that sends no share for X25519 gets a HelloRetryRequest.
+#[test]
+fn the_best_common_group_is_agreed_without_a_second_round_trip() {
+    use KeyExchange::{Classical, HybridPreferred, HybridRequired};
+    use rustls::NamedGroup::{X25519, X25519MLKEM768};
+    for (client, server, expected) in [
+        (HybridPreferred, Classical, X25519),
+        (Classical, HybridPreferred, X25519),
+        (HybridPreferred, HybridRequired, X25519MLKEM768),
+        (HybridRequired, HybridPreferred, X25519MLKEM768),
+    ] {
+        let (connected, accepted) = shake_choosing(client, server);
+        connected.unwrap();
+        let accepted = accepted.unwrap();
+        let agreed = accepted.negotiated_key_exchange_group().unwrap().name();
+        assert_eq!(agreed, expected, "{client:?} to {server:?}");
+        assert_eq!(accepted.handshake_kind(), Some(rustls::HandshakeKind::Full));
+    }
+}
+
+#[test]
+fn a_process_that_requires_the_hybrid_exchange_refuses_others_and_knows_why() {
+    use KeyExchange::{Classical, HybridPreferred, HybridRequired};
+    let as_client = shake_choosing(HybridRequired, Classical).0.unwrap_err();
+    let as_server = shake_choosing(Classical, HybridRequired).1.unwrap_err();
+    for error in [as_client, as_server] {
+        assert!(HybridRequired.explains(&error), "{error:?}");
+        assert!(!HybridPreferred.explains(&error), "{error:?}");
+    }
+    assert!(!HybridRequired.explains(&rustls::Error::NoCertificatesPresented));
 }
 
 /// A side with AES has the configuration of the released gateways.
