@@ -41,6 +41,10 @@ pub(crate) struct ServeGatewayArguments {
     /// `ward gateway upgrade` performs the whole procedure.
     #[arg(long, conflicts_with_all = ["check", "supervised"])]
     pub(crate) take_over: bool,
+    /// Offer no post-quantum key exchange, for benchmarks beside programs that have none. The
+    /// setting `require_hybrid_key_exchange` overrides it.
+    #[arg(long, hide = true, env = "WARD_CLASSICAL_KEY_EXCHANGE")]
+    pub(crate) classical_key_exchange: bool,
     #[command(flatten)]
     pub(crate) machine: gateway_proxy::OneMachine,
 }

@@ -46,7 +46,11 @@ impl NodeProxy {
         }
     }
 
-    fn open(&self, member: u64) -> Client {
+    /// A client with a connection of its own.
+    ///
+    /// # Panics
+    /// When the identity cannot be read.
+    pub fn open(&self, member: u64) -> Client {
         let _inside = self.runtime.enter();
         let endpoint = Endpoint {
             node_id: NodeId(member),

@@ -107,7 +107,9 @@ impl Args {
         let mut columns = Vec::new();
         for peer in peers {
             columns.push((column(peer.name().to_owned(), peer), &*self.common.ward));
-            for build in self.common.compare.iter().filter(|_| peer.is_ward()) {
+            // Earlier releases have no hybrid key exchange.
+            let is_compared = peer.is_ward() && peer != Peer::WardHybrid;
+            for build in self.common.compare.iter().filter(|_| is_compared) {
                 let name = format!("{} ({})", peer.name(), build.display());
                 columns.push((column(name, peer), &**build));
             }
@@ -175,12 +177,13 @@ fn main() -> io::Result<()> {
         for (column, ward) in &mut columns {
             println!("round {round}: {}", column.name);
             let dir = tempfile::tempdir()?;
+            let ward = handshake::program(column.peer, ward, dir.path())?;
             let bench = Bench {
                 runtime: &runtime,
                 args: &args,
                 upstreams: &upstreams,
                 peer: column.peer,
-                ward,
+                ward: &ward,
                 dir: dir.path(),
             };
             column
@@ -192,6 +195,8 @@ fn main() -> io::Result<()> {
     }
     let columns: Vec<Column> = columns.into_iter().map(|(column, _)| column).collect();
     println!("{}", table::markdown(&columns));
+    let (classical, hybrid) = (handshake::X25519.name, handshake::HYBRID.name);
+    println!("Key exchange: {hybrid} for \"Ward, hybrid\", {classical} for all others with TLS.");
     if let Some(path) = &args.plot {
         let svg = plot::svg(&columns).map_err(|error| io::Error::other(error.to_string()))?;
         std::fs::write(path, svg)?;
@@ -309,7 +314,7 @@ impl Bench<'_> {
         let pair = self.pair("new", &self.args.protocol, self.upstreams.echo.address)?;
         let warm_up = || runtime.block_on(load::new_flows(pair.address, 16, WARM_UP));
         if self.peer.has_tls() {
-            handshake::expect_x25519(warm_up)?;
+            handshake::expect_group(self.peer, warm_up)?;
         } else {
             warm_up();
         }
@@ -348,11 +353,11 @@ impl Bench<'_> {
         let (runtime, devices) = (self.runtime, self.args.storm);
         let storm = |address| runtime.block_on(load::reconnect_all(address, devices));
         let seen = match self.peer {
-            Peer::Ward | Peer::WardObserve => {
+            Peer::Ward | Peer::WardHybrid | Peer::WardObserve => {
                 let dir = self.dir.join("storm");
                 std::fs::create_dir_all(&dir)?;
                 let mut site = Site::start(runtime.handle(), self.ward, &dir);
-                let (server, archives) = (self.upstreams.echo.address, self.peer != Peer::Ward);
+                let (server, archives) = (self.upstreams.echo.address, self.peer.has_archive());
                 storm(site.many_devices(runtime.handle(), devices, server, archives))
             }
             Peer::WardDurable => return Ok(()),

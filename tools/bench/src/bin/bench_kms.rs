@@ -18,6 +18,7 @@ use bench::kms::vault::{self, Vault};
 use bench::kms::ward::{self, Ward};
 use clap::Parser;
 use cluster_tests::process::usage;
+use net::tls::KeyExchange;
 use rustix::process::Pid;
 use tokio::runtime::Runtime;
 
@@ -44,6 +45,8 @@ enum System {
     Vault(vault::Op),
     Etcd(etcd::Op),
     Ward(ward::Op),
+    /// Its clients have the hybrid key exchange. All others have X25519, as those of the peers.
+    WardHybrid(ward::Op),
 }
 
 /// The node that is called.
@@ -77,12 +80,15 @@ struct Load {
 
 /// What is measured, under which name and where.
 #[rustfmt::skip]
-const ALL: [(&str, System, &[NodeRole]); 17] = [
+const ALL: [(&str, System, &[NodeRole]); 20] = [
     (table::ECHO, System::Echo, ONLY),
     ("append and fdatasync", System::Disk, ONLY),
     (table::PEER_DATA_KEY[0], System::Vault(vault::Op::DataKey), LEADER),
     (table::PEER_DATA_KEY[1], System::Etcd(etcd::Op::Get), BOTH),
     (table::DATA_KEY, System::Ward(ward::Op::GenerateDataKey), BOTH),
+    ("GenerateDataKey, hybrid", System::WardHybrid(ward::Op::GenerateDataKey), LEADER),
+    ("New connection", System::Ward(ward::Op::ConnectAndDataKey), LEADER),
+    ("New connection, hybrid", System::WardHybrid(ward::Op::ConnectAndDataKey), LEADER),
     (table::STREAM_DATA_KEY, System::Ward(ward::Op::StreamDataKey), LEADER),
     ("GenerateDataKey, 64 at once", System::Ward(ward::Op::GenerateDataKeys(64)), LEADER),
     ("Vault decrypt", System::Vault(vault::Op::Decrypt), LEADER),
@@ -111,6 +117,7 @@ struct Systems {
 
 fn main() -> io::Result<()> {
     let args = Args::parse();
+    KeyExchange::Classical.set_for_process();
     let runtime = Runtime::new()?;
     let dir = tempfile::tempdir()?;
     let systems = Systems::start(&runtime, &args, dir.path().to_owned())?;
@@ -125,6 +132,7 @@ fn main() -> io::Result<()> {
     }
     let rows: Vec<Row> = rows.into_iter().map(|(row, _)| row).collect();
     println!("{}", table::markdown(&rows));
+    println!("Key exchange of the clients: X25519MLKEM768 in rows with \"hybrid\", else X25519.");
     systems.builds.into_iter().for_each(Ward::stop);
     Ok(())
 }
@@ -167,7 +175,8 @@ impl Systems {
     /// How many of this system there are.
     fn count(&self, system: System) -> usize {
         match system {
-            System::Echo | System::Disk => 1,
+            // Earlier releases have no hybrid key exchange.
+            System::Echo | System::Disk | System::WardHybrid(_) => 1,
             System::Vault(_) => self.vault.iter().len(),
             System::Etcd(_) => self.etcd.iter().len(),
             System::Ward(_) => self.builds.len(),
@@ -178,7 +187,13 @@ impl Systems {
 fn rows(systems: &Systems, args: &Args) -> Vec<(Row, Load)> {
     let mut rows = Vec::new();
     for (name, system, roles) in ALL.into_iter().filter(|(name, ..)| args.selects(name)) {
-        let clients = if matches!(system, System::Disk) {
+        // With many clients, new connections would measure the node's limit of handshakes.
+        let connects = matches!(
+            system,
+            System::Ward(ward::Op::ConnectAndDataKey)
+                | System::WardHybrid(ward::Op::ConnectAndDataKey)
+        );
+        let clients = if connects || matches!(system, System::Disk) {
             &CLIENTS[..1]
         } else {
             &CLIENTS
@@ -216,8 +231,15 @@ fn measure(
         System::Echo | System::Disk => Vec::new(),
         System::Vault(_) => systems.vault.as_ref().map(Vault::pids).unwrap_or_default(),
         System::Etcd(_) => systems.etcd.as_ref().map(Etcd::pids).unwrap_or_default(),
-        System::Ward(_) => systems.builds[load.build].pids(),
+        System::Ward(_) | System::WardHybrid(_) => systems.builds[load.build].pids(),
     };
+    // Required, so that a call fails if it cannot have the group that its row names.
+    let key_exchange = if matches!(load.system, System::WardHybrid(_)) {
+        KeyExchange::HybridRequired
+    } else {
+        KeyExchange::Classical
+    };
+    key_exchange.set_for_process();
     runtime.block_on(async {
         let mut callers = Vec::new();
         for own in 0..load.clients {
@@ -256,7 +278,9 @@ async fn caller(systems: &Systems, load: Load, own: usize) -> Result<Caller, Str
             let etcd = systems.etcd.as_ref().ok_or("etcd is not installed")?;
             etcd.caller(op, at_leader).await
         }
-        System::Ward(op) => Ok(systems.builds[load.build].caller(op, own, at_leader)),
+        System::Ward(op) | System::WardHybrid(op) => {
+            Ok(systems.builds[load.build].caller(op, own, at_leader))
+        }
     }
 }
 

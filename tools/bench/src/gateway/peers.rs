@@ -29,6 +29,8 @@ pub enum Peer {
     Spiped,
     /// Ward without an archive.
     Ward,
+    /// The same with the hybrid key exchange. All others have X25519, as Debian's OpenSSL has.
+    WardHybrid,
     /// Ward with its archive, which observes what was forwarded.
     WardObserve,
     /// Ward whose archive has a request on disk before the device receives the answer.
@@ -38,13 +40,14 @@ pub enum Peer {
 impl Peer {
     /// Those that are measured unless others are named, the floors first. spiped has no
     /// certificates, and takes minutes for many connections.
-    pub const DEFAULT: [Self; 8] = [
+    pub const DEFAULT: [Self; 9] = [
         Self::Splice,
         Self::Minimal,
         Self::Stunnel,
         Self::Haproxy,
         Self::Nginx,
         Self::Ward,
+        Self::WardHybrid,
         Self::WardObserve,
         Self::WardDurable,
     ];
@@ -59,6 +62,7 @@ impl Peer {
             Self::Nginx => "nginx",
             Self::Spiped => "spiped",
             Self::Ward => "Ward",
+            Self::WardHybrid => "Ward, hybrid",
             Self::WardObserve => "Ward, observe",
             Self::WardDurable => "Ward, durable",
         }
@@ -72,6 +76,7 @@ impl Peer {
             | Self::Haproxy
             | Self::Nginx
             | Self::Ward
+            | Self::WardHybrid
             | Self::WardObserve
             | Self::WardDurable => true,
         }
@@ -79,7 +84,15 @@ impl Peer {
 
     /// Whether it is Ward, with any archive.
     pub fn is_ward(self) -> bool {
-        matches!(self, Self::Ward | Self::WardObserve | Self::WardDurable)
+        matches!(
+            self,
+            Self::Ward | Self::WardHybrid | Self::WardObserve | Self::WardDurable
+        )
+    }
+
+    /// Whether it is Ward with an archive.
+    pub fn has_archive(self) -> bool {
+        matches!(self, Self::WardObserve | Self::WardDurable)
     }
 
     /// Whether Ward's goals are ratios to it.
@@ -96,7 +109,11 @@ impl Peer {
             Self::Nginx if !Path::new(NGINX_STREAM).exists() => return false,
             Self::Nginx => "nginx",
             Self::Spiped => "spiped",
-            Self::Minimal | Self::Ward | Self::WardObserve | Self::WardDurable => return true,
+            Self::Minimal
+            | Self::Ward
+            | Self::WardHybrid
+            | Self::WardObserve
+            | Self::WardDurable => return true,
         };
         ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"]
             .iter()
@@ -106,7 +123,7 @@ impl Peer {
 
 const DEVICE: &str = "mon-1";
 
-/// The key exchange that Ward uses, for programs without an option for it, such as haproxy's client
+/// The key exchange of all pairs, for programs without an option for it, such as haproxy's client
 /// side. Without this the settings of the machine decide: with P-384 first, a handshake costs
 /// several times as much.
 const OPENSSL_CONF: &str = "openssl_conf = all\n[all]\nssl_conf = ssl\n[ssl]\n\
@@ -174,7 +191,7 @@ impl Pair {
                     spiped(dir, &key, ["-d", "-s"], core, upstream)?,
                 ]
             }
-            Peer::Ward | Peer::WardObserve | Peer::WardDurable => {
+            Peer::Ward | Peer::WardHybrid | Peer::WardObserve | Peer::WardDurable => {
                 return Self::start_ward(peer, ward, dir, (protocol, upstream));
             }
         };
@@ -207,7 +224,7 @@ impl Pair {
         let [edge, core] = free_addresses();
         let (addresses, running) = if peer.is_ward() {
             let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
-            plan.archive = peer != Peer::Ward;
+            plan.archive = peer.has_archive();
             let stack = plan.start();
             let run = |line: String| stack.json(&line.split(' ').collect::<Vec<_>>());
             run(format!(
@@ -249,7 +266,7 @@ impl Pair {
         (protocol, upstream): (&str, SocketAddr),
     ) -> io::Result<Self> {
         let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
-        plan.archive = peer != Peer::Ward;
+        plan.archive = peer.has_archive();
         let devices = [DEVICE, "mon-2", "mon-3"];
         let addresses = devices.map(|device| plan.route(device, protocol, upstream));
         let mut stack = plan.start();

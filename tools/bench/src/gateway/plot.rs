@@ -112,7 +112,9 @@ fn style(peer: Peer) -> Option<ShapeStyle> {
         Peer::Haproxy => (RGBColor(230, 159, 0), 2),
         Peer::Nginx => (RGBColor(0, 158, 115), 2),
         Peer::Ward => (RGBColor(0, 114, 178), 4),
-        Peer::Minimal | Peer::Spiped | Peer::WardObserve | Peer::WardDurable => return None,
+        Peer::Minimal | Peer::Spiped | Peer::WardHybrid | Peer::WardObserve | Peer::WardDurable => {
+            return None;
+        }
     };
     Some(colour.filled().stroke_width(width))
 }

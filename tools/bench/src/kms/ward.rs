@@ -18,6 +18,8 @@ use cluster_tests::cluster::{Cluster, FaultSupport, Plan, create_keys};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Op {
     GenerateDataKey,
+    /// One data key, by a new client on a new connection.
+    ConnectAndDataKey,
     /// So many data keys at once.
     GenerateDataKeys(u32),
     /// One data key, on a stream that all clients share.
@@ -110,10 +112,14 @@ impl Ward {
         let client = self.cluster.client(node, DEADLINE);
         let (blob, made) = (self.blob.clone(), Arc::clone(&self.made));
         let stream = self.streams[usize::from(!at_leader)].clone();
+        let proxy = self
+            .cluster
+            .node_proxy(&self.cluster.tool.operator, node, DEADLINE);
         Box::new(move || {
             let client = client.clone();
             match op {
                 Op::GenerateDataKey => data_keys(client, 1),
+                Op::ConnectAndDataKey => data_keys(proxy.open(proxy.member()), 1),
                 Op::GenerateDataKeys(count) => data_keys(client, count),
                 Op::StreamDataKey => stream_data_key(stream.clone()),
                 Op::Decrypt => decrypt(client, blob.clone()),

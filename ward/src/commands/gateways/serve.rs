@@ -11,6 +11,9 @@ pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Res
     let handed = gateway_proxy::inherited_listeners()?;
     let _log = sys::log::start(&serve.log, warnings);
     let file = load(&serve.config)?;
+    if arguments.classical_key_exchange {
+        net::tls::KeyExchange::Classical.set_for_process();
+    }
     Ok(gateway_proxy::run(gateway_proxy::StartOptions {
         file,
         handed,
