@@ -73,6 +73,7 @@ pub mod client;
 pub mod data_keys;
 pub mod join;
 pub mod limits;
+pub mod login;
 pub mod model;
 pub mod stream;
 

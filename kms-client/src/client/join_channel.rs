@@ -1,4 +1,4 @@
-//! A connection without an identity of one's own: only joining uses it.
+//! A connection without an identity of one's own, for joining and logging in.
 
 use std::sync::Arc;
 

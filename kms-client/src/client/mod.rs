@@ -28,6 +28,7 @@ mod imports;
 pub(crate) mod join_channel;
 mod key_stream;
 mod keys;
+mod logins;
 mod nodes;
 mod pace;
 mod policies;

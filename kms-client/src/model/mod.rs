@@ -21,6 +21,7 @@ mod import;
 #[cfg(feature = "json")]
 mod json;
 mod key;
+mod login;
 mod policy;
 mod quota;
 mod reverse_route;
@@ -99,6 +100,8 @@ pub(crate) use key::{
     alias_from_wire, key_from_wire, key_ref, labels_to_wire, type_from_wire, type_to_wire,
     version_to_wire,
 };
+pub(crate) use login::roles_from_wire;
+pub use login::{LoginProvider, LoginSession, Person};
 use net::identity::NodeId;
 pub use policy::Policy;
 pub use quota::{Quota, QuotaClass, QuotaLimit, Quotas};

@@ -21,6 +21,8 @@ pub mod feed;
 pub mod generation;
 pub mod ids;
 pub mod local_time;
+#[warn(missing_docs)]
+pub mod login;
 pub mod networks;
 #[warn(missing_docs)]
 pub mod operator_role;

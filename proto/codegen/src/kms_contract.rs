@@ -24,6 +24,7 @@ const FILES: &[&str] = &[
     "ward/v1/documents.proto",
     "ward/v1/access.proto",
     "ward/v1/secrets.proto",
+    "ward/v1/login.proto",
     "ward/admin/v1/keys.proto",
     "ward/admin/v1/devices.proto",
     "ward/admin/v1/tokens.proto",
@@ -40,6 +41,7 @@ const FILES: &[&str] = &[
     "ward/admin/v1/identities.proto",
     "ward/admin/v1/documents.proto",
     "ward/admin/v1/secrets.proto",
+    "ward/admin/v1/logins.proto",
     "ward/peer/v1/keys.proto",
     "ward/peer/v1/peer.proto",
 ];

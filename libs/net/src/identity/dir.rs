@@ -135,6 +135,16 @@ impl IdentityDir {
         self.remove(KEY)
     }
 
+    /// Replaces this folder's key by one in PEM, and removes the certificate of the former.
+    ///
+    /// # Errors
+    ///
+    /// [`Reason::Storage`] when it cannot be written.
+    pub fn replace_key(&self, key_pem: &str) -> Result<(), Error> {
+        self.forget()?;
+        self.write(KEY, key_pem.as_bytes(), OWNER_ONLY)
+    }
+
     /// Reads where the nodes are.
     ///
     /// # Errors
