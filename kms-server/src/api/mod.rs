@@ -57,6 +57,7 @@ mod secrets;
 pub(crate) mod server;
 mod unknown;
 pub(crate) mod unseal;
+mod verb_modes;
 pub(crate) mod verbs;
 mod wire_error;
 pub(crate) mod write_tasks;

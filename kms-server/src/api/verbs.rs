@@ -16,138 +16,12 @@ use crate::api::approval_draft::ApprovableRequest;
 use crate::api::context::Api;
 use crate::api::port_rules;
 use crate::api::request::RequestContext;
+use crate::api::verb_modes::{Mode, ServedBy, approvable, serve, services};
 use crate::api::{
     access, approvals, audit, backups, cluster, crypto, destructions, devices, documents, gateways,
     identities, keys, policies, quotas, rewraps, routes, seals, secrets,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
-
-/// What surrounds a handler, so that no handler can forget it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mode {
-    /// The handler runs in the caller's request and ends with it. It proposes no command.
-    Read,
-    /// As [`Self::Read`], but on every node: also on one that is sealed or has no leader.
-    Status,
-    /// Any node accepts it, and the handler forwards its write to the leader. There the write runs
-    /// in a task of its own, as in [`Self::Write`] (`forward.rs`). It needs no approval.
-    Forward,
-    /// The response leaves only after the last check of the key's epoch, the policies and the
-    /// caller.
-    KeyUse,
-    /// The handler runs in a task of its own, so that its audit record becomes durable also when
-    /// the caller gives up. Policies may demand that a second operator approves the request. What
-    /// `then` names is no part of the task: it ends with the caller's deadline.
-    Write,
-    /// As [`Self::Write`], for what needs no approval.
-    Task,
-    /// Not in the table: the handler itself does all that it needs.
-    WrittenOut,
-}
-
-impl Mode {
-    const fn served_by(self, service: ServedBy) -> ServedBy {
-        match self {
-            Self::Status => ServedBy::Anywhere,
-            Self::Read
-            | Self::Forward
-            | Self::KeyUse
-            | Self::Write
-            | Self::Task
-            | Self::WrittenOut => service,
-        }
-    }
-}
-
-/// Makes the services of the table. Each has a header with its generated trait and server, where
-/// its verbs are served, and how large its requests are; and a row for each verb.
-macro_rules! services {
-    ($($package:ident::$module:ident::{$service:ident, $server:ident},
-    $served_by:ident, $max:ident {
-        $($method:ident($request:ident) -> $response:ident:
-            $mode:ident = $handler:path $(, then $then:path)?;)*
-    })*) => {
-        $(
-            #[tonic::async_trait]
-            impl $package::$module::$service for Api {
-                $(async fn $method(
-                    &self,
-                    request: Request<$package::$request>,
-                ) -> Result<Response<$package::$response>, Status> {
-                    let call = RequestContext::begin(&self.node, &request)?;
-                    let request = request.into_inner();
-                    let response = serve!($mode, $request, call, request, $handler $(, $then)?);
-                    Ok(Response::new(response))
-                })*
-            }
-
-            $(approvable!($mode, $package, $request);)*
-        )*
-
-        const SERVICES: &[Service] = &[$(Service {
-            name: $package::$module::SERVICE_NAME,
-            verbs: &[$(Verb {
-                method: verb_name(stringify!($request)),
-                name: verb_name(stringify!($request)),
-                mode: Mode::$mode,
-                served_by: Mode::$mode.served_by(ServedBy::$served_by),
-            },)*],
-        },)*];
-
-        /// Adds the services of the table to a server.
-        pub(crate) fn add_services<L>(router: Router<L>, api: &Api) -> Router<L> {
-            router$(.add_service(
-                $package::$module::$server::new(api.clone())
-                    .max_decoding_message_size($max)
-                    .max_encoding_message_size(RESPONSE_BYTES_MAX),
-            ))*
-        }
-    };
-}
-
-/// Calls a handler as its [`Mode`] says.
-macro_rules! serve {
-    (Read, $message:ident, $call:ident, $request:ident, $handler:path) => {
-        $handler(&$call, $request).await?
-    };
-    (Status, $($rest:tt)*) => {
-        serve!(Read, $($rest)*)
-    };
-    (Forward, $($rest:tt)*) => {
-        serve!(Read, $($rest)*)
-    };
-    (KeyUse, $message:ident, $call:ident, $request:ident, $handler:path) => {
-        $handler(&$call, $request).await?.release(&$call)?
-    };
-    (Write, $message:ident, $call:ident, $request:ident, $handler:path $(, $then:path)?) => {{
-        let call = Arc::new($call);
-        let own = Arc::clone(&call);
-        let write = async move { $handler(&own, $request).await };
-        let name = verb_name(stringify!($message));
-        let written = call.node.writes.run(name, write).await?;
-        $(let written = $then(&call, written).await?;)?
-        written
-    }};
-    (Task, $($rest:tt)*) => {
-        serve!(Write, $($rest)*)
-    };
-}
-
-/// Lets policies demand an approval of the requests that write.
-macro_rules! approvable {
-    (Write, $package:ident, $request:ident) => {
-        impl ApprovableRequest for $package::$request {
-            const NAME: &'static str = stringify!($request);
-
-            fn without_options(&self) -> Vec<u8> {
-                let mut request = self.clone();
-                request.write = None;
-                request.encode_to_vec()
-            }
-        }
-    };
-    ($mode:ident, $package:ident, $request:ident) => {};
-}
 
 services! {
     v1::crypto_service_server::{CryptoService, CryptoServiceServer}, Unsealed, REQUEST_BYTES_MAX {
@@ -490,16 +364,6 @@ impl Verb {
     pub(crate) fn renews_certificates(self) -> bool {
         self.name == "IssueCertificate"
     }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ServedBy {
-    /// Every node, sealed or not.
-    Anywhere,
-    /// Every node that has the root key.
-    Unsealed,
-    /// The leader alone; others name it.
-    Leader,
 }
 
 /// Which nodes serve a service of the API's listener, by its name `package.Service`: all that serve
