@@ -59,7 +59,7 @@ impl Console {
         session_lifetime: Duration,
     ) -> Result<Self, Error> {
         let is_network = matches!(access, Access::Network(_));
-        let privileges = Privileges::new(client.clone(), is_network);
+        let privileges = Arc::new(Privileges::new(client.clone(), is_network));
         privileges.check().await?;
         let (listener, site, tls, oidc) = match access {
             Access::Loopback(port) => {

@@ -4,6 +4,7 @@
 //! record, handler) to `cache`, which holds the inventory. Changes are calls to the cluster. The
 //! page is in `assets/`.
 
+mod actor;
 mod api;
 mod cache;
 mod console;
@@ -18,5 +19,6 @@ mod session;
 mod site;
 mod state;
 
+pub use self::oidc::OidcOptions;
+pub use ::oidc::{BadRequiredClaim, RequiredClaim};
 pub use console::{Access, Console, NetworkOptions};
-pub use oidc::{BadRequiredClaim, OidcOptions, RequiredClaim};

@@ -44,15 +44,6 @@ pub(crate) const PENDING_LOGIN_AGE_MAX: Duration = Duration::from_secs(600);
 /// Logins that are being completed at the provider at once.
 pub(crate) const PROVIDER_CALLS_MAX: usize = 16;
 
-/// One request to the provider.
-pub(crate) const PROVIDER_CALL_MAX: Duration = Duration::from_secs(15);
-
-/// One response of the provider.
-pub(crate) const PROVIDER_BYTES_MAX: usize = 1 << 20;
-
-/// How far the provider's clock may differ from this host's.
-pub(crate) const CLOCK_SKEW_MAX: Duration = Duration::from_secs(120);
-
 /// A session's view of one page is audited again after this time.
 pub(crate) const VIEW_RECORD_AGE_MAX: Duration = Duration::from_secs(3600);
 

@@ -83,7 +83,7 @@ impl Privileges {
     }
 
     pub(crate) fn is_read_only(&self) -> bool {
-        lock(&self.policies).is_empty()
+        self.must_be_read_only || lock(&self.policies).is_empty()
     }
 
     /// By the built-in policies of the roles. A policy of the hospital may permit anything.

@@ -11,6 +11,7 @@ use std::time::Duration;
 use common::error::Error;
 use sys::clock::boottime;
 
+use crate::actor::Actor;
 use crate::limits::{
     SESSIONS_MAX, SESSIONS_PER_SUBJECT_MAX, TOKEN_AGE_MAX, VIEW_RECORD_AGE_MAX, VIEW_RECORDS_MAX,
 };
@@ -35,6 +36,8 @@ pub(crate) struct Session {
     key: SecretHash,
     /// Who logged in at the provider; `None` on loopback.
     pub(crate) person: Option<Person>,
+    /// The person's own certificate, where people make changes.
+    pub(crate) actor: Option<Actor>,
     /// When the view of each device, or of all (`None`), was last audited.
     recorded: Mutex<HashMap<Option<String>, Duration>>,
 }
@@ -85,6 +88,7 @@ impl Sessions {
         let session = Arc::new(Session {
             key: key.hash(),
             person,
+            actor: None,
             recorded: Mutex::default(),
         });
         let mut entries = lock(&self.by_key);

@@ -1,19 +1,35 @@
 //! What all requests share.
 
+use std::sync::Arc;
+
+use common::error::Error;
 use kms_client::Client;
 
+use crate::actor::Actor;
 use crate::cache::Cache;
 use crate::oidc::Oidc;
 use crate::privileges::Privileges;
-use crate::session::Sessions;
+use crate::session::{Session, Sessions};
 use crate::site::Site;
 
 pub(crate) struct State {
+    /// Of the console's own identity: for what every session may read. See [`State::actor`].
     pub(crate) client: Client,
     pub(crate) site: Site,
     pub(crate) sessions: Sessions,
     /// `None` on loopback.
     pub(crate) oidc: Option<Oidc>,
-    pub(crate) privileges: Privileges,
+    pub(crate) privileges: Arc<Privileges>,
     pub(crate) cache: Cache,
+}
+
+impl State {
+    /// The identity under which this session changes something, or reads what not every role may
+    /// read: the person's own if it has one, and otherwise the console's.
+    pub(crate) fn actor(&self, session: &Session) -> Result<Actor, Error> {
+        Ok(session.actor.clone().unwrap_or_else(|| Actor {
+            client: self.client.clone(),
+            privileges: Arc::clone(&self.privileges),
+        }))
+    }
 }

@@ -49,7 +49,7 @@ const RESERVED: &[Reserved] = &[
     },
     Reserved {
         names: &["object_store", "reqwest"],
-        homes: &["libs/s3/", "collector/src/feeds/", "web-console/src/oidc/"],
+        homes: &["libs/s3/", "collector/src/feeds/", "libs/oidc/"],
         why: "stores are read and written through `s3::S3Store`",
     },
     Reserved {

@@ -1,4 +1,4 @@
-//! The list of cases, the page of one, its timeline, and changes under the console's identity.
+//! The list of cases, the page of one, its timeline, and changes under the session's identity.
 
 use std::sync::Arc;
 
@@ -15,6 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::page::{page, record_view};
+use crate::actor::Actor;
 use crate::exchange::{self, Request, Response};
 use crate::limits::{CASE_ORDER_WAIT, CASE_ROWS_MAX};
 use crate::session::Session;
@@ -47,26 +48,33 @@ struct Order {
 
 pub(super) async fn list(state: &State, session: &Session) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let is_summary = require_more_than_viewer(state).is_err();
+    let actor = state.actor(session)?;
+    let is_summary = require_more_than_viewer(&actor).is_err();
+    let name = format!("list {is_summary} {}", actor.client.id());
     let read = Box::pin(async move {
         let all = if is_summary {
-            json!(cases::list(&state.client).await?)
+            json!(cases::list(&actor.client).await?)
         } else {
-            json!(cases::list_with_titles(&state.client).await?)
+            json!(cases::list_with_titles(&actor.client).await?)
         };
         Ok(json!({"cases": all, "is_summary": is_summary}))
     });
-    let name = format!("list {is_summary}");
     let listed = state.cache.cases.get(name, read).await?;
     page(state, &state.cache.get()?, listed)
 }
 
-pub(super) async fn describe(state: &State, request: &Request) -> Result<Response, Error> {
-    require_more_than_viewer(state)?;
+pub(super) async fn describe(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    let actor = state.actor(session)?;
+    require_more_than_viewer(&actor)?;
     let id = request.parameter("id");
-    let name = format!("case {id}");
+    let name = format!("case {} {id}", actor.client.id());
+    let buttons = actor.privileges.buttons();
     let read = Box::pin(async move {
-        let mut overview = Box::pin(Overview::load(&state.client, &id)).await?;
+        let mut overview = Box::pin(Overview::load(&actor.client, &id)).await?;
         // The timeline has them.
         overview.case.entries.clear();
         let lapses = std::mem::take(&mut overview.case.lapses);
@@ -84,18 +92,23 @@ pub(super) async fn describe(state: &State, request: &Request) -> Result<Respons
         Ok(json!(overview))
     });
     let mut described = state.cache.cases.get(name, read).await?;
-    described["buttons"] = json!(state.privileges.buttons());
+    described["buttons"] = json!(buttons);
     page(state, &state.cache.get()?, described)
 }
 
-pub(super) async fn timeline(state: &State, request: &Request) -> Result<Response, Error> {
-    require_more_than_viewer(state)?;
+pub(super) async fn timeline(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    let actor = state.actor(session)?;
+    require_more_than_viewer(&actor)?;
     let id = request.parameter("id");
-    let name = format!("timeline {id}");
+    let name = format!("timeline {} {id}", actor.client.id());
     let read = Box::pin(async move {
         let read_ms = sys::clock::wall_ms();
-        let case = Box::pin(Overview::load(&state.client, &id)).await?.case;
-        let timeline = Box::pin(Timeline::load(&state.client, &case)).await;
+        let case = Box::pin(Overview::load(&actor.client, &id)).await?.case;
+        let timeline = Box::pin(Timeline::load(&actor.client, &case)).await;
         let omitted = timeline.lines.len().saturating_sub(CASE_ROWS_MAX);
         Ok(json!({
             "lines": &timeline.lines[omitted..], "omitted": omitted, "read_ms": read_ms,
@@ -106,12 +119,17 @@ pub(super) async fn timeline(state: &State, request: &Request) -> Result<Respons
 }
 
 /// A request is dropped with its connection. Its task goes on, so that no order is given by half.
-pub(super) async fn apply(state: &Arc<State>, request: &Request) -> Result<Response, Error> {
-    require_more_than_viewer(state)?;
+pub(super) async fn apply(
+    state: &Arc<State>,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    let actor = state.actor(session)?;
+    require_more_than_viewer(&actor)?;
     let (CaseRequest { id, change }, state) = (request.json()?, Arc::clone(state));
     let task = sys::task::spawn("case change", async move {
         let is_read = matches!(&change, Operation::Contain(order) if order.is_dry_run);
-        let answer = Box::pin(run(&state, &id, change)).await;
+        let answer = Box::pin(run(&state, &actor, &id, change)).await;
         if !is_read {
             state.cache.cases.clear().await;
         }
@@ -121,17 +139,17 @@ pub(super) async fn apply(state: &Arc<State>, request: &Request) -> Result<Respo
     exchange::json(&answer.map_err(|error| Error::new(Reason::Internal, error.to_string()))??)
 }
 
-async fn run(state: &State, id: &str, operation: Operation) -> Result<Value, Error> {
+async fn run(state: &State, actor: &Actor, id: &str, operation: Operation) -> Result<Value, Error> {
     let case = match operation {
-        Operation::Open(opening) => Box::pin(change::open(&state.client, opening)).await?,
-        Operation::Apply(edit) => Box::pin(change::apply(&state.client, id, &edit)).await?,
-        Operation::Contain(order) => return Box::pin(contain(state, id, order)).await,
+        Operation::Open(opening) => Box::pin(change::open(&actor.client, opening)).await?,
+        Operation::Apply(edit) => Box::pin(change::apply(&actor.client, id, &edit)).await?,
+        Operation::Contain(order) => return Box::pin(contain(state, actor, id, order)).await,
     };
     Ok(json!({"id": case.id, "warnings": case.warnings}))
 }
 
-async fn contain(state: &State, id: &str, requested: Order) -> Result<Value, Error> {
-    let (client, declared) = (&state.client, state.cache.get()?.declared);
+async fn contain(state: &State, actor: &Actor, id: &str, requested: Order) -> Result<Value, Error> {
+    let (client, declared) = (&actor.client, state.cache.get()?.declared);
     let mut order = ContainOrder::of(requested.level.parse()?);
     order.services = requested.services;
     if order.level == ContainLevel::Revoke {
@@ -171,8 +189,8 @@ async fn contain(state: &State, id: &str, requested: Order) -> Result<Value, Err
 }
 
 /// Also an auditor's console refuses: others may see its screen, or log in to it.
-fn require_more_than_viewer(state: &State) -> Result<(), Error> {
-    if state.oidc.is_some() || state.privileges.is_read_only() {
+fn require_more_than_viewer(actor: &Actor) -> Result<(), Error> {
+    if actor.privileges.is_read_only() {
         let message = "this console only reads, so it shows only the summaries of cases";
         return Err(Error::new(Reason::Denied, message));
     }

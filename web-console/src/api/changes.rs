@@ -1,4 +1,4 @@
-//! Contain, release and edit: each is a call to the cluster under the console's identity.
+//! Contain, release and edit: each is a call to the cluster under the session's identity.
 
 use common::decision::DecisionOutcome;
 use common::error::Error;
@@ -10,6 +10,7 @@ use kms_client::model::{ContainLevel, ContainOrder};
 use serde::{Deserialize, Serialize};
 
 use crate::exchange::{self, Request, Response};
+use crate::session::Session;
 use crate::state::State;
 
 #[derive(Deserialize)]
@@ -51,11 +52,16 @@ struct Preview<'a> {
 }
 
 /// Changes nothing. Reads the device from the cluster, so that whom to call is not out of date.
-pub(super) async fn prepare(state: &State, request: &Request) -> Result<Response, Error> {
+pub(super) async fn prepare(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
     let ChangeRequest { id, change } = request.json()?;
+    let actor = state.actor(session)?;
     let (order, current) = (change.order()?, state.cache.get()?);
-    let decision = async { state.privileges.decision(change.action()?, &id).await };
-    let declared = Box::pin(Declared::load_device(&state.client, &id));
+    let decision = async { actor.privileges.decision(change.action()?, &id).await };
+    let declared = Box::pin(Declared::load_device(&actor.client, &id));
     let both = tokio::time::timeout(PREVIEW_MAX, async { tokio::join!(declared, decision) });
     let (declared, decision) = both.await.map_err(|_| {
         let message = "the cluster is slow to answer, so what this change does is not shown";
@@ -78,9 +84,14 @@ pub(super) async fn prepare(state: &State, request: &Request) -> Result<Response
     })
 }
 
-pub(super) async fn apply(state: &State, request: &Request) -> Result<Response, Error> {
+pub(super) async fn apply(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
     let ChangeRequest { id, change } = request.json()?;
-    let applied = Box::pin(change.apply(&state.client, &id)).await;
+    let actor = state.actor(session)?;
+    let applied = Box::pin(change.apply(&actor.client, &id)).await;
     // The next page shows the change. A refused edit may have changed some fields.
     if applied.is_err() || state.cache.read_declared().await.is_err() {
         state.cache.invalidate();

@@ -1,4 +1,4 @@
-//! Decides about a finding, or records the state of its patch, under the console's identity.
+//! Decides about a finding, or records the state of its patch, under the session's identity.
 
 use collector_api::finding::{ADVISORY, FindingState, parse_number};
 use collector_api::v1::{Finding, Occurrence};
@@ -12,6 +12,7 @@ use serde::Deserialize;
 
 use super::seen;
 use crate::exchange::{self, Request, Response};
+use crate::session::Session;
 use crate::state::State;
 
 #[derive(Deserialize)]
@@ -57,14 +58,19 @@ struct Patch {
     note: String,
 }
 
-pub(super) async fn apply(state: &State, request: &Request) -> Result<Response, Error> {
+pub(super) async fn apply(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
     let DecisionRequest { id, change } = request.json()?;
+    let actor = state.actor(session)?;
     let number = parse_number(&id).ok_or_else(|| invalid("no finding has this number"))?;
     let collector = state.cache.get()?.required_collector()?.clone();
     let findings = Findings { collector };
     let finding = Box::pin(findings.get(number)).await?;
     let scope = change.scope.check(&finding)?;
-    Box::pin(change.action.apply(&state.client, &finding, scope)).await?;
+    Box::pin(change.action.apply(&actor.client, &finding, scope)).await?;
     // The next page shows the change.
     let cache = &state.cache.findings;
     cache.read(&findings.collector, true, COLLECTOR_WAIT).await;

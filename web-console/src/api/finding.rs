@@ -90,7 +90,7 @@ pub(super) async fn describe(
         history: steps(&history.changes),
         older: last.filter(|_| history.more).map(|it| it.id),
         warnings: &listed.warnings,
-        buttons: state.privileges.buttons(),
+        buttons: state.actor(session)?.privileges.buttons(),
     };
     page(state, &current, described)
 }

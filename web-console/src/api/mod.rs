@@ -54,17 +54,17 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         ("GET", "/api/report") => Box::pin(report::respond(state, &session, request)).await,
         ("GET", "/api/segments") => Box::pin(segments::respond(state, &session, request)).await,
         ("GET", "/api/cases") => Box::pin(case::list(state, &session)).await,
-        ("GET", "/api/case") => Box::pin(case::describe(state, request)).await,
-        ("GET", "/api/timeline") => Box::pin(case::timeline(state, request)).await,
+        ("GET", "/api/case") => Box::pin(case::describe(state, &session, request)).await,
+        ("GET", "/api/timeline") => Box::pin(case::timeline(state, &session, request)).await,
         ("GET", "/api/status") => page::page(state, &state.cache.get()?, ()),
         ("POST", _) if state.oidc.is_some() => {
             let message = "this console only reads; make changes with the tool";
             Err(Error::new(Reason::Denied, message))
         }
-        ("POST", "/api/prepare") => Box::pin(changes::prepare(state, request)).await,
-        ("POST", "/api/change") => Box::pin(changes::apply(state, request)).await,
-        ("POST", "/api/decide") => Box::pin(decisions::apply(state, request)).await,
-        ("POST", "/api/case") => Box::pin(case::apply(state, request)).await,
+        ("POST", "/api/prepare") => Box::pin(changes::prepare(state, &session, request)).await,
+        ("POST", "/api/change") => Box::pin(changes::apply(state, &session, request)).await,
+        ("POST", "/api/decide") => Box::pin(decisions::apply(state, &session, request)).await,
+        ("POST", "/api/case") => Box::pin(case::apply(state, &session, request)).await,
         _ => Err(Error::new(Reason::InvalidArgument, "no such request")),
     }
 }

@@ -146,7 +146,7 @@ pub(super) async fn device(
         history,
         orders,
         findings,
-        buttons: state.privileges.buttons(),
+        buttons: state.actor(session)?.privileges.buttons(),
         siblings: rows.filter(is_sibling).count(),
     };
     page(state, &current, device)

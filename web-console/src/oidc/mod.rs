@@ -1,25 +1,22 @@
 //! Login by OpenID Connect: the authorization code flow with PKCE, state and nonce.
 
-mod claim;
-mod id_token;
 mod pending;
-mod provider;
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-pub use claim::{BadRequiredClaim, RequiredClaim};
 use common::error::Error;
 use common::reason::Reason;
+use net::external::Trust;
+use net::tls::pem_file;
+use oidc::{ClientCredentials, Expected, OptionNames, Provider, RequiredClaim, Tokens};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use url::Url;
 use zeroize::Zeroizing;
 
-use self::id_token::Expected;
 use self::pending::{PendingLogin, PendingLogins};
-use self::provider::{ClientCredentials, Provider, Tokens};
 use crate::limits::PROVIDER_CALLS_MAX;
 use crate::secret::{Secret, SecretHash};
 use crate::session::Person;
@@ -66,8 +63,12 @@ impl Oidc {
         redirect_uri: String,
     ) -> Result<Self, Error> {
         let secret = read_secret(&options.client_secret_file)?;
-        let provider = Provider::discover(&options.issuer, options.ca.as_deref()).await?;
-        let url = Url::parse(&provider.metadata.authorization_endpoint).ok();
+        let named = options.ca.as_deref().map(pem_file::certificates);
+        let trust = named
+            .transpose()?
+            .map_or_else(Trust::system, Trust::authorities);
+        let provider = Provider::discover(&options.issuer, trust, OPTION_NAMES).await?;
+        let url = Url::parse(provider.authorization_endpoint()).ok();
         let mut url = url.filter(|url| url.scheme() == "https").ok_or_else(|| {
             let message = "the provider's authorization endpoint is not an https:// address";
             Error::new(Reason::InvalidArgument, message)
@@ -106,7 +107,7 @@ impl Oidc {
             address,
             state: state.hash(),
             cookie: cookie.hash(),
-            nonce: nonce.hash(),
+            nonce,
             verifier,
         });
         Ok((url, cookie))
@@ -118,7 +119,7 @@ impl Oidc {
         callback: &Callback,
         cookies: &[SecretHash],
     ) -> Result<Person, Error> {
-        let issuer = &self.provider.metadata.issuer;
+        let issuer = self.provider.issuer();
         let login = self.pending.take(SecretHash::of(&callback.state), cookies);
         let login = login.filter(|_| callback.iss.as_ref().is_none_or(|iss| iss == issuer));
         let login = login.ok_or_else(|| {
@@ -136,15 +137,15 @@ impl Oidc {
         let keys = self.provider.keys().await?;
         let expected = Expected {
             issuer,
-            client_id: &self.client.id,
-            nonce: login.nonce,
+            audiences: &[self.client.id.as_str()],
+            nonce: login.nonce.expose(),
             now_ms: sys::clock::wall_ms(),
         };
-        let claims = id_token::verify(&tokens.id_token, &keys, &expected).map_err(|problem| {
+        let token = oidc::verify(&tokens.id_token, &keys, &expected).map_err(|problem| {
             let message = format!("the provider's ID token {problem}");
             Error::new(Reason::Unauthenticated, message)
         })?;
-        self.admit(&claims, &tokens).await
+        self.admit(token.claims(), &tokens).await
     }
 
     async fn admit(&self, claims: &Value, tokens: &Tokens) -> Result<Person, Error> {
@@ -174,7 +175,7 @@ impl Oidc {
         let name = names.into_iter().find_map(claim).unwrap_or_default();
         Ok(Person {
             subject: claim("sub").unwrap_or_default().to_owned(),
-            account: claim::account(claim),
+            account: oidc::account(claim),
             name: format!("{name:.100}"),
         })
     }
@@ -192,3 +193,8 @@ fn read_secret(path: &Path) -> Result<Zeroizing<String>, Error> {
         secret => Ok(Zeroizing::new(secret.to_owned())),
     }
 }
+
+const OPTION_NAMES: OptionNames = OptionNames {
+    issuer: "--oidc-issuer",
+    ca: "--oidc-ca",
+};

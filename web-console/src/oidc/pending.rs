@@ -20,7 +20,7 @@ pub(super) struct PendingLogin {
     pub(super) state: SecretHash,
     /// Of the cookie that the browser got.
     pub(super) cookie: SecretHash,
-    pub(super) nonce: SecretHash,
+    pub(super) nonce: Secret,
     pub(super) verifier: Secret,
 }
 
@@ -63,7 +63,7 @@ mod tests {
                 address: address.into(),
                 state: SecretHash::of(state),
                 cookie: SecretHash::of("cookie"),
-                nonce: SecretHash::of("nonce"),
+                nonce: Secret::generate().unwrap(),
                 verifier: Secret::generate().unwrap(),
             });
         };

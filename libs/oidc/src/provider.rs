@@ -1,33 +1,32 @@
 //! The requests to the OpenID provider: discovery, token, keys, user info.
 
-use std::path::Path;
-
 use common::error::{Error, with_causes};
 use common::reason::Reason;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use net::external::Trust;
-use net::tls::pem_file;
 use reqwest::RequestBuilder;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use url::form_urlencoded::{Serializer, byte_serialize};
 use zeroize::Zeroizing;
 
-use super::id_token::KeySet;
+use crate::id_token::KeySet;
 use crate::limits::{PROVIDER_BYTES_MAX, PROVIDER_CALL_MAX};
 
 /// A provider whose endpoints are known.
-pub(super) struct Provider {
+pub struct Provider {
     http: reqwest::Client,
-    pub(super) metadata: Metadata,
+    metadata: Metadata,
 }
 
 /// OpenID Connect Discovery 1.0, section 3.
 #[derive(Deserialize)]
-pub(super) struct Metadata {
-    pub(super) issuer: String,
-    pub(super) authorization_endpoint: String,
+struct Metadata {
+    issuer: String,
+    authorization_endpoint: String,
     token_endpoint: String,
     jwks_uri: String,
     userinfo_endpoint: Option<String>,
@@ -35,40 +34,88 @@ pub(super) struct Metadata {
     token_endpoint_auth_methods_supported: Vec<String>,
 }
 
-pub(super) struct ClientCredentials {
-    pub(super) id: String,
-    pub(super) secret: Zeroizing<String>,
+pub struct ClientCredentials {
+    pub id: String,
+    pub secret: Zeroizing<String>,
 }
 
 /// What an authorization code is exchanged for.
 #[derive(Deserialize)]
-pub(super) struct Tokens {
-    pub(super) id_token: String,
+pub struct Tokens {
+    pub id_token: String,
     #[serde(default)]
     access_token: String,
 }
 
+/// The options that an error tells the user to correct, such as `--oidc-issuer`.
+#[derive(Clone, Copy)]
+pub struct OptionNames {
+    pub issuer: &'static str,
+    pub ca: &'static str,
+}
+
+/// The authorities in a PEM text, or those of this host if it is empty. It may read files.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` if the text has no usable certificate.
+pub fn trust(pem: &str) -> Result<Trust, Error> {
+    if pem.is_empty() {
+        return Ok(Trust::system());
+    }
+    let certificates = CertificateDer::pem_slice_iter(pem.as_bytes());
+    let trust = Trust::authorities(certificates.map_while(Result::ok).collect());
+    if trust.is_empty() {
+        return Err(Error::invalid("the provider's CA is no certificate in PEM"));
+    }
+    Ok(trust)
+}
+
 impl Provider {
-    pub(super) async fn discover(issuer: &str, ca: Option<&Path>) -> Result<Self, Error> {
+    /// Reads its configuration.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for a wrong issuer. Here and in all other requests, `UNAVAILABLE` if the
+    /// provider does not answer, or refuses.
+    pub async fn discover(issuer: &str, trust: Trust, names: OptionNames) -> Result<Self, Error> {
+        let option = names.issuer;
         if !issuer.starts_with("https://") {
-            let message = "--oidc-issuer must begin with https://";
-            return Err(Error::new(Reason::InvalidArgument, message));
+            return Err(Error::invalid(format!("{option} must begin with https://")));
         }
-        let http = http_client(ca)?;
+        let http = http_client(trust)?;
         let base = issuer.trim_end_matches('/');
         let request = http.get(format!("{base}/.well-known/openid-configuration"));
-        let metadata: Metadata = fetch(request, "its configuration").await?;
+        let fetched = fetch::<Metadata>(request, "its configuration").await;
+        let metadata = fetched.map_err(|error| match error.message() {
+            why if why.contains("UnknownIssuer") => Error::new(
+                error.reason(),
+                format!("{why}; name its CA by {}", names.ca),
+            ),
+            why => Error::new(error.reason(), why),
+        })?;
         // The slash at the end is the one difference that people cannot see.
         if metadata.issuer.trim_end_matches('/') != base {
             let named = &metadata.issuer;
-            let message = format!("the provider calls itself {named:?}; correct --oidc-issuer");
-            return Err(Error::new(Reason::InvalidArgument, message));
+            let message = format!("the provider calls itself {named:?}; correct {option}");
+            return Err(Error::invalid(message));
         }
         Ok(Self { http, metadata })
     }
 
+    /// As its tokens name it.
+    #[must_use]
+    pub fn issuer(&self) -> &str {
+        &self.metadata.issuer
+    }
+
+    #[must_use]
+    pub fn authorization_endpoint(&self) -> &str {
+        &self.metadata.authorization_endpoint
+    }
+
     /// Exchanges an authorization code, which is among the `parameters`.
-    pub(super) async fn tokens(
+    pub async fn tokens(
         &self,
         client: &ClientCredentials,
         parameters: &[(&str, &str)],
@@ -96,12 +143,12 @@ impl Provider {
 
     /// The keys as they are now. Fetched for each login, so that a new key is accepted, and a
     /// withdrawn one refused, at once.
-    pub(super) async fn keys(&self) -> Result<KeySet, Error> {
+    pub async fn keys(&self) -> Result<KeySet, Error> {
         fetch(self.http.get(&self.metadata.jwks_uri), "its keys").await
     }
 
     /// The claims that the provider leaves out of ID tokens; null where it has no such endpoint.
-    pub(super) async fn user_info(&self, tokens: &Tokens) -> Result<Value, Error> {
+    pub async fn user_info(&self, tokens: &Tokens) -> Result<Value, Error> {
         let Some(endpoint) = &self.metadata.userinfo_endpoint else {
             return Ok(Value::Null);
         };
@@ -110,9 +157,7 @@ impl Provider {
     }
 }
 
-fn http_client(ca: Option<&Path>) -> Result<reqwest::Client, Error> {
-    let named = ca.map(pem_file::certificates).transpose()?;
-    let trust = named.map_or_else(Trust::system, Trust::authorities);
+fn http_client(trust: Trust) -> Result<reqwest::Client, Error> {
     let failed = || Error::new(Reason::Internal, "cannot make a client for the provider");
     reqwest::Client::builder()
         .tls_backend_preconfigured(trust.client_config(None))
@@ -130,10 +175,7 @@ async fn fetch<T: DeserializeOwned>(request: RequestBuilder, what: &str) -> Resu
         let message = format!("the login provider did not return {what}: {why}");
         Error::new(Reason::Unavailable, message)
     };
-    let unreachable = |error: reqwest::Error| match with_causes(&error) {
-        why if why.contains("UnknownIssuer") => failed(format!("{why}; name its CA by --oidc-ca")),
-        why => failed(why),
-    };
+    let unreachable = |error: reqwest::Error| failed(with_causes(&error));
     let response = request.header(ACCEPT, "application/json").send().await;
     let (mut response, mut body) = (response.map_err(unreachable)?, Zeroizing::new(Vec::new()));
     while let Some(chunk) = response.chunk().await.map_err(unreachable)? {

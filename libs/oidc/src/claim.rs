@@ -14,12 +14,9 @@ pub struct RequiredClaim {
 }
 
 impl RequiredClaim {
-    pub(super) fn is_in(&self, claims: &Value) -> bool {
-        let nested = || self.name.split('.').fold(claims, |it, name| &it[name]);
-        let claim = claims.get(&self.name).unwrap_or_else(nested);
-        let single = std::slice::from_ref(claim);
-        let values = claim.as_array().map_or(single, Vec::as_slice);
-        values.iter().any(|value| match value {
+    #[must_use]
+    pub fn is_in(&self, claims: &Value) -> bool {
+        values(claims, &self.name).iter().any(|value| match value {
             Value::String(text) => *text == self.value,
             Value::Bool(flag) => self.value.parse() == Ok(*flag),
             Value::Number(number) => number.to_string() == self.value,
@@ -29,11 +26,10 @@ impl RequiredClaim {
 
     /// The end of a refusal's sentence, if the token says that it lacks this claim (OpenID Connect
     /// Core, section 5.6.2).
-    pub(super) fn omission(&self, claims: &Value) -> Option<String> {
+    #[must_use]
+    pub fn omission(&self, claims: &Value) -> Option<String> {
         let name = &self.name;
-        let is_omitted = !claims["_claim_names"][name].is_null()
-            || (name == "groups" && claims["hasgroups"] == true);
-        is_omitted.then(|| {
+        is_omitted(claims, name).then(|| {
             format!(
                 ", and the provider left out `{name}`, as Entra ID does for a person in more than \
                  200 groups; let it send only the groups that are assigned to this application, or \
@@ -43,8 +39,20 @@ impl RequiredClaim {
     }
 }
 
+/// The elements of a claim that is a list, or else its one value.
+pub(crate) fn values<'a>(claims: &'a Value, name: &str) -> &'a [Value] {
+    let nested = || name.split('.').fold(claims, |it, name| &it[name]);
+    let claim = claims.get(name).unwrap_or_else(nested);
+    let single = std::slice::from_ref(claim);
+    claim.as_array().map_or(single, Vec::as_slice)
+}
+
+pub(crate) fn is_omitted(claims: &Value, name: &str) -> bool {
+    !claims["_claim_names"][name].is_null() || (name == "groups" && claims["hasgroups"] == true)
+}
+
 /// The name of the account, and its permanent id in Entra ID; at most 255 bytes.
-pub(super) fn account<'a>(claim: impl Fn(&str) -> Option<&'a str>) -> String {
+pub fn account<'a>(claim: impl Fn(&str) -> Option<&'a str>) -> String {
     let names = ["preferred_username", "upn", "unique_name", "email", "name"];
     let name = names
         .into_iter()

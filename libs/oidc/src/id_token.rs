@@ -10,25 +10,100 @@ use ring::signature::{
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::claim;
 use crate::limits::CLOCK_SKEW_MAX;
-use crate::secret::SecretHash;
 
 /// The provider's public keys (RFC 7517). Keys of other types are ignored.
-#[derive(Deserialize)]
-pub(super) struct KeySet {
+#[derive(Clone, Deserialize)]
+pub struct KeySet {
     keys: Vec<Value>,
 }
 
-pub(super) struct Expected<'a> {
-    pub(super) issuer: &'a str,
-    pub(super) client_id: &'a str,
-    pub(super) nonce: SecretHash,
-    pub(super) now_ms: u64,
+/// What a token must say.
+pub struct Expected<'a> {
+    /// Exactly as [`Provider::issuer`](crate::Provider::issuer) returns it.
+    pub issuer: &'a str,
+    /// The token must have been issued to one of these clients.
+    pub audiences: &'a [&'a str],
+    pub nonce: &'a str,
+    pub now_ms: u64,
+}
+
+/// The claims of a token that [`verify`] has accepted.
+pub struct IdToken(Value);
+
+impl IdToken {
+    /// `sub`: 1 to 255 bytes.
+    #[must_use]
+    pub fn subject(&self) -> &str {
+        self.0["sub"].as_str().unwrap_or_default()
+    }
+
+    /// The name by which the directory knows the person: see [`account`](crate::account).
+    #[must_use]
+    pub fn account(&self) -> String {
+        claim::account(|name| self.0[name].as_str())
+    }
+
+    /// The texts of this claim. A name with dots can name a nested one: `realm_access.roles`.
+    #[must_use]
+    pub fn groups(&self, name: &str) -> Vec<String> {
+        let texts = claim::values(&self.0, name)
+            .iter()
+            .filter_map(Value::as_str);
+        texts.map(str::to_owned).collect()
+    }
+
+    /// Whether the provider says that it has left this claim out, as Entra ID does for a person in
+    /// more than 200 groups.
+    #[must_use]
+    pub fn omits(&self, name: &str) -> bool {
+        claim::is_omitted(&self.0, name)
+    }
+
+    /// The methods of authentication (RFC 8176), such as `pwd` and `otp`.
+    #[must_use]
+    pub fn amr(&self) -> Vec<String> {
+        self.groups("amr")
+    }
+
+    /// The class of the authentication, as the provider names it.
+    #[must_use]
+    pub fn acr(&self) -> Option<&str> {
+        self.0["acr"].as_str()
+    }
+
+    /// When the person last authenticated at the provider, which can be long before the token.
+    #[must_use]
+    pub fn auth_time_ms(&self) -> Option<u64> {
+        self.time_ms("auth_time")
+    }
+
+    /// `iat`.
+    #[must_use]
+    pub fn issued_ms(&self) -> u64 {
+        self.time_ms("iat").unwrap_or_default()
+    }
+
+    /// `exp`. [`verify`] accepts the token for [`CLOCK_SKEW_MAX`] after it.
+    #[must_use]
+    pub fn expires_ms(&self) -> u64 {
+        self.time_ms("exp").unwrap_or_default()
+    }
+
+    #[must_use]
+    pub fn claims(&self) -> &Value {
+        &self.0
+    }
+
+    fn time_ms(&self, name: &str) -> Option<u64> {
+        Some((self.0[name].as_f64()? * 1e3) as u64)
+    }
 }
 
 /// Why a token is refused. Its text continues "the provider's ID token".
-#[derive(Clone, Copy, Debug)]
-pub(super) enum TokenError {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TokenError {
     Malformed,
     Algorithm,
     CriticalHeader,
@@ -36,6 +111,7 @@ pub(super) enum TokenError {
     Issuer,
     Audience,
     Nonce,
+    NoNonce,
     Expired,
     NotYetValid,
     Subject,
@@ -51,6 +127,7 @@ impl fmt::Display for TokenError {
             Self::Issuer => "is of another issuer",
             Self::Audience => "is for another client",
             Self::Nonce => "is of another login",
+            Self::NoNonce => "has no nonce, so it cannot be tied to this login",
             Self::Expired => "has expired; compare the clocks of this host and the provider",
             Self::NotYetValid => {
                 "is not valid yet; compare the clocks of this host and the provider"
@@ -60,12 +137,12 @@ impl fmt::Display for TokenError {
     }
 }
 
-/// Returns the token's claims, or what is wrong with it.
-pub(super) fn verify(
-    token: &str,
-    keys: &KeySet,
-    expected: &Expected<'_>,
-) -> Result<Value, TokenError> {
+/// Returns the token's claims.
+///
+/// # Errors
+///
+/// What is wrong with it. After [`TokenError::Signature`], newer keys may accept it.
+pub fn verify(token: &str, keys: &KeySet, expected: &Expected<'_>) -> Result<IdToken, TokenError> {
     let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
     let (header, claims) = signed.split_once('.').ok_or(TokenError::Malformed)?;
     let json = |part| serde_json::from_slice::<Value>(&decode(part)?).ok();
@@ -91,22 +168,26 @@ pub(super) fn verify(
         return Err(TokenError::Signature);
     }
     check_claims(&claims, expected)?;
-    Ok(claims)
+    Ok(IdToken(claims))
 }
 
 fn check_claims(claims: &Value, expected: &Expected<'_>) -> Result<(), TokenError> {
     let require = |holds: bool, otherwise| holds.then_some(()).ok_or(otherwise);
     require(claims["iss"] == expected.issuer, TokenError::Issuer)?;
-    let single = std::slice::from_ref(&claims["aud"]);
-    let audiences = claims["aud"].as_array().map_or(single, Vec::as_slice);
-    let is_authorized = match &claims["azp"] {
-        party if party.is_null() => audiences.len() == 1,
-        party => party == expected.client_id,
+    let audiences = claim::values(claims, "aud");
+    let party = match (&claims["azp"], audiences) {
+        (Value::Null, [only]) => only,
+        (party, _) => party,
     };
-    let is_audience = audiences.iter().any(|it| it == expected.client_id);
-    require(is_audience && is_authorized, TokenError::Audience)?;
-    let nonce = claims["nonce"].as_str().map(SecretHash::of);
-    require(nonce == Some(expected.nonce), TokenError::Nonce)?;
+    let is_expected = party
+        .as_str()
+        .is_some_and(|it| expected.audiences.contains(&it));
+    require(
+        is_expected && audiences.contains(party),
+        TokenError::Audience,
+    )?;
+    require(!claims["nonce"].is_null(), TokenError::NoNonce)?;
+    require(claims["nonce"] == expected.nonce, TokenError::Nonce)?;
     let (now, skew) = (expected.now_ms as f64 / 1e3, CLOCK_SKEW_MAX.as_secs_f64());
     let time = |name: &str| claims[name].as_f64();
     require(
@@ -178,11 +259,11 @@ mod tests {
         let keys = vec![json!({"kty": "OKP", "kid": "1"}), key];
         let expected = Expected {
             issuer: "https://login.test",
-            client_id: "ward",
-            nonce: SecretHash::of("n"),
+            audiences: &["console", "ward"],
+            nonce: "n",
             now_ms: 1_500_000,
         };
-        verify(&token, &KeySet { keys }, &expected)
+        verify(&token, &KeySet { keys }, &expected).map(|token| token.0)
     }
 
     #[test]
@@ -195,6 +276,22 @@ mod tests {
         ] {
             assert_eq!(check(&changes, false).unwrap()["sub"], "u-1", "{changes}");
         }
+    }
+
+    #[test]
+    fn a_token_says_how_and_when_the_person_authenticated() {
+        let claims = json!({
+            "realm": {"roles": ["a", 1, "b"]}, "group": "c", "amr": ["pwd", "otp"], "acr": "gold",
+            "auth_time": 900,
+        });
+        let token = IdToken(check(&claims, false).unwrap());
+        assert_eq!(token.groups("realm.roles"), ["a", "b"]);
+        assert_eq!(token.groups("group"), ["c"]);
+        assert!(token.groups("missing").is_empty());
+        assert_eq!(token.amr(), ["pwd", "otp"]);
+        assert_eq!(token.acr(), Some("gold"));
+        assert_eq!(token.auth_time_ms(), Some(900_000));
+        assert_eq!(token.expires_ms(), 2_000_000);
     }
 
     #[test]
@@ -212,7 +309,11 @@ mod tests {
             (json!({"aud": ["ward", "other"]}), "client"),
             (json!({"azp": "other"}), "client"),
             (json!({"nonce": "m"}), "login"),
-            (json!({"nonce": null}), "login"),
+            (json!({"nonce": null}), "no nonce"),
+            (
+                json!({"aud": ["ward", "other"], "azp": "console"}),
+                "client",
+            ),
             (json!({"exp": 1300}), "expired"),
             (json!({"exp": null}), "expired"),
             (json!({"iat": 1700}), "not valid yet"),

@@ -1,0 +1,14 @@
+//! OpenID Connect, for the console, the tool and the nodes.
+//!
+//! A [`Provider`] is discovered by its issuer, and returns tokens and its keys. [`verify`] makes an
+//! [`IdToken`] of a token and these keys, without I/O and without a clock.
+
+mod claim;
+mod id_token;
+mod limits;
+mod provider;
+
+pub use claim::{BadRequiredClaim, RequiredClaim, account};
+pub use id_token::{Expected, IdToken, KeySet, TokenError, verify};
+pub use limits::CLOCK_SKEW_MAX;
+pub use provider::{ClientCredentials, OptionNames, Provider, Tokens, trust};
