@@ -26,7 +26,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// `DENIED` without `ListIdentities`.
+    /// `DENIED` without `ReadIdentities`.
     pub async fn describe_login_provider(&self) -> Result<Option<LoginProvider>, Error> {
         let response = self.call(admin::DescribeLoginProviderRequest {}).await?;
         response.provider.map(TryInto::try_into).transpose()
@@ -46,7 +46,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// `DENIED` without `ListIdentities`.
+    /// `DENIED` without `ReadIdentities`.
     pub async fn list_logins(&self) -> Result<Vec<Person>, Error> {
         let response = self.call(admin::ListLoginsRequest {}).await?;
         response.people.into_iter().map(TryInto::try_into).collect()

@@ -120,13 +120,14 @@ pub(crate) fn has_void_approval(call: &RequestContext, request: &ApprovalRecord)
         spki_sha256: approver.spki_sha256,
         expired: false,
     };
+    let is_accepted = call.node.replica.read(|index| index.is_accepted(approver));
     let approver = RequestContext::on_behalf(&call.node, caller, None);
     let permitted = approver.authorize(
         Action::ApproveRequest,
         Resource::Cluster,
         RequestAttributes::None,
     );
-    approver.check_caller().is_err() || permitted.is_err()
+    !is_accepted || permitted.is_err()
 }
 
 /// Tells the caller how to get the approval that the cluster now waits for.

@@ -20,6 +20,7 @@ use crate::api::node_backups::NodeBackups;
 use crate::api::node_checks::NodeChecks;
 use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
+use crate::api::provider_keys::ProviderKeys;
 use crate::api::recent_readers::RecentReaders;
 use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
@@ -72,6 +73,7 @@ pub(crate) struct NodeContext {
     pub(crate) audit_readers: RecentReaders,
     /// The calls of identities that the cluster does not accept.
     pub(crate) refused_calls: RefusedCalls,
+    pub(crate) provider_keys: ProviderKeys,
     pub(crate) peers: NodeClients,
     /// Executes what handlers forward to the leader, where this node leads.
     pub(crate) execute_forwarded: Execute,

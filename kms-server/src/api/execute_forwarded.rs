@@ -12,6 +12,7 @@ use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedResult, ForwardedWrite};
 use crate::api::gateways::{anchor, containment, orders};
 use crate::api::identities::{issue, join};
+use crate::api::logins::login;
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report;
 use crate::api::routes::follow;
@@ -46,6 +47,10 @@ async fn call_handler(
         ForwardedWrite::Join(attempt) => {
             let (joined, index) = join::on_leader(node, &attempt).await?;
             Ok((ForwardedResult::Joined(joined), index))
+        }
+        ForwardedWrite::Login(verified) => {
+            let (result, index) = login::on_leader(node, &verified).await?;
+            Ok((ForwardedResult::LoggedIn(result), index))
         }
         ForwardedWrite::AcknowledgeContainment(caller, acknowledgement) => {
             let index = containment::on_leader(&call(caller)?, &acknowledgement).await?;

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::caller::Caller;
 use crate::api::error::ApiError;
-use crate::state::commands::{AdoptOrders, AnchorArchive, ReportArchive};
+use crate::state::commands::{AdoptOrders, AnchorArchive, Login, ReportArchive};
 use crate::state::{
-    Addresses, GatewayRole, NodeId, RouteProgressRecord, RouteReportRecord, SpkiHash,
+    Addresses, GatewayRole, NodeId, OperatorRoles, RouteProgressRecord, RouteReportRecord, SpkiHash,
 };
 
 /// A write for the leader. Both nodes have the same version or successive ones: new variants are
@@ -25,6 +25,7 @@ pub(crate) enum ForwardedWrite {
     ReportOrders(ForwardedCaller, AdoptOrders),
     ReportRoutes(ForwardedCaller, RouteReportRecord),
     ReportRouteProgress(ForwardedCaller, RouteReportRecord, RouteProgressRecord),
+    Login(Box<VerifiedLogin>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -35,6 +36,7 @@ pub(crate) enum ForwardedResult {
     Acknowledged,
     /// To ReportArchive, AnchorArchive, ReportOrders and ReportRoutes.
     Reported,
+    LoggedIn(LoginResult),
 }
 
 /// A caller that a member vouches for.
@@ -129,3 +131,20 @@ pub(crate) struct JoinResult {
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Report(pub(crate) ReportArchive);
+
+/// The claims of an ID token that a member has verified.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct VerifiedLogin {
+    pub(crate) command: Login,
+    /// How the provider's directory names the person, for the leader's audit record.
+    pub(crate) account: String,
+    pub(crate) csr_der: Vec<u8>,
+    pub(crate) peer: Option<SocketAddr>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct LoginResult {
+    pub(crate) certificate: Certificate,
+    pub(crate) roles: OperatorRoles,
+    pub(crate) listed: bool,
+}

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use common::reason::Reason;
 use futures::future::join_all;
 
 use crate::api::context::NodeContext;
@@ -40,6 +41,10 @@ pub(crate) async fn check_recorded(
 }
 
 pub(crate) fn cause(refusal: &ApiError) -> Cause {
+    if refusal.reason == Reason::CertificateExpired {
+        // The end of a session is no sign of a stolen key.
+        return Cause::Expired;
+    }
     refusal.identity.map_or(Cause::Unknown, Cause::Ended)
 }
 

@@ -13,7 +13,7 @@ use tonic::Request;
 use crate::api::caller::Caller;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
-use crate::api::{member_scope, policy_refresh};
+use crate::api::{member_scope, policy_refresh, session_principal};
 use crate::audit::{AuditError, AuditRecord, DurableRecord, Outcome, TextPart};
 use crate::listener::accept::PeerInfo;
 use crate::policy::{
@@ -26,7 +26,8 @@ use crate::state::{self, Precondition, Role};
 /// The caller as policies see it. A gateway has no role before it announces itself, and policies
 /// that read the role fail.
 pub(crate) fn principal(node: &NodeContext, caller: &Caller) -> Principal {
-    principal_named(node, caller.role, caller.id.id())
+    session_principal::of_session(node, caller)
+        .unwrap_or_else(|| principal_named(node, caller.role, caller.id.id()))
 }
 
 /// An identity as policies see it, whether or not the cluster knows it.
@@ -41,6 +42,7 @@ pub(crate) fn principal_named(node: &NodeContext, role: Role, id: &str) -> Princ
     Principal {
         kind,
         id: id.to_owned(),
+        login: None,
     }
 }
 
@@ -236,10 +238,11 @@ impl RequestContext {
         action: Action,
         facts: RequestAttributes<'_>,
     ) -> Result<(), ApiError> {
-        let principal = Principal {
-            kind: PrincipalKind::Operator(state::OperatorRoles::ADMINISTRATOR),
-            id: self.caller.id.id().to_owned(),
-        };
+        let mut principal = principal(&self.node, &self.caller);
+        principal.kind = PrincipalKind::Operator(state::OperatorRoles::ADMINISTRATOR);
+        if let Some(login) = &mut principal.login {
+            login.console = false;
+        }
         let request = crate::policy::Request {
             principal: &principal,
             action,
@@ -248,7 +251,11 @@ impl RequestContext {
             circumstances: self.environment(),
         };
         let policies = &self.node.policies;
-        if policies.authorize(&request).is_err() && policies.would_permit_approved(&request) {
+        // A policy that also demands a second factor must not hide that it demands two operators.
+        let may_depend_on_login = policies.decides_by_login() && !request.circumstances.approved;
+        if policies.authorize(&request).is_err()
+            && (may_depend_on_login || policies.would_permit_approved(&request))
+        {
             Err(ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL))
         } else {
             Ok(())
@@ -426,6 +433,10 @@ pub(crate) fn check_caller(node: &NodeContext, caller: &Caller) -> Result<(), Ap
         let is_revoked = accepted == Some(false) && index.is_revoked(role, id, key);
         (accepted, is_revoked)
     });
+    if role == Role::Operator && !is_revoked && session_principal::has_ended(node, caller) {
+        let message = "the session has ended; log in again";
+        return Err(ApiError::new(Reason::CertificateExpired, message));
+    }
     match accepted {
         Some(true) => Ok(()),
         Some(false) if is_revoked => Err(ApiError::identity_ended(IdentityRefusal::Revoked)),

@@ -10,6 +10,7 @@ use tonic_health::pb::health_server::HealthServer;
 use ward_proto::admin::v1::backup_service_server::BackupServiceServer;
 use ward_proto::v1::batch_service_server::BatchServiceServer;
 use ward_proto::v1::join_service_server::JoinServiceServer;
+use ward_proto::v1::login_service_server::LoginServiceServer;
 use ward_proto::v1::watch_service_server::WatchServiceServer;
 
 use crate::api::context::{Api, NodeContext};
@@ -67,6 +68,12 @@ pub(crate) async fn serve_join(
             Arc::clone(&node),
             IdentityRate::new(JOIN_RATE),
         ))
+        .add_service(
+            LoginServiceServer::new(Api {
+                node: Arc::clone(&node),
+            })
+            .max_decoding_message_size(JOIN_REQUEST_BYTES_MAX),
+        )
         .add_service(
             JoinServiceServer::new(Api { node })
                 .max_decoding_message_size(JOIN_REQUEST_BYTES_MAX),

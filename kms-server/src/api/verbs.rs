@@ -1,8 +1,8 @@
 //! Every verb of the API in one table: its messages, its [`Mode`] and its handler.
 //!
 //! A verb is added by a row here and a handler. Services with streams are written out where their
-//! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`), and so is Join, whose
-//! callers have no identity. ADR 0049 says why the table is a macro.
+//! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`), and so are Join and Login,
+//! whose callers have no identity. ADR 0049 says why the table is a macro.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::api::request::RequestContext;
 use crate::api::verb_modes::{Mode, ServedBy, approvable, serve, services};
 use crate::api::{
     access, approvals, audit, backups, cluster, crypto, destructions, devices, documents, gateways,
-    identities, keys, policies, quotas, rewraps, routes, seals, secrets,
+    identities, keys, logins, policies, quotas, rewraps, routes, seals, secrets,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 
@@ -180,6 +180,17 @@ services! {
         set_operator_roles(SetOperatorRolesRequest) -> SetOperatorRolesResponse:
             Write = identities::manage::set_roles;
     }
+    admin::login_admin_service_server::{LoginAdminService, LoginAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        set_login_provider(SetLoginProviderRequest) -> SetLoginProviderResponse:
+            Write = logins::provider::set;
+        describe_login_provider(DescribeLoginProviderRequest) -> DescribeLoginProviderResponse:
+            Read = logins::provider::describe;
+        delete_login_provider(DeleteLoginProviderRequest) -> DeleteLoginProviderResponse:
+            Write = logins::provider::delete;
+        list_logins(ListLoginsRequest) -> ListLoginsResponse: Read = logins::sessions::list;
+        logout(LogoutRequest) -> LogoutResponse: Write = logins::sessions::log_out;
+    }
     admin::route_admin_service_server::{RouteAdminService, RouteAdminServiceServer},
     Leader, BATCH_BYTES_MAX {
         change_routes(ChangeRoutesRequest) -> ChangeRoutesResponse: Write = routes::change::change;
@@ -295,6 +306,10 @@ const WRITTEN_OUT: &[Service] = &[
         verbs: &[written_out("Join")],
     },
     Service {
+        name: v1::login_service_server::SERVICE_NAME,
+        verbs: &[written_out("DescribeLogin"), written_out("Login")],
+    },
+    Service {
         name: health_server::SERVICE_NAME,
         verbs: &[
             Verb {
@@ -357,7 +372,7 @@ impl Verb {
             // Whatever made the operator seal must be removable before keys are used again.
             || ["DisableKey", "RevokeGateway", "RevokeDevice", "ContainDevice", "CancelDestruction",
                 "PutPolicy", "DeletePolicy", "ListPolicies", "DescribePolicy", "ListIdentities",
-                "RevokeIdentity"].contains(&self.name)
+                "RevokeIdentity", "DeleteLoginProvider", "Logout"].contains(&self.name)
     }
 
     /// Whether a caller whose certificate has expired may use it.
@@ -369,7 +384,11 @@ impl Verb {
 /// Which nodes serve a service of the API's listener, by its name `package.Service`: all that serve
 /// any of its verbs. None for an unknown service.
 pub(crate) fn service_served_by(name: &str) -> Option<ServedBy> {
-    let service = service_of(name).filter(|it| it.name != v1::join_service_server::SERVICE_NAME)?;
+    let for_joiners = [
+        v1::join_service_server::SERVICE_NAME,
+        v1::login_service_server::SERVICE_NAME,
+    ];
+    let service = service_of(name).filter(|it| !for_joiners.contains(&it.name))?;
     service.verbs.iter().map(|verb| verb.served_by).min()
 }
 
@@ -414,7 +433,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 115);
+        assert_eq!(paths.len(), 122);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

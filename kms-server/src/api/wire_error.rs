@@ -81,6 +81,7 @@ impl From<Status> for ApiError {
 }
 
 impl From<Refusal> for ApiError {
+    #[rustfmt::skip]
     fn from(refusal: Refusal) -> Self {
         let reason = match refusal {
             Refusal::AlreadyBegun | Refusal::IdExists => Reason::IdExists,
@@ -115,11 +116,12 @@ impl From<Refusal> for ApiError {
             | Refusal::SecretsFull
             | Refusal::GroupFull
             | Refusal::GroupFixed
-            | Refusal::CoreInGroup
+            | Refusal::CoreInGroup | Refusal::PeopleFull | Refusal::RolesFromGroups
             | Refusal::ArchivesFull => Reason::InvalidArgument,
             Refusal::SecretNotFound | Refusal::SecretVersionNotFound => Reason::ObjectNotFound,
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
-            Refusal::ApproverUnfit => Reason::Denied,
+            Refusal::ApproverUnfit | Refusal::ApproverUnlisted | Refusal::TwoConsoles
+            | Refusal::LoginNameTaken => Reason::Denied,
             Refusal::AliasNotFound => Reason::AliasNotFound,
             Refusal::ImportInvalid => Reason::ImportInvalid,
             Refusal::MaterialKnown => Reason::MaterialKnown,
@@ -127,18 +129,15 @@ impl From<Refusal> for ApiError {
             Refusal::KeyDisabled | Refusal::Destroyed => Reason::KeyDisabled,
             Refusal::DeviceExists => Reason::DeviceExists,
             Refusal::DeviceNotFound => Reason::DeviceNotFound,
-            Refusal::Conflict
-            | Refusal::ContainmentPending
-            | Refusal::EpochUnknown
-            | Refusal::LedgerParted
-            | Refusal::ArchiveForeign => Reason::Conflict,
+            Refusal::Conflict | Refusal::ContainmentPending | Refusal::EpochUnknown
+            | Refusal::LedgerParted | Refusal::ArchiveForeign => Reason::Conflict,
             Refusal::DeviceRevoked => Reason::DeviceRevoked,
             Refusal::GatewayNotFound => Reason::GatewayNotFound,
             Refusal::NodeNotFound => Reason::NodeNotFound,
             Refusal::LastNode => Reason::QuorumAtRisk,
             Refusal::FormatNewer => Reason::VersionNewer,
             Refusal::StaleGuard => Reason::EpochMoved,
-            Refusal::TokenInvalid => Reason::TokenInvalid,
+            Refusal::TokenInvalid | Refusal::LoginUsed => Reason::TokenInvalid,
             Refusal::IdentityNotFound => Reason::Unauthenticated,
             Refusal::IdentityRevoked | Refusal::GatewaySideFixed | Refusal::KeyHeldByFormer => {
                 Reason::Denied

@@ -170,12 +170,27 @@ impl Authority {
         marks: &Marks,
         now_ms: u64,
     ) -> Result<Issued, CaError> {
+        let not_after_ms = Self::not_after_ms(id.role(), now_ms);
+        self.issue_until(request, id, marks, now_ms, not_after_ms)
+    }
+
+    /// As [`Self::issue_marked`], with another end than the role's: that of a session.
+    ///
+    /// # Errors
+    /// As [`Self::issue`].
+    pub fn issue_until(
+        &self,
+        request: &CertificateRequest,
+        id: &SpiffeId,
+        marks: &Marks,
+        now_ms: u64,
+        not_after_ms: u64,
+    ) -> Result<Issued, CaError> {
         if id.trust_domain() != self.trust_domain {
             return Err(CaError::TrustDomain);
         }
         let serial = serial()?;
         let not_before_ms = whole_seconds(now_ms.saturating_sub(lifetime::BACKDATE_MS));
-        let not_after_ms = Self::not_after_ms(id.role(), now_ms);
         let mut parameters = CertificateParams::default();
         hold(&mut parameters, not_before_ms, not_after_ms);
         parameters.serial_number = Some(SerialNumber::from_slice(&serial));

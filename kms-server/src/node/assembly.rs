@@ -13,6 +13,7 @@ use crate::api::node_backups::NodeBackups;
 use crate::api::node_checks::NodeChecks;
 use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
+use crate::api::provider_keys::ProviderKeys;
 use crate::api::recent_readers::RecentReaders;
 use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
@@ -38,7 +39,7 @@ use crate::policy;
 use crate::quota::Quotas;
 use crate::raft::{Member, OpenError, Replica, ReplicaConfig};
 use crate::seal::EraseKeys;
-use crate::state::{FORMAT_VERSION, Index, NodeId};
+use crate::state::{Addresses, FORMAT_VERSION, Index, NodeId};
 use net::limiter::KeyedLimiter;
 
 pub(super) struct NodeParts {
@@ -56,10 +57,7 @@ pub(super) async fn assemble(
     listeners: &Listeners,
 ) -> Result<NodeParts, NodeError> {
     let identity = IdentityDir::new(layout.tls()).load()?;
-    let member = Member {
-        addresses: listeners.advertised(config),
-        public_key: public_key_of(&identity)?,
-    };
+    let member = own_member(&identity, listeners.advertised(config))?;
     let identity = Arc::new(ArcSwap::from_pointee(identity));
     let connector = NodeConnector::new(Arc::clone(&identity));
     let (audit, audit_key) = open_audit(layout, file, &identity.load())?;
@@ -99,6 +97,7 @@ pub(super) async fn assemble(
         audit,
         audit_key,
         audit_readers: RecentReaders::default(),
+        provider_keys: ProviderKeys::new(),
         refused_calls: RefusedCalls::default(),
         peers: NodeClients::new(connector),
         execute_forwarded: crate::api::execute_forwarded::execute,
@@ -117,6 +116,13 @@ pub(super) async fn assemble(
         node,
         configs,
         known,
+    })
+}
+
+fn own_member(identity: &Identity, addresses: Addresses) -> Result<Member, NodeError> {
+    Ok(Member {
+        addresses,
+        public_key: public_key_of(identity)?,
     })
 }
 

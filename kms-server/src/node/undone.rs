@@ -208,8 +208,9 @@ fn is_change(line: &Line) -> bool {
 }
 
 const OTHER_CHANGES: [&str; 4] = ["Join", "EndPlain", "ProveSeal", "DestroyKey"];
-/// Steps towards a change, which has a record of its own, and the upkeep of backups.
-const NEVER_REPEATED: [&str; 5] = [
+/// Steps towards a change, which has a record of its own, the upkeep of backups, and sessions.
+const NEVER_REPEATED: [&str; 6] = [
+    "Logout",
     "ApproveRequest",
     "RejectRequest",
     "GetImportParameters",

@@ -158,8 +158,6 @@ fn refusals_keep_their_bytes() {
         Refusal::SecretVersionInUse,
         Refusal::SecretsFull,
     ];
-    check(
-        "Refusal",
-        &[&refusals[..], super::groups::REFUSALS].concat(),
-    );
+    let later = [super::groups::REFUSALS, super::logins::REFUSALS].concat();
+    check("Refusal", &[&refusals[..], &later[..]].concat());
 }

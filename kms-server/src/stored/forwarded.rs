@@ -4,10 +4,10 @@ use super::commands::report;
 use super::{check, text};
 use crate::api::forwarded_write::{
     Acknowledgement, Announcement, Certificate, ForwardedCaller, ForwardedResult, ForwardedWrite,
-    IssueRequest, JoinAttempt, JoinResult, Report, ReportedLedger,
+    IssueRequest, JoinAttempt, JoinResult, LoginResult, Report, ReportedLedger, VerifiedLogin,
 };
 use crate::state::commands::AnchorArchive;
-use crate::state::{Addresses, GatewayRole, NodeId};
+use crate::state::{Addresses, GatewayRole, NodeId, OperatorRoles};
 
 #[test]
 fn handed_writes_keep_their_bytes() {
@@ -55,6 +55,12 @@ fn handed_writes_keep_their_bytes() {
             super::routes::report(),
             super::routes::progress(),
         ),
+        ForwardedWrite::Login(Box::new(VerifiedLogin {
+            command: super::logins::login(),
+            account: text("account"),
+            csr_der: b"request".to_vec(),
+            peer: None,
+        })),
     ];
     check("Handed", &handed);
 }
@@ -71,6 +77,11 @@ fn answers_to_handed_writes_keep_their_bytes() {
         ForwardedResult::Joined(joined),
         ForwardedResult::Acknowledged,
         ForwardedResult::Reported,
+        ForwardedResult::LoggedIn(LoginResult {
+            certificate: certificate(),
+            roles: OperatorRoles::ADMINISTRATOR,
+            listed: true,
+        }),
     ];
     check("HandedAnswer", &answers);
 }

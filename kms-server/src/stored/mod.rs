@@ -13,6 +13,7 @@ mod commands;
 mod documents;
 mod forwarded;
 mod groups;
+mod logins;
 mod raft;
 mod records;
 mod recovery;

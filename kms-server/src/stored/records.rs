@@ -68,6 +68,7 @@ fn record_ids_keep_their_bytes() {
         super::routes::ids(),
         super::documents::ids(),
         super::secrets::ids(),
+        super::logins::ids(),
         vec![RecordId::LatestDate],
     ];
     check("RecordId", &[&ids[..], &later.concat()].concat());
@@ -106,6 +107,7 @@ fn records_keep_their_bytes() {
     records.extend(super::routes::records());
     records.extend(super::documents::records());
     records.extend(super::secrets::records());
+    records.extend(super::logins::records());
     records.push(Record::LatestDate(1));
     check("Record", &records);
 }

@@ -26,6 +26,8 @@ mod health;
 mod imports;
 mod incarnations;
 mod key_streams;
+mod login_provider;
+mod logins;
 mod matrix;
 mod one_node;
 mod quotas;

@@ -226,6 +226,10 @@ actions! {
     PutSecret, Change;
     /// Deletes a secret or one of its versions.
     DeleteSecret, Change;
+    /// Stores or replaces the provider for single sign-on.
+    SetLoginProvider, Change;
+    /// Deletes that provider, which ends all sessions.
+    DeleteLoginProvider, Other;
 }
 
 impl Action {

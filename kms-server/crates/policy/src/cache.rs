@@ -14,7 +14,7 @@ use super::relevance::RelevantAttributes;
 use super::request::{
     DeviceRef, PrincipalKind, Request, RequestAttributes, RequestEnvironment, Resource, app_of_key,
 };
-use super::{DenialReason, GatewayRole};
+use super::{DenialReason, GatewayRole, LoginAttributes};
 
 #[derive(Clone)]
 pub(super) struct CachedDecision {
@@ -62,6 +62,7 @@ impl Fingerprint {
         if let PrincipalKind::Operator(roles) = request.principal.kind {
             part(&OperatorRole::ALL.map(|role| u8::from(roles.contains(role))));
         }
+        login_parts(request.principal.login.as_ref(), &mut part);
         part(request.action.name().as_bytes());
         match request.resource {
             Resource::Cluster => part(b"cluster"),
@@ -147,6 +148,20 @@ fn attribute_parts(
     }
 }
 
+/// One operator can have keys with different logins at once.
+fn login_parts(login: Option<&LoginAttributes>, part: &mut impl FnMut(&[u8])) {
+    let Some(login) = login else {
+        return part(&[]);
+    };
+    part(&[u8::from(login.console), u8::from(login.listed)]);
+    part(&login.authenticated_ms.to_be_bytes());
+    part(login.acr.as_bytes());
+    part(&(login.amr.len() as u64).to_be_bytes());
+    for method in &login.amr {
+        part(method.as_bytes());
+    }
+}
+
 fn device_parts(device: Option<DeviceRef<'_>>, part: &mut impl FnMut(&[u8])) {
     optional(device.map(|device| device.id), part);
     optional(device.and_then(|device| device.gateway), part);
@@ -192,6 +207,7 @@ mod tests {
 
     const EVERYTHING: RelevantAttributes = RelevantAttributes {
         archive_reads: true,
+        login: true,
         clock: true,
         key: true,
         encryption: true,
@@ -271,6 +287,7 @@ mod tests {
         ];
         let principals = KINDS.into_iter().flat_map(|kind| {
             ["a", "ab"].map(|id| Principal {
+                login: None,
                 kind,
                 id: id.to_owned(),
             })
@@ -315,6 +332,7 @@ mod tests {
             encryption.insert(pair.0, pair.1).unwrap();
             let request = Request {
                 principal: &Principal {
+                    login: None,
                     kind: PrincipalKind::Operator(kms_server_state::OperatorRoles::ADMINISTRATOR),
                     id: "a".to_owned(),
                 },

@@ -86,4 +86,11 @@ pub enum DenialReason {
     /// A collector asks for ReadSecret.
     #[error("a collector can never have it, nor any application with ReviewAccess")]
     Collector,
+    /// A certificate from a login asks for another.
+    #[error("a session is never extended; log in again")]
+    Session,
+    #[error("only a subject that the login provider's settings list can do it")]
+    Unlisted,
+    #[error("a console can never do it; use `ward`")]
+    Console,
 }

@@ -9,7 +9,7 @@ use cedar_policy::{Authorizer, Decision};
 use super::cache::{CachedDecision, DecisionCache, Fingerprint};
 use super::entities::CedarRequest;
 use super::{
-    Action, Authorized, DenialReason, Denied, PolicyError, PolicySet, Request, secret_reads,
+    Action, Authorized, DenialReason, Denied, PolicyError, PolicySet, Request, logins, secret_reads,
 };
 
 /// Decides who may do what. Deny is the answer unless a policy permits and none forbids.
@@ -99,6 +99,12 @@ impl Engine {
         self.current.load().set.relevance.archive_reads
     }
 
+    /// Whether a policy depends on how an operator logged in.
+    #[must_use]
+    pub fn decides_by_login(&self) -> bool {
+        self.current.load().set.relevance.login
+    }
+
     /// Decides one request.
     ///
     /// # Errors
@@ -141,10 +147,18 @@ impl Engine {
 
     fn decide(&self, set: &PolicySet, request: &Request<'_>) -> CachedDecision {
         let evaluate = |request: &Request<'_>| self.evaluate(set, request);
-        if request.action == Action::ReadSecret {
+        let decided = if request.action == Action::ReadSecret {
             secret_reads::decide(set, request, evaluate)
         } else {
             evaluate(request)
+        };
+        match logins::denial(request) {
+            // A `forbid` stays visible: some verbs ask only whether one applies.
+            Some(because) if decided.denied != Some(DenialReason::Forbidden) => CachedDecision {
+                policies: Arc::new([]),
+                denied: Some(because),
+            },
+            Some(_) | None => decided,
         }
     }
 

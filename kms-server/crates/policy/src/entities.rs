@@ -13,7 +13,7 @@ use common::time::rfc3339;
 use super::request::{
     PrincipalKind, Request, RequestAttributes, RequestEnvironment, Resource, app_of_key,
 };
-use super::{DenialReason, DeviceRef, PolicySet, Principal};
+use super::{DenialReason, DeviceRef, LoginAttributes, PolicySet, Principal};
 
 pub(super) struct CedarRequest {
     pub(super) request: cedar_policy::Request,
@@ -51,8 +51,27 @@ fn principal_entity(principal: &Principal) -> Result<Entity, DenialReason> {
     if let PrincipalKind::Gateway(Some(role)) = principal.kind {
         attributes.insert("role".into(), Expression::new_string(role.name().into()));
     }
+    if let Some(login) = &principal.login {
+        attributes.insert("login".into(), login_record(login)?);
+    }
     let (uid, groups) = principal_and_groups(principal);
     Entity::new(uid, attributes, groups.into_iter().collect()).map_err(|_| DenialReason::Evaluation)
+}
+
+fn login_record(login: &LoginAttributes) -> Result<Expression, DenialReason> {
+    let amr = login.amr.iter().cloned().map(Expression::new_string);
+    let authenticated = rfc3339(login.authenticated_ms).ok_or(DenialReason::Evaluation)?;
+    let fields = [
+        ("console".to_owned(), Expression::new_bool(login.console)),
+        ("listed".to_owned(), Expression::new_bool(login.listed)),
+        ("amr".to_owned(), Expression::new_set(amr)),
+        text("acr", &login.acr),
+        (
+            "authenticated".to_owned(),
+            Expression::new_datetime(authenticated),
+        ),
+    ];
+    Expression::new_record(fields).map_err(|_| DenialReason::Evaluation)
 }
 
 /// A principal as policies name it, and the roles that it is in.

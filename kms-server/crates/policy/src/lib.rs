@@ -17,6 +17,7 @@ mod file;
 mod flows;
 mod format;
 mod identities;
+mod logins;
 mod member_flows;
 mod names;
 mod privileges;
@@ -38,7 +39,7 @@ pub use error::PolicyError;
 pub use file::PolicyText;
 pub use names::Named;
 pub use request::{
-    DeviceRef, GatewayRole, Principal, PrincipalKind, Request, RequestAttributes,
+    DeviceRef, GatewayRole, LoginAttributes, Principal, PrincipalKind, Request, RequestAttributes,
     RequestEnvironment, Resource,
 };
 pub use schema::SCHEMA;

@@ -13,6 +13,8 @@ pub(super) struct RelevantAttributes {
     pub(super) encryption: bool,
     /// What readers of archives declare.
     pub(super) archive_reads: bool,
+    /// The claims of an operator's login.
+    pub(super) login: bool,
 }
 
 impl RelevantAttributes {
@@ -28,6 +30,7 @@ impl RelevantAttributes {
             key: false,
             encryption: false,
             archive_reads: false,
+            login: false,
         };
         for policy in policies {
             let encoded = policy.to_json().map(|json| json.to_string());
@@ -42,6 +45,7 @@ impl RelevantAttributes {
             relevance.key |= has("\"name\"") || types.any(|it| it == "Ward::Key");
             relevance.encryption |= has("\"encryption\"");
             relevance.archive_reads |= has("\"ReadArchive\"");
+            relevance.login |= has("\"login\"");
         }
         relevance
     }
@@ -52,6 +56,7 @@ impl RelevantAttributes {
             key: self.key || other.key,
             encryption: self.encryption || other.encryption,
             archive_reads: self.archive_reads || other.archive_reads,
+            login: self.login || other.login,
         }
     }
 }
@@ -70,6 +75,7 @@ mod tests {
             key: false,
             encryption: false,
             archive_reads: false,
+            login: false,
         };
         assert_eq!(relevance, nothing);
     }

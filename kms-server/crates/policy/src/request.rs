@@ -30,6 +30,21 @@ pub struct Principal {
     pub kind: PrincipalKind,
     /// Its id within its kind.
     pub id: String,
+    /// Of an operator whose key is from a login.
+    pub login: Option<LoginAttributes>,
+}
+
+/// How one key of an operator logged in.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct LoginAttributes {
+    /// Whether a console holds the key.
+    pub console: bool,
+    /// Whether the provider's settings list the subject.
+    pub listed: bool,
+    pub amr: Vec<String>,
+    pub acr: String,
+    /// When the provider authenticated the person; 0 if it did not say.
+    pub authenticated_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -11,6 +11,7 @@ pub(crate) mod incarnations;
 mod key_ring;
 pub(crate) mod keys;
 mod links;
+mod logins;
 pub(crate) mod policies;
 mod reverse_routes;
 mod roles;

@@ -181,4 +181,20 @@ pub enum Refusal {
     GroupFixed,
     #[error("this gateway belongs to an edge group and cannot be a core; enrol it with a new id")]
     CoreInGroup,
+    #[error("this ID token or key was used, or the person has logged in since; log in again")]
+    LoginUsed,
+    #[error("the name of this login is another operator's; let an administrator list its subject")]
+    LoginNameTaken,
+    #[error("4 096 people have logged in recently; let an administrator list this subject")]
+    PeopleFull,
+    /// The approver has logged in, or the requester has, without being listed.
+    #[error(
+        "the approver's subject is not listed in the login provider's settings, so the cluster \
+         cannot tell that these are two people; let a listed operator approve"
+    )]
+    ApproverUnlisted,
+    #[error("a console cannot both request and approve; let one of the two use `ward`")]
+    TwoConsoles,
+    #[error("this operator has no key, and its roles come from its groups at the login provider")]
+    RolesFromGroups,
 }

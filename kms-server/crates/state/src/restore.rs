@@ -34,6 +34,7 @@ impl NewGeneration {
         remove_nodes(index, &self.key_ring);
         postpone_destructions(index, counters.time_ms);
         await_orders(index);
+        withdraw_sessions(index);
         skip_lost_versions(index, self.generations_after);
         if let Some(mut cluster) = index.cluster().cloned() {
             cluster.format_version = FORMAT_VERSION;
@@ -82,6 +83,16 @@ impl NewGeneration {
             );
         }
         set_time_back(index, self.now_ms);
+    }
+}
+
+/// The backup lacks the logouts and dropped groups since it was saved.
+fn withdraw_sessions(index: &mut Index) {
+    let people: Vec<_> = index.people().cloned().collect();
+    for mut person in people {
+        person.withdraw_sessions();
+        let id = RecordId::Person(person.operator.clone());
+        index.put(id, Some(Record::Person(Box::new(person))));
     }
 }
 

@@ -1,17 +1,21 @@
 //! What a request would do that its fields do not show, for the operator who approves it.
 
 use prost::Message;
-use ward_proto::admin::v1::{CreateJoinTokenRequest, SetOperatorRolesRequest};
+use ward_proto::admin::v1::{
+    CreateJoinTokenRequest, SetLoginProviderRequest, SetOperatorRolesRequest,
+};
 
 use crate::api::context::NodeContext;
 use crate::api::identities::invitation::Invitation;
 use crate::api::identities::manage::role_names;
+use crate::api::logins::provider;
 
 /// The effects of an encoded request in the present state, a sentence each.
 pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<String> {
     let effects = match message {
         "CreateJoinTokenRequest" => of_invitation(node, request),
         "SetOperatorRolesRequest" => of_roles(node, request),
+        "SetLoginProviderRequest" => of_provider(node, request),
         _ => None,
     };
     effects.unwrap_or_default()
@@ -29,4 +33,9 @@ fn of_roles(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
     Some(vec![format!(
         "replaces the present roles of operator:{id}: {roles}"
     )])
+}
+
+fn of_provider(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
+    let settings = SetLoginProviderRequest::decode(request).ok()?.provider?;
+    Some(provider::effects(node, &settings))
 }

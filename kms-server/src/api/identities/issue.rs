@@ -53,6 +53,7 @@ pub(crate) async fn renew(
             ForwardedResult::Announced
             | ForwardedResult::Joined(_)
             | ForwardedResult::Acknowledged
+            | ForwardedResult::LoggedIn(_)
             | ForwardedResult::Reported,
             _,
         ) => Err(ApiError::internal(

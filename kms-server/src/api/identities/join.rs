@@ -1,6 +1,5 @@
-//! Join: exchanges a join token for an identity. It is the only verb for callers without a
-//! certificate. The token is the proof, and the command that consumes it binds it to the joiner's
-//! key.
+//! Join: exchanges a join token for an identity. Its callers have no certificate. The token is the
+//! proof, and the command that consumes it binds it to the joiner's key.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -59,6 +58,7 @@ async fn join(
             ForwardedResult::Announced
             | ForwardedResult::Certificate(_)
             | ForwardedResult::Acknowledged
+            | ForwardedResult::LoggedIn(_)
             | ForwardedResult::Reported,
             _,
         ) => {
@@ -208,7 +208,7 @@ fn node_join(attempt: &JoinAttempt, request: &CertificateRequest) -> Result<Node
 }
 
 /// The addresses of the members, as far as this node knows them.
-fn endpoints(node: &NodeContext) -> Vec<Endpoint> {
+pub(crate) fn endpoints(node: &NodeContext) -> Vec<Endpoint> {
     let members = node.replica.status().members;
     let endpoint = |status: crate::raft::MemberStatus| Endpoint {
         node_id: status.node_id.0,

@@ -77,7 +77,7 @@ pub(crate) async fn revoke(
         let roles = call
             .node
             .replica
-            .read(|index| index.operator_roles(&request.id));
+            .read(|index| all_roles(index, &request.id));
         let approvers = [OperatorRole::Administrator, OperatorRole::Security];
         // Or one stolen identity could remove everybody who might revoke it.
         if role == Role::Operator && approvers.into_iter().any(|it| roles.contains(it)) {
@@ -96,6 +96,12 @@ pub(crate) async fn revoke(
     Ok(RevokeIdentityResponse {
         applied: convert::applied(made.index),
     })
+}
+
+/// The roles of an operator's key, and those of its sessions.
+fn all_roles(index: &Index, id: &str) -> OperatorRoles {
+    let of_sessions = index.person(id).into_iter().flat_map(|it| it.roles.iter());
+    index.operator_roles(id).iter().chain(of_sessions).collect()
 }
 
 pub(crate) async fn set_roles(

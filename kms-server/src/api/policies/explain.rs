@@ -71,7 +71,11 @@ fn explain_request(engine: &Engine, request: &Request<'_>) -> (Decision, Vec<Str
                 DenialReason::NoPolicy => Decision::NotPermitted,
                 DenialReason::Forbidden => Decision::Forbidden,
                 DenialReason::Evaluation => Decision::NotEvaluated,
-                DenialReason::Impossible | DenialReason::Collector => Decision::Impossible,
+                DenialReason::Impossible
+                | DenialReason::Collector
+                | DenialReason::Session
+                | DenialReason::Unlisted
+                | DenialReason::Console => Decision::Impossible,
             };
             (decision, denied.policies.to_vec())
         }

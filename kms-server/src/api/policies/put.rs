@@ -18,7 +18,7 @@ use crate::api::request::{
 use crate::api::unknown;
 use crate::audit::AuditRecord;
 use crate::policy::{
-    Action, Authorized, Engine, PolicySet, PolicyText, Request, RequestAttributes,
+    Action, Authorized, Engine, PolicySet, PolicyText, Principal, Request, RequestAttributes,
     RequestEnvironment, Resource,
 };
 use crate::state::commands::{Command, DeletePolicy, PutEndingPolicy, PutPolicy};
@@ -192,12 +192,31 @@ fn check_format(id: &str, text: &str, format: u32) -> Result<PolicySet, ApiError
 fn check_author_can_undo(call: &RequestContext, set: PolicySet) -> Result<(), ApiError> {
     let author = principal(&call.node, &call.caller);
     let engine = Engine::new(set);
+    if author.login.is_none() {
+        return check_can_undo(call, &engine, &author);
+    }
+    // The provider may be away or deleted, so one of the operators with a key must be able to.
+    let mut others = operators_with_key(call).into_iter();
+    if others.any(|other| check_can_undo(call, &engine, &other).is_ok()) {
+        Ok(())
+    } else {
+        Err(ApiError::invalid(
+            "with this policy no operator with a key could change policies any more; forbid less",
+        ))
+    }
+}
+
+fn check_can_undo(
+    call: &RequestContext,
+    engine: &Engine,
+    author: &Principal,
+) -> Result<(), ApiError> {
     for (action, lost) in [
         (Action::PutPolicy, "change no policy any more"),
         (Action::RenewCertificate, "not renew your certificate"),
     ] {
         let decision = engine.authorize(&Request {
-            principal: &author,
+            principal: author,
             action,
             resource: Resource::Cluster,
             facts: RequestAttributes::None,
@@ -209,13 +228,13 @@ fn check_author_can_undo(call: &RequestContext, set: PolicySet) -> Result<(), Ap
         }
     }
     let alone = engine.authorize(&Request {
-        principal: &author,
+        principal: author,
         action: Action::PutPolicy,
         resource: Resource::Cluster,
         facts: RequestAttributes::None,
         circumstances: now(false),
     });
-    if alone.is_ok() || has_approver(call, &engine) {
+    if alone.is_ok() || has_approver(call, engine, &author.id) {
         Ok(())
     } else {
         Err(ApiError::invalid(
@@ -225,19 +244,24 @@ fn check_author_can_undo(call: &RequestContext, set: PolicySet) -> Result<(), Ap
     }
 }
 
-/// Whether another operator could approve this one's requests.
-fn has_approver(call: &RequestContext, engine: &Engine) -> bool {
-    let author = call.caller.id.id();
-    let others: Vec<_> = call.node.replica.read(|index| {
-        let others = index.identities(Role::Operator).filter(|other| {
-            let invited = index.inviters(&other.id);
-            let invited = invited.iter().any(|by| by == author);
-            other.state == IdentityState::Active && other.id != author && !invited
-        });
-        others.map(|other| other.id.clone()).collect()
+fn operators_with_key(call: &RequestContext) -> Vec<Principal> {
+    let ids: Vec<_> = call.node.replica.read(|index| {
+        let all = index.identities(Role::Operator);
+        let with_key = all.filter(|it| it.state == IdentityState::Active && !it.keys.is_empty());
+        with_key.map(|it| it.id.clone()).collect()
     });
-    others.iter().any(|other| {
-        let principal = principal_named(&call.node, Role::Operator, other);
+    let principal = |id: &String| principal_named(&call.node, Role::Operator, id);
+    ids.iter().map(principal).collect()
+}
+
+/// Whether another operator with a key could approve this one's requests.
+fn has_approver(call: &RequestContext, engine: &Engine, author: &str) -> bool {
+    let is_independent = |other: &Principal| {
+        let is_invited = |index: &Index| index.inviters(&other.id).iter().any(|by| by == author);
+        other.id != author && !call.node.replica.read(is_invited)
+    };
+    let mut others = operators_with_key(call).into_iter().filter(is_independent);
+    others.any(|principal| {
         let decision = engine.authorize(&Request {
             principal: &principal,
             action: Action::ApproveRequest,

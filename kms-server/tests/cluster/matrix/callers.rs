@@ -106,7 +106,7 @@ impl Holder {
 
     /// The connection to the listener that serves `path`.
     pub(super) fn channel(&self, path: &str) -> Channel {
-        if path.starts_with("/ward.v1.JoinService/") {
+        if path.starts_with("/ward.v1.JoinService/") || path.starts_with("/ward.v1.LoginService/") {
             return self.join.clone();
         }
         if path.starts_with("/ward.peer.") {

@@ -7,6 +7,7 @@
 mod callers;
 mod documents;
 mod keys;
+mod logins;
 mod recovery;
 mod requests;
 mod routes;

@@ -39,6 +39,7 @@ pub(super) fn method(path: &str) -> &str {
 pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
     let name = method(row.path);
     let known = routes::request(name, row.variant).or_else(|| documents::request(name));
+    let known = known.or_else(|| super::logins::request(name));
     if let Some(bytes) = known.or_else(|| super::secrets::request(name)) {
         return bytes.into();
     }

@@ -303,6 +303,16 @@ permit (
   resource
 );
 
+@id("ward:operator-manages-logins")
+permit (
+  principal in Ward::Role::"administrator",
+  action in [
+    Ward::Action::"SetLoginProvider",
+    Ward::Action::"DeleteLoginProvider"
+  ],
+  resource
+);
+
 @id("ward:operator-replays")
 permit (
   principal in Ward::Role::"administrator",

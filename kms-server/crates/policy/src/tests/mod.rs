@@ -9,6 +9,7 @@ mod built_in;
 mod decisions;
 mod environment;
 mod flows;
+mod logins;
 mod names;
 mod roles;
 mod secrets;
@@ -27,6 +28,7 @@ fn principal(kind: PrincipalKind, id: &str) -> Principal {
     Principal {
         kind,
         id: id.to_owned(),
+        login: None,
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::{
 
 use common::document::DocumentKind::{Port, Segment};
 use kms_server_state::RecordId::{Identity, Incarnation};
-use kms_server_state::{Change, Event, Index, Record, RecordId, Write};
+use kms_server_state::{Change, Event, Index, Record, RecordId, Role, Write};
 use tokio::sync::{broadcast, watch};
 
 use super::journal::Journal;
@@ -194,6 +194,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         RecordId::ManualSeal => Some(Event::Everything), // Caches must drop every key.
         RecordId::Gateway(gateway_id) => Some(Event::Gateway(gateway_id.clone())),
         Identity(role, id) | Incarnation(role, id) => Some(Event::Identity(*role, id.clone())),
+        RecordId::Person(id) => Some(Event::Identity(Role::Operator, id.clone())),
         RecordId::Counters | RecordId::Cluster | RecordId::KeyVersion(..)
         | RecordId::KeyName(_) | RecordId::Node(_) | RecordId::Token(_)
         | RecordId::Idempotency(_) | RecordId::IdempotencyExpiry(..)
@@ -216,6 +217,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::SettledByStatement(_) | RecordId::Document(_)
         | RecordId::DocumentBytes | RecordId::Secret(_) | RecordId::SecretValue(..)
         | RecordId::SecretBytes | RecordId::LatestDate | RecordId::VersionFloor
+        | RecordId::LoginProvider
         | RecordId::RouteReport(_) | RecordId::TokenRoles(_) | RecordId::ReverseRoute(_) => None,
     }
 }

@@ -3,7 +3,7 @@
 use routes::flow_policy::PLAIN_ORDER_PREFIX;
 use serde::{Deserialize, Serialize};
 
-use super::{Command, sealed};
+use super::{Command, sealed, sessions};
 use crate::context::ApplyContext;
 use crate::{
     APPROVAL_TTL_MS, ApprovalId, ApprovalRecord, Approver, Index, Outcome, Record, RecordId,
@@ -41,10 +41,12 @@ impl ApproveRequest {
         {
             return Err(Refusal::Conflict);
         }
-        let invited = context.index.inviters(operator).contains(&waiting.proposer);
+        let (index, key) = (context.index, &self.spki_sha256);
+        let invited = index.is_invited_by(operator, key, &waiting.proposer);
         if operator == waiting.proposer || invited {
             return Err(Refusal::ApproverUnfit);
         }
+        sessions::check_approver(index, waiting, operator, key)?;
         // The earlier approval may be void, which only the policies show.
         if waiting.approver.is_none() || context.index.format_version() >= FORMAT_LATEST_APPROVER {
             let mut record = waiting.clone();
@@ -100,6 +102,7 @@ impl Approved {
         if !context.index.is_accepted(approver) {
             return Err(Refusal::ApproverUnfit);
         }
+        sessions::check_executor(context, approver)?;
         // Something else changed it meanwhile: the approval was for the state before that.
         if self.command.target_revision(context.index) != approval.target_revision {
             return Err(Refusal::Conflict);
@@ -130,6 +133,7 @@ impl RequestApproval {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let proposer = context.operator()?.to_owned();
         let id = self.approval_id;
+        sessions::record_request(context, id);
         let former = context.index.approval(&id);
         let alive = former.filter(|former| former.expires_ms > context.now_ms);
         let same = alive.filter(|former| {

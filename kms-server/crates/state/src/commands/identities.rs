@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::gateways::revoked_record;
 use super::incarnations::{self, are_counted, begin_next};
-use super::{groups, roles};
+use super::{groups, roles, sessions};
 use crate::context::ApplyContext;
 use crate::limits::{ADDRESS_BYTES_MAX, IDENTITY_KEYS_MAX, PUBLIC_KEY_BYTES_MAX};
 use crate::names::is_id;
@@ -91,6 +91,9 @@ impl ConsumeJoinToken {
             None => token.id.clone(),
         };
         self.put_identity(context, token.role, &id)?;
+        if token.role == Role::Operator {
+            sessions::withdraw(context, &id);
+        }
         if token.role == Role::Gateway {
             groups::join(context, &id, &token_id(&self.secret_sha256))?;
         }

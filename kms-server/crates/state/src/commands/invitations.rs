@@ -49,6 +49,7 @@ impl RevokeIdentity {
             }
             // Whoever stole the identity may have invited another.
             tokens.extend(index.tokens_made_by(&self.id));
+            super::sessions::withdraw(context, &self.id);
         }
         for token in tokens {
             super::identities::remove_token(context, token);

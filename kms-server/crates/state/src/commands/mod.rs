@@ -28,6 +28,8 @@ mod invitations;
 mod key_names;
 mod key_ring;
 mod keys;
+mod login;
+mod login_provider;
 mod orders;
 pub(crate) mod policies;
 mod quotas;
@@ -39,6 +41,7 @@ mod routes;
 mod routes_revision;
 mod sealed;
 mod secrets;
+mod sessions;
 mod statements;
 #[macro_use]
 mod table;
@@ -81,6 +84,8 @@ pub use keys::{
     CreateKey, CreateTypedKey, RotateKey, RotateSigningKey, SetKeyMinimum, SetKeyRotation,
     SetKeyState, SetVersionState,
 };
+pub use login::Login;
+pub use login_provider::{DeleteLoginProvider, SetLoginProvider};
 pub use orders::{AdoptOrders, EndedGateway};
 pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
 pub use quotas::{DeleteQuota, PutQuota};
@@ -88,6 +93,7 @@ pub use reverse_routes::ChangeReverseRoute;
 pub use roles::SetOperatorRoles;
 pub use routes::{ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes};
 pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
+pub use sessions::Logout;
 pub use statements::{ConfirmHostOff, SettleByStatement};
 use table::{none, urgent, waits};
 pub use time::SetTimeBack;
@@ -262,9 +268,18 @@ commands! {
     /// Stores or removes a reverse route.
     68 change_reverse_route: ChangeReverseRoute(Box<ChangeReverseRoute>), 12, waits,
         |it, index| index.reverse_route(&it.entry.key).map_or(0, |route| route.revision);
+    /// Stores or replaces the provider for single sign-on.
+    69 set_login_provider: SetLoginProvider(Box<SetLoginProvider>), 12, waits,
+        |_, index| index.login_provider().map_or(0, |provider| provider.revision);
+    /// Deletes that provider, and ends all sessions.
+    70 delete_login_provider: DeleteLoginProvider(DeleteLoginProvider), 12, urgent, none;
+    /// Turns the claims of an ID token into a session.
+    71 login: Login(Box<Login>), 12, waits, none;
+    /// Ends one session.
+    72 logout: Logout(Logout), 12, urgent, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    69 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    73 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -282,6 +297,8 @@ impl Command {
                 | Self::ReportRouteProgress(_)
                 | Self::EndOutdatedFlows(_)
                 | Self::RecordCertificate(_)
+                | Self::Login(_)
+                | Self::Logout(_)
                 | Self::AnnounceGateway(_)
                 | Self::AcknowledgeContainment(_)
                 | Self::SettleContainment(_)

@@ -16,6 +16,9 @@ impl SetOperatorRoles {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let operator = context.index.identity(Role::Operator, &self.id);
         operator.ok_or(Refusal::IdentityUnknown)?;
+        if !context.index.has_key(&self.id) {
+            return Err(Refusal::RolesFromGroups);
+        }
         set(context, &self.id, self.roles)?;
         Ok(Outcome::Stored)
     }

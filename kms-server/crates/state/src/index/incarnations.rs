@@ -1,7 +1,7 @@
 //! In which incarnation an identity is, and which certificates of former ones are refused.
 
 use crate::records::incarnations::{HeldKey, IncarnationRecord};
-use crate::{IdentityState, Index, Record, RecordId, Role, SpkiHash};
+use crate::{IdentityState, Index, Record, RecordId, Role, SessionState, SpkiHash};
 
 impl Index {
     /// In which incarnation an identity is, and which ones have ended.
@@ -55,6 +55,12 @@ impl Index {
     /// device is not accepted once the gateway that has the key was revoked.
     pub fn accepts(&self, role: Role, id: &str, spki_sha256: &SpkiHash) -> Option<bool> {
         let identity = self.identity(role, id)?;
+        if role == Role::Operator
+            && let Some(session) = self.session(id, spki_sha256)
+        {
+            let is_active = identity.state == IdentityState::Active;
+            return Some(is_active && session.state == SessionState::Active);
+        }
         let holder = (role == Role::Device).then(|| self.holder(id, spki_sha256));
         let is_held_by_former = holder.flatten().is_some_and(|held| self.has_ended(held));
         Some(identity.accepts(spki_sha256) && !is_held_by_former)

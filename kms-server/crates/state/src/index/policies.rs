@@ -6,7 +6,7 @@ use envelope::approval::APPROVAL_ID_BYTES;
 
 use crate::records::approvals::{ApprovalId, ApprovalRecord, Approver, Operators};
 use crate::records::policies::PolicyRecord;
-use crate::{Index, QuotaRecord, Record, RecordId, Role};
+use crate::{Index, QuotaRecord, Record, RecordId, Role, SessionState};
 
 impl Index {
     /// The quota that was put for exactly this identity; with an empty id, for the role.
@@ -68,8 +68,12 @@ impl Index {
             })
     }
 
-    /// Whether the approver of a request is still accepted with the key that signed.
+    /// Whether the approver of a request is still accepted with the key that signed. An approval
+    /// outlasts the session that gave it, unless the cluster has withdrawn that.
     pub fn is_accepted(&self, approver: &Approver) -> bool {
+        if let Some(session) = self.session(&approver.id, &approver.spki_sha256) {
+            return session.state != SessionState::Withdrawn;
+        }
         let identity = self.identity(Role::Operator, &approver.id);
         identity.is_some_and(|identity| identity.accepts(&approver.spki_sha256))
     }

@@ -15,11 +15,13 @@ impl Index {
         self.roles_at(&RecordId::TokenRoles(*token_id))
     }
 
-    /// Whether this operator is an administrator, and no other is.
+    /// Whether this operator is an administrator with a key, and no other is.
     pub fn is_last_administrator(&self, id: &str) -> bool {
         let administrators = self.identities(Role::Operator).filter(|operator| {
             let roles = self.operator_roles(&operator.id);
-            operator.state == IdentityState::Active && roles.contains(OperatorRole::Administrator)
+            operator.state == IdentityState::Active
+                && !operator.keys.is_empty()
+                && roles.contains(OperatorRole::Administrator)
         });
         administrators.map(|operator| operator.id.as_str()).eq([id])
     }

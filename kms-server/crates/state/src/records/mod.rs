@@ -18,6 +18,7 @@ pub(crate) mod imports;
 pub(crate) mod incarnations;
 pub(crate) mod key_ring;
 pub(crate) mod keys;
+pub(crate) mod logins;
 pub(crate) mod outcome;
 pub(crate) mod policies;
 pub(crate) mod quotas;
@@ -173,6 +174,9 @@ pub enum RecordId {
     /// On whose statements the order of a device was settled.
     SettledByStatement(String),
     ReverseRoute(RouteKey),
+    LoginProvider,
+    /// Somebody who has logged in, by the operator's id.
+    Person(String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -281,6 +285,8 @@ pub enum Record {
     Statement(containment::Statement),
     /// Its message is a `ward.v1.ReverseRoute` without `edge`, so that a move can change that.
     ReverseRoute(Box<EntryRecord>),
+    LoginProvider(Box<logins::ProviderRecord>),
+    Person(Box<logins::PersonRecord>),
 }
 
 impl RecordId {
@@ -337,7 +343,7 @@ macro_rules! sealed_field {
             | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
             | Record::RouteProgress(_) | Record::FlowEndOrders(_) | Record::FormerOrders(_)
             | Record::Group(_) | Record::FormerGroups(_) | Record::Statement(_)
-            | Record::ReverseRoute(_)
+            | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
             | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
         }

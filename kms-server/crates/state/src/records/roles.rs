@@ -15,6 +15,10 @@ impl OperatorRoles {
         self.0 & bit(role) != 0
     }
 
+    pub fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
     pub fn iter(self) -> impl Iterator<Item = OperatorRole> {
         let all = OperatorRole::ALL.into_iter();
         all.filter(move |role| self.contains(*role))

@@ -13,6 +13,7 @@ mod imports;
 mod incarnations;
 mod keys;
 mod labels;
+mod logins;
 mod policies;
 mod quotas;
 mod reverse_routes;

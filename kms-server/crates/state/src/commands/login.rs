@@ -1,0 +1,196 @@
+//! Turns the claims of an ID token into a session: who the person is, and with which roles. A node
+//! has verified the token before (ADR 0081).
+
+use ring::digest::{SHA256, digest};
+use serde::{Deserialize, Serialize};
+
+use super::{roles, sessions};
+use crate::context::ApplyContext;
+use crate::names::is_id;
+use crate::{
+    APPROVAL_TTL_MS, IdentityRecord, IdentityState, Index, LoginProvider, OperatorRoles, Outcome,
+    PersonRecord, Record, RecordId, Refusal, Role, Session,
+};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Login {
+    /// That of the provider's settings by which the token was verified.
+    pub provider_revision: u64,
+    pub subject: String,
+    /// How the id of a new operator begins, unless the subject is listed.
+    pub account: String,
+    /// Those of the token that give a role.
+    pub groups: Vec<String>,
+    /// The token's `iat`.
+    pub token_issued_ms: u64,
+    pub session: Session,
+}
+
+impl Login {
+    /// The operator that the person is, and the roles, which may be none. Apply checks that; the
+    /// leader checks it before, so that a refused login adds nothing to the log.
+    ///
+    /// # Errors
+    /// When the provider was changed, the token is used, the person is revoked, or the name is
+    /// another's.
+    pub fn decide(&self, index: &Index) -> Result<(String, OperatorRoles), Refusal> {
+        let provider = index.login_provider();
+        let provider = provider.filter(|it| it.revision == self.provider_revision);
+        let settings = &provider.ok_or(Refusal::Conflict)?.settings;
+        let is_own = |it: &&PersonRecord| self.is_of(settings, it);
+        let known: Vec<_> = index.people().filter(is_own).collect();
+        // The token's nonce names the key, so a used token has the key of a session.
+        let key = &self.session.spki_sha256;
+        if known.iter().any(|person| {
+            person.token_issued_ms > self.token_issued_ms
+                || index.session(&person.operator, key).is_some()
+        }) {
+            return Err(Refusal::LoginUsed);
+        }
+        let operator = match settings.subjects.get(&self.subject) {
+            Some(listed) => listed.clone(),
+            None => self.unlisted_operator(index, settings, &known)?,
+        };
+        if is_revoked(index, &operator) {
+            return Err(Refusal::IdentityRevoked);
+        }
+        let identity = index.identity(Role::Operator, &operator);
+        if identity.is_some_and(|identity| identity.accepts(key)) {
+            return Err(Refusal::LoginUsed);
+        }
+        Ok((operator, settings.roles(&self.subject, &self.groups)))
+    }
+
+    fn is_of(&self, settings: &LoginProvider, person: &PersonRecord) -> bool {
+        person.issuer == settings.issuer && person.subject == self.subject
+    }
+
+    /// The account's name at the first login, and a hash of the subject. The provider chooses the
+    /// account's name, so that alone must not name an operator.
+    fn unlisted_operator(
+        &self,
+        index: &Index,
+        settings: &LoginProvider,
+        known: &[&PersonRecord],
+    ) -> Result<String, Refusal> {
+        // Removing a revoked person from the list must not admit them under a new name.
+        if known.iter().any(|it| is_revoked(index, &it.operator)) {
+            return Err(Refusal::IdentityRevoked);
+        }
+        let name = format!("{}\0{}", settings.issuer, self.subject);
+        let hash = digest(&SHA256, name.as_bytes());
+        let suffix = format!(".{}", hex::encode(&hash.as_ref()[..4]));
+        let former = known.iter().find(|it| it.operator.ends_with(&suffix));
+        let operator = match former {
+            Some(former) => former.operator.clone(),
+            None => format!("{}{suffix}", self.account),
+        };
+        let is_another = former.is_none() && index.identity(Role::Operator, &operator).is_some();
+        if is_another || index.has_key(&operator) || index.is_listed(&operator) {
+            return Err(Refusal::LoginNameTaken);
+        }
+        is_id(&operator)
+            .then_some(operator)
+            .ok_or(Refusal::NameInvalid)
+    }
+
+    /// Without a role, the person's sessions end, and the outcome is `Stored` instead of `Joined`:
+    /// a refusal could change nothing.
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let index = context.index;
+        let (operator, given) = self.decide(index)?;
+        let settings = &index.login_provider().ok_or(Refusal::Conflict)?.settings;
+        let former = index.person(&operator);
+        if index.identity(Role::Operator, &operator).is_none() {
+            add_operator(context, &operator, given)?;
+        } else if !index.has_key(&operator) && index.operator_roles(&operator) != given {
+            roles::set(context, &operator, given)?;
+        } else if former.is_some_and(|former| former.roles != given) {
+            context.counters.policy_epoch += 1;
+        }
+        let mut person = PersonRecord {
+            operator: operator.clone(),
+            issuer: settings.issuer.clone(),
+            subject: self.subject.clone(),
+            groups: self.groups.clone(),
+            roles: given,
+            token_issued_ms: self.token_issued_ms,
+            sessions: former.map(|it| it.sessions.clone()).unwrap_or_default(),
+            console_requests: former
+                .map(|it| it.console_requests.clone())
+                .unwrap_or_default(),
+        };
+        person.sessions.retain(|it| is_retained(it, context.now_ms));
+        person.sessions.push(self.session.clone());
+        if person.sessions.len() > SESSIONS_MAX {
+            person.sessions.remove(0);
+            context.counters.identity_epoch += 1;
+        }
+        let outcome = if given.is_empty() {
+            person.withdraw_sessions();
+            Outcome::Stored
+        } else {
+            Outcome::Joined {
+                role: Role::Operator,
+                id: operator,
+                node_id: None,
+            }
+        };
+        sessions::put(context, person);
+        Ok(outcome)
+    }
+}
+
+/// Stores an identity without a key. Listed subjects are admitted beyond the limit.
+fn add_operator(
+    context: &mut ApplyContext<'_>,
+    operator: &str,
+    given: OperatorRoles,
+) -> Result<(), Refusal> {
+    let index = context.index;
+    if !index.is_listed(operator) && index.people().count() >= PEOPLE_MAX {
+        remove_idle_person(context)?;
+    }
+    let identity = Record::Identity(IdentityRecord {
+        role: Role::Operator,
+        id: operator.to_owned(),
+        state: IdentityState::Active,
+        keys: Vec::new(),
+    });
+    let (id, writes) = (operator.to_owned(), &mut context.writes);
+    writes.put(RecordId::Identity(Role::Operator, id.clone()), identity);
+    writes.put(RecordId::OperatorRoles(id), Record::OperatorRoles(given));
+    Ok(())
+}
+
+/// Forgets the person whose last login is longest ago, among those of whom nothing else is stored.
+fn remove_idle_person(context: &mut ApplyContext<'_>) -> Result<(), Refusal> {
+    let (index, now_ms) = (context.index, context.now_ms);
+    let idle = index.people().filter(|person| {
+        let operator = &person.operator;
+        !(index.is_listed(operator) || index.has_key(operator) || is_revoked(index, operator))
+            && !person.sessions.iter().any(|it| is_retained(it, now_ms))
+    });
+    let oldest = idle.min_by_key(|person| person.token_issued_ms);
+    let (id, writes) = (
+        &oldest.ok_or(Refusal::PeopleFull)?.operator,
+        &mut context.writes,
+    );
+    writes.remove(RecordId::Person(id.clone()));
+    writes.remove(RecordId::Identity(Role::Operator, id.clone()));
+    writes.remove(RecordId::OperatorRoles(id.clone()));
+    Ok(())
+}
+
+fn is_retained(session: &Session, now_ms: u64) -> bool {
+    session.ends_ms.saturating_add(APPROVAL_TTL_MS) > now_ms
+}
+
+fn is_revoked(index: &Index, operator: &str) -> bool {
+    let identity = index.identity(Role::Operator, operator);
+    identity.is_some_and(|identity| identity.state == IdentityState::Revoked)
+}
+
+/// Sessions of one person, with those that ended within a day. A further one ends the oldest.
+const SESSIONS_MAX: usize = 32;
+const PEOPLE_MAX: usize = 4_096;

@@ -1,0 +1,124 @@
+//! Ends the sessions of people, and checks what they may be in an approval (ADR 0081).
+
+use common::login::LoginKind;
+use serde::{Deserialize, Serialize};
+
+use crate::context::ApplyContext;
+use crate::{
+    ApprovalId, ApprovalRecord, Approver, Index, Outcome, PersonRecord, Record, RecordId, Refusal,
+    SessionState, SpkiHash,
+};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Logout {
+    pub operator: String,
+    pub spki_sha256: SpkiHash,
+}
+
+impl Logout {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let person = context.index.person(&self.operator);
+        let mut person = person.ok_or(Refusal::IdentityUnknown)?.clone();
+        for session in &mut person.sessions {
+            if session.spki_sha256 == self.spki_sha256 && session.state == SessionState::Active {
+                session.state = SessionState::LoggedOut;
+            }
+        }
+        context.counters.identity_epoch += 1;
+        put(context, person);
+        Ok(Outcome::Stored)
+    }
+}
+
+pub(super) fn put(context: &mut ApplyContext<'_>, person: PersonRecord) {
+    let id = RecordId::Person(person.operator.clone());
+    context.writes.put(id, Record::Person(Box::new(person)));
+}
+
+/// Ends all sessions of an operator, if it has any.
+pub(super) fn withdraw(context: &mut ApplyContext<'_>, operator: &str) {
+    let Some(former) = context.index.person(operator) else {
+        return;
+    };
+    let mut person = former.clone();
+    person.withdraw_sessions();
+    if person != *former {
+        context.counters.identity_epoch += 1;
+        put(context, person);
+    }
+}
+
+/// Ends all sessions when the time is set back to `to_ms`: their certificates would last longer.
+pub(super) fn set_time_back(context: &mut ApplyContext<'_>, to_ms: u64) {
+    for person in context.index.people() {
+        let mut person = person.clone();
+        person.withdraw_sessions();
+        person.token_issued_ms = person.token_issued_ms.min(to_ms);
+        put(context, person);
+    }
+}
+
+/// Records whether a console makes this request for approval.
+pub(super) fn record_request(context: &mut ApplyContext<'_>, approval_id: ApprovalId) {
+    let index = context.index;
+    let Some(person) = context.caller.and_then(|caller| index.person(&caller.id)) else {
+        return;
+    };
+    let mut person = person.clone();
+    let requests = &mut person.console_requests;
+    requests.retain(|id| *id != approval_id && index.approval(id).is_some());
+    if is_called_by_console(context) {
+        requests.push(approval_id);
+    }
+    put(context, person);
+}
+
+/// Checks that requester and approver are known to be two people, and not two consoles.
+pub(super) fn check_approver(
+    index: &Index,
+    request: &ApprovalRecord,
+    operator: &str,
+    spki_sha256: &SpkiHash,
+) -> Result<(), Refusal> {
+    let is_listed = index.is_listed(operator);
+    if !is_listed && index.session(operator, spki_sha256).is_some() {
+        return Err(Refusal::ApproverUnlisted);
+    }
+    let Some(requester) = index.person(&request.proposer) else {
+        return Ok(());
+    };
+    // An operator whose subject is not listed may be the one who logged in under this other name.
+    if !is_listed && !index.is_listed(&request.proposer) && !index.has_key(&request.proposer) {
+        return Err(Refusal::ApproverUnlisted);
+    }
+    if requester.console_requests.contains(&request.approval_id)
+        && is_console(index, operator, spki_sha256)
+    {
+        return Err(Refusal::TwoConsoles);
+    }
+    Ok(())
+}
+
+/// Checks that a console does not execute what a console has approved.
+pub(super) fn check_executor(
+    context: &ApplyContext<'_>,
+    approver: &Approver,
+) -> Result<(), Refusal> {
+    if is_called_by_console(context)
+        && is_console(context.index, &approver.id, &approver.spki_sha256)
+    {
+        Err(Refusal::TwoConsoles)
+    } else {
+        Ok(())
+    }
+}
+
+fn is_called_by_console(context: &ApplyContext<'_>) -> bool {
+    let caller = context.caller;
+    caller.is_some_and(|caller| is_console(context.index, &caller.id, &caller.spki_sha256))
+}
+
+fn is_console(index: &Index, operator: &str, spki_sha256: &SpkiHash) -> bool {
+    let session = index.session(operator, spki_sha256);
+    session.is_some_and(|session| session.kind == LoginKind::Console)
+}

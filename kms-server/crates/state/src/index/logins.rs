@@ -1,0 +1,63 @@
+//! Reads of the login provider, of people and of their sessions.
+
+use std::ops::Bound::{Included, Unbounded};
+
+use crate::{Index, PersonRecord, ProviderRecord, Record, RecordId, Role, Session, SpkiHash};
+
+impl Index {
+    pub fn login_provider(&self) -> Option<&ProviderRecord> {
+        let Record::LoginProvider(found) = self.get(&RecordId::LoginProvider)? else {
+            return None;
+        };
+        Some(found)
+    }
+
+    pub fn person(&self, operator: &str) -> Option<&PersonRecord> {
+        let Record::Person(found) = self.get(&RecordId::Person(operator.to_owned()))? else {
+            return None;
+        };
+        Some(found)
+    }
+
+    /// All who have logged in, by operator.
+    pub fn people(&self) -> impl Iterator<Item = &PersonRecord> {
+        self.range((Included(RecordId::Person(String::new())), Unbounded))
+            .map_while(|(_, record)| {
+                let Record::Person(found) = record else {
+                    return None;
+                };
+                Some(&**found)
+            })
+    }
+
+    /// The session with this key, also one that has ended; none for a key from an invitation.
+    pub fn session(&self, operator: &str, spki_sha256: &SpkiHash) -> Option<&Session> {
+        let mut sessions = self.person(operator)?.sessions.iter();
+        sessions.find(|session| session.spki_sha256 == *spki_sha256)
+    }
+
+    /// Whether the provider's settings list a subject for this operator.
+    pub fn is_listed(&self, operator: &str) -> bool {
+        let provider = self.login_provider();
+        provider.is_some_and(|provider| provider.listed_by.contains_key(operator))
+    }
+
+    /// Whether the operator has a key from an invitation, and so does not depend on the provider.
+    pub fn has_key(&self, operator: &str) -> bool {
+        let identity = self.identity(Role::Operator, operator);
+        identity.is_some_and(|identity| !identity.keys.is_empty())
+    }
+
+    /// Whether `by` invited the operator or, if this key is a session's, listed its subject.
+    pub fn is_invited_by(&self, operator: &str, spki_sha256: &SpkiHash, by: &str) -> bool {
+        let provider = self
+            .session(operator, spki_sha256)
+            .and(self.login_provider());
+        let listed_by = provider.and_then(|provider| provider.listed_by.get(operator));
+        let mut inviters = listed_by
+            .into_iter()
+            .flatten()
+            .chain(self.inviters(operator));
+        inviters.any(|inviter| inviter == by)
+    }
+}

@@ -1,0 +1,297 @@
+//! DescribeLogin and Login, for callers without a certificate. The node that receives an ID token
+//! verifies it, and forwards only its claims. The leader stores the session and signs.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use common::login::LoginKind;
+use common::reason::Reason;
+use net::identity::{Role, SpiffeId};
+use oidc::IdToken;
+use tonic::{Request, Response, Status};
+use ward_proto::v1::login_service_server::LoginService;
+use ward_proto::v1::{DescribeLoginRequest, DescribeLoginResponse, LoginRequest, LoginResponse};
+
+use crate::api::context::{Api, NodeContext};
+use crate::api::error::ApiError;
+use crate::api::forward;
+use crate::api::forwarded_write::{
+    Certificate, ForwardedResult, ForwardedWrite, LoginResult, VerifiedLogin,
+};
+use crate::api::identities::manage::role_names;
+use crate::api::identities::{authority, join};
+use crate::api::provider_keys::TokenCheck;
+use crate::api::request::{finish, source};
+use crate::audit::AuditRecord;
+use crate::ca::{CertificateRequest, Marks};
+use crate::listener::accept::PeerInfo;
+use crate::state::commands::{Command, Login};
+use crate::state::{Outcome, ProviderRecord, Session, SessionState};
+
+#[tonic::async_trait]
+impl LoginService for Api {
+    async fn describe_login(
+        &self,
+        _request: Request<DescribeLoginRequest>,
+    ) -> Result<Response<DescribeLoginResponse>, Status> {
+        let settings = provider(&self.node).await?.settings;
+        Ok(Response::new(DescribeLoginResponse {
+            cluster_id: Bytes::copy_from_slice(self.node.cluster_id.as_bytes()),
+            issuer: settings.issuer,
+            tool_client_id: settings.tool_client_id,
+            console_client_id: settings.console_client_id,
+            ca_pem: settings.ca_pem,
+            scopes: settings.scopes,
+        }))
+    }
+
+    async fn login(
+        &self,
+        request: Request<LoginRequest>,
+    ) -> Result<Response<LoginResponse>, Status> {
+        let peer = request.extensions().get::<PeerInfo>();
+        let address = peer.map(|peer| peer.address);
+        let response = log_in(&self.node, request.into_inner(), address).await?;
+        Ok(Response::new(response))
+    }
+}
+
+async fn log_in(
+    node: &Arc<NodeContext>,
+    request: LoginRequest,
+    peer: Option<SocketAddr>,
+) -> Result<LoginResponse, ApiError> {
+    let verified = match verify(node, &request, peer).await {
+        Ok(verified) => verified,
+        Err(refused) => {
+            let recorded = finish(node, new_record(node, peer), Err(refused)).await;
+            return recorded.map(|(response, _durable)| response);
+        }
+    };
+    let write = ForwardedWrite::Login(Box::new(verified));
+    let (ForwardedResult::LoggedIn(result), index) = forward::to_leader(node, write).await? else {
+        return Err(ApiError::internal(
+            "the leader returned the result of another verb",
+        ));
+    };
+    let Certificate { der, ca_der, .. } = result.certificate;
+    Ok(LoginResponse {
+        certificate_der: der.into(),
+        ca_der: ca_der.into_iter().map(Bytes::from).collect(),
+        endpoints: join::endpoints(node),
+        operator_roles: role_names(result.roles),
+        listed: result.listed,
+        index,
+    })
+}
+
+async fn provider(node: &NodeContext) -> Result<ProviderRecord, ApiError> {
+    node.replica.read_barrier().await?;
+    let stored = node.replica.read(|index| index.login_provider().cloned());
+    stored.ok_or_else(|| {
+        ApiError::invalid("the cluster has no login provider; ask an administrator to set one")
+    })
+}
+
+async fn verify(
+    node: &NodeContext,
+    request: &LoginRequest,
+    peer: Option<SocketAddr>,
+) -> Result<VerifiedLogin, ApiError> {
+    let kind = request
+        .kind
+        .parse::<LoginKind>()
+        .map_err(ApiError::invalid)?;
+    let spki_sha256 = CertificateRequest::verify(&request.csr_der)?.spki_sha256();
+    let provider = provider(node).await?;
+    let settings = &provider.settings;
+    if settings.client_id(kind).is_empty() {
+        let message = "the provider's settings have no client id for this kind of login; ask an \
+                       administrator to add it";
+        return Err(ApiError::invalid(message));
+    }
+    let now_ms = node.replica.agreed_ms();
+    let check = TokenCheck {
+        token: &request.id_token,
+        kind,
+        nonce: &kind.nonce(node.cluster_id, &spki_sha256),
+        now_ms,
+    };
+    let token = node.provider_keys.verify(&provider, &check).await?;
+    check_claims(&token, &settings.groups_claim, now_ms)?;
+    let claimed = token.groups(&settings.groups_claim);
+    let groups = settings.groups.keys().filter(|it| claimed.contains(it));
+    let is_short = |text: &str| text.len() <= METHOD_BYTES_MAX && !text.contains(char::is_control);
+    let amr = token.amr().into_iter().filter(|it| is_short(it));
+    let session = Session {
+        spki_sha256,
+        kind,
+        amr: amr.take(METHODS_MAX).collect(),
+        acr: token
+            .acr()
+            .filter(|it| is_short(it))
+            .unwrap_or("")
+            .to_owned(),
+        authenticated_ms: token.auth_time_ms().unwrap_or(0).min(now_ms),
+        // Certificates count whole seconds.
+        ends_ms: now_ms.saturating_add(settings.lifetime_ms) / 1_000 * 1_000,
+        state: SessionState::Active,
+    };
+    let account = token.account();
+    Ok(VerifiedLogin {
+        command: Login {
+            provider_revision: provider.revision,
+            subject: token.subject().to_owned(),
+            account: id_of_account(&account),
+            groups: groups.cloned().collect(),
+            token_issued_ms: token.issued_ms(),
+            session,
+        },
+        account,
+        csr_der: request.csr_der.to_vec(),
+        peer,
+    })
+}
+
+fn check_claims(token: &IdToken, groups_claim: &str, now_ms: u64) -> Result<(), ApiError> {
+    let message = if now_ms.saturating_sub(token.issued_ms()) > TOKEN_AGE_MAX_MS {
+        "the provider's ID token is older than 10 minutes; log in again"
+    } else if token.subject().contains(char::is_control) {
+        "the provider's ID token has no valid subject"
+    } else if token.omits(groups_claim) {
+        "the provider left the groups out of its ID token; let it send only the groups that are \
+         assigned to this application"
+    } else {
+        return Ok(());
+    };
+    Err(ApiError::new(Reason::TokenInvalid, message))
+}
+
+/// `Ada.King@example.org` becomes `ada-king`.
+fn id_of_account(account: &str) -> String {
+    let name = account.split(['@', ' ']).next().unwrap_or_default();
+    let parts = name.split(|letter: char| !letter.is_ascii_alphanumeric());
+    let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();
+    let mut id = parts.join("-").to_ascii_lowercase();
+    id.truncate(ACCOUNT_BYTES_MAX);
+    if id.is_empty() {
+        "person".to_owned()
+    } else {
+        id
+    }
+}
+
+/// Stores the session and issues its certificate, on the leader.
+///
+/// # Errors
+/// TOKEN_INVALID for a used token; DENIED without a role, or for a revoked person.
+pub(crate) async fn on_leader(
+    node: &NodeContext,
+    login: &VerifiedLogin,
+) -> Result<(LoginResult, u64), ApiError> {
+    let mut record = new_record(node, login.peer);
+    record.subject = Some(login.command.subject.clone());
+    record.account = Some(login.account.clone()).filter(|account| !account.is_empty());
+    let made = admit(node, login, &mut record).await;
+    let (made, _durable) = finish(node, record, made).await?;
+    Ok(made)
+}
+
+async fn admit(
+    node: &NodeContext,
+    login: &VerifiedLogin,
+    record: &mut AuditRecord,
+) -> Result<(LoginResult, u64), ApiError> {
+    let (command, session) = (&login.command, &login.command.session);
+    let request = CertificateRequest::verify(&login.csr_der)?;
+    node.replica.read_barrier().await?;
+    let (operator, roles) = node.replica.read(|index| command.decide(index))?;
+    let (is_known, listed) = node.replica.read(|index| {
+        (
+            index.person(&operator).is_some(),
+            index.is_listed(&operator),
+        )
+    });
+    let domain = node.identity.load().id().trust_domain().to_owned();
+    let id = SpiffeId::new(&domain, Role::Operator, &operator)
+        .map_err(|_| ApiError::internal("a login has a malformed id"))?;
+    record.resource = id.to_string();
+    record.order = Some(format!(
+        "kind={} roles={} amr={} acr={}",
+        session.kind.as_str(),
+        role_names(roles).join(","),
+        session.amr.join(","),
+        session.acr
+    ));
+    // A known person without a role is proposed too: that ends their sessions.
+    if roles.is_empty() && !is_known {
+        return Err(no_role());
+    }
+    let applied = node
+        .propose(Command::Login(Box::new(command.clone())))
+        .await?;
+    let Outcome::Joined { id: stored, .. } = &applied.outcome else {
+        return Err(no_role());
+    };
+    if *stored != operator {
+        let message = "the person logged in under another name meanwhile; log in again";
+        return Err(ApiError::new(Reason::Conflict, message));
+    }
+    let opened = authority::open(node)?;
+    let (marks, now_ms) = (Marks::default(), node.replica.agreed_ms());
+    let issued = opened
+        .authority
+        .issue_until(&request, &id, &marks, now_ms, session.ends_ms)?;
+    let certificate = Certificate {
+        der: issued.der.to_vec(),
+        ca_der: opened.certificates_der,
+        not_after_ms: issued.not_after_ms,
+    };
+    let result = LoginResult {
+        certificate,
+        roles,
+        listed,
+    };
+    Ok((result, applied.index))
+}
+
+fn new_record(node: &NodeContext, peer: Option<SocketAddr>) -> AuditRecord {
+    let mut record = AuditRecord::new(sys::clock::wall_ms(), "anonymous", "Login", "cluster");
+    record.peer = source(peer);
+    record.applied_index = node.replica.applied_index();
+    record
+}
+
+fn no_role() -> ApiError {
+    let message = "none of your groups gives a role in Ward, and `administrator` is only for \
+                   listed subjects; ask an administrator";
+    ApiError::new(Reason::Denied, message)
+}
+
+/// The groups of an older token may have been dropped since.
+const TOKEN_AGE_MAX_MS: u64 = 10 * 60 * 1_000;
+/// Values of `amr` that are stored.
+const METHODS_MAX: usize = 8;
+/// A longer value of `amr` or `acr` is left out, and so satisfies no policy that demands it.
+const METHOD_BYTES_MAX: usize = 128;
+const ACCOUNT_BYTES_MAX: usize = 32;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_account_becomes_the_beginning_of_an_id() {
+        let long = "x".repeat(99);
+        for (account, id) in [
+            ("Ada.King@example.org oid=1", "ada-king"),
+            ("../Jörg\\", "j-rg"),
+            ("", "person"),
+            ("李", "person"),
+            (long.as_str(), &long[..32]),
+        ] {
+            assert_eq!(id_of_account(account), id);
+        }
+    }
+}

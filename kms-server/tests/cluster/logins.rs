@@ -1,0 +1,225 @@
+//! Single sign-on, through real clients and a provider in this process.
+
+use std::sync::atomic::Ordering;
+
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::login::LoginKind::{self, Console, Tool};
+use kms_client::login::{self, Login, LoginKey, LoginNode};
+use kms_client::model::LoginProvider;
+use kms_client::model::OperatorRole::{Administrator, Viewer};
+use net::identity::{IdentityDir, Role, spki_sha256};
+use serde_json::json;
+
+use crate::audit::records;
+use crate::harness::{Cluster, TTL};
+use crate::login_provider::Provider;
+use crate::recovery::reason;
+
+struct Hospital {
+    cluster: Cluster,
+    provider: Provider,
+}
+
+impl Hospital {
+    async fn of(cluster: Cluster) -> Self {
+        let provider = Provider::start().await;
+        let hospital = Self { cluster, provider };
+        let admin = hospital.cluster.operator();
+        admin
+            .set_login_provider(&hospital.settings())
+            .await
+            .unwrap();
+        hospital
+    }
+
+    fn settings(&self) -> LoginProvider {
+        let mut settings = LoginProvider::default();
+        settings.issuer.clone_from(&self.provider.shared.issuer);
+        settings.ca_pem.clone_from(&self.provider.ca_pem);
+        settings.tool_client_id = "tool".into();
+        settings.console_client_id = "console".into();
+        settings.groups = vec![("admins".into(), Administrator), ("staff".into(), Viewer)];
+        settings.subjects = vec![("1".into(), "lena".into()), ("2".into(), "admin".into())];
+        settings
+    }
+
+    /// The node that joined last: of three, a follower.
+    fn node(&self) -> LoginNode<'_> {
+        LoginNode {
+            address: &self.cluster.nodes.last().unwrap().file.listen.join,
+            ca_spki_sha256: spki_sha256(&self.cluster.operator().identity().ca()[0]).unwrap(),
+        }
+    }
+
+    /// A new key, and a token for it that was issued to `client`.
+    async fn token(
+        &self,
+        subject: &str,
+        group: &str,
+        kind: LoginKind,
+        client: &str,
+    ) -> (LoginKey, String) {
+        let described = login::describe_provider(self.node()).await.unwrap();
+        let (key, now) = (LoginKey::generate().unwrap(), sys::clock::wall_ms() / 1_000);
+        let token = self.provider.sign(&json!({
+            "iss": described.issuer, "aud": client, "sub": subject, "iat": now, "exp": now + 600,
+            "nonce": login::nonce(described.cluster_id, kind, &key),
+            "groups": [group], "amr": ["otp"], "preferred_username": "Uma@example.org",
+        }));
+        (key, token)
+    }
+
+    async fn log_in(
+        &self,
+        subject: &str,
+        group: &str,
+        kind: LoginKind,
+    ) -> kms_client::Result<Login> {
+        let (key, token) = self.token(subject, group, kind, kind.as_str()).await;
+        login::log_in(self.node(), &token, &key, kind).await
+    }
+
+    async fn client(&self, subject: &str, group: &str, kind: LoginKind) -> Client {
+        self.log_in(subject, group, kind)
+            .await
+            .unwrap()
+            .client()
+            .unwrap()
+    }
+}
+
+async fn invite(client: &Client) -> Option<Reason> {
+    reason(client.create_join_token(Role::App, Some("lab"), TTL).await)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_token_gives_one_session_of_its_key_and_kind_that_is_never_renewed() {
+    let hospital = Hospital::of(Cluster::of_three().await).await;
+    let node = hospital.node();
+    let (key, token) = hospital.token("1", "admins", Tool, "tool").await;
+    let (other_key, other_audience) = hospital.token("1", "admins", Tool, "console").await;
+    let (console_key, other_kind) = hospital.token("1", "admins", Console, "tool").await;
+    for (token, key) in [
+        (token.as_str(), &other_key),
+        (other_audience.as_str(), &other_key),
+        (other_kind.as_str(), &console_key),
+        ("no token", &key),
+    ] {
+        let refused = login::log_in(node, token, key, Tool).await;
+        assert_eq!(reason(refused), Some(Reason::TokenInvalid));
+    }
+    let session = login::log_in(node, &token, &key, Tool).await.unwrap();
+    assert_eq!(session.operator, "lena");
+    let facts = session.identity.facts();
+    assert!(facts.not_after_ms - facts.not_before_ms <= 9 * 3_600_000);
+
+    let dir = IdentityDir::new(hospital.cluster.dir.path().join("lena"));
+    session.store(&key, &dir).unwrap();
+    let lena = Client::open(dir.path()).unwrap();
+    assert_eq!(invite(&lena).await, None);
+    assert_eq!(reason(lena.renew_certificate().await), Some(Reason::Denied));
+    lena.log_out().await.unwrap();
+    assert_eq!(invite(&lena).await, Some(Reason::CertificateExpired));
+    let again = login::log_in(node, &token, &key, Tool).await;
+    assert_eq!(reason(again), Some(Reason::TokenInvalid));
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_key_has_its_own_rights_and_a_dropped_group_ends_them() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let admin = hospital.cluster.operator();
+    let as_viewer = hospital.client("2", "staff", Tool).await;
+    assert_eq!(as_viewer.id(), admin.id());
+    assert_eq!(invite(&admin).await, None);
+    assert_eq!(invite(&as_viewer).await, Some(Reason::Denied));
+
+    let tool = hospital.client("1", "admins", Tool).await;
+    let console = hospital.client("1", "admins", Console).await;
+    assert_eq!(invite(&tool).await, None);
+    assert_eq!(invite(&console).await, Some(Reason::Denied));
+    console.list_identities().await.unwrap();
+    let only_logins = r#"@id("x") forbid (
+        principal is Ward::Operator, action == Ward::Action::"PutPolicy", resource
+    ) unless { principal has login };"#;
+    let lockout = tool.put_policy("x", only_logins).await;
+    assert_eq!(reason(lockout), Some(Reason::InvalidArgument));
+    hospital.client("1", "staff", Console).await;
+    assert_eq!(invite(&tool).await, Some(Reason::Denied));
+
+    let unlisted = hospital.log_in("3", "admins", Tool).await;
+    assert_eq!(reason(unlisted), Some(Reason::Denied));
+    let uma = hospital.client("3", "staff", Tool).await;
+    uma.list_keys("").await.unwrap();
+    admin
+        .revoke_identity(Role::Operator, uma.id().id())
+        .await
+        .unwrap();
+    assert_eq!(reason(uma.list_keys("").await), Some(Reason::Denied));
+    let revoked = hospital.log_in("3", "staff", Tool).await;
+    assert_eq!(reason(revoked), Some(Reason::Denied));
+
+    let key = LoginKey::generate().unwrap();
+    let malformed = login::log_in(hospital.node(), "no token", &key, Tool).await;
+    assert_eq!(reason(malformed), Some(Reason::TokenInvalid));
+    let logins = records(&hospital.cluster, "Login");
+    let denied = logins.iter().filter(|it| it["outcome"] == "denied");
+    assert!(denied.map(|it| &it["subject"]).eq([&json!("3"); 2]));
+    assert_eq!(logins.last().unwrap()["reason"], "TOKEN_INVALID");
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_key_of_the_provider_works_and_a_provider_that_is_away_stops_only_logins() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let lena = hospital.client("1", "admins", Tool).await;
+    let (old_key, old_token) = hospital.token("3", "staff", Tool, "tool").await;
+    hospital.provider.rotate_key();
+    hospital.client("1", "admins", Tool).await;
+    let fetches = hospital.provider.shared.key_fetches.load(Ordering::Relaxed);
+    assert!(fetches >= 2, "{fetches}");
+    let withdrawn = login::log_in(hospital.node(), &old_token, &old_key, Tool).await;
+    assert_eq!(reason(withdrawn), Some(Reason::TokenInvalid));
+
+    hospital.provider.fail();
+    let away = login::log_in(hospital.node(), &old_token, &old_key, Tool).await;
+    assert_eq!(reason(away), Some(Reason::Unavailable));
+    assert_eq!(invite(&lena).await, None);
+    hospital
+        .cluster
+        .operator()
+        .delete_login_provider()
+        .await
+        .unwrap();
+    assert_eq!(invite(&lena).await, Some(Reason::CertificateExpired));
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn setting_the_provider_takes_two_wherever_inviting_an_operator_does() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let admin = hospital.cluster.operator();
+    let mut settings = hospital.settings();
+    settings.subjects.push(("4".into(), "lena".into()));
+    let twice = admin.set_login_provider(&settings).await;
+    assert_eq!(reason(twice), Some(Reason::InvalidArgument));
+
+    let bob = hospital.cluster.enlist(Role::Operator, "bob").await;
+    let two = r#"@id("two") forbid (principal, action == Ward::Action::"CreateJoinToken", resource)
+        when { context.role == "operator" } unless { context.approved };"#;
+    admin.put_policy("two", two).await.unwrap();
+    settings.subjects[2].1 = "max".into();
+    let alone = bob.set_login_provider(&settings).await;
+    assert_eq!(reason(alone), Some(Reason::ApprovalRequired));
+    // An approval outlasts the session that gave it.
+    let lena = hospital.client("1", "admins", Console).await;
+    let id = lena.list_approvals().await.unwrap()[0].id;
+    let shown = lena.describe_approval(&id).await.unwrap();
+    lena.approve_request(&shown).await.unwrap();
+    lena.log_out().await.unwrap();
+    bob.set_login_provider(&settings).await.unwrap();
+    let stored = admin.describe_login_provider().await.unwrap().unwrap();
+    assert_eq!(stored.subjects, settings.subjects);
+    hospital.cluster.stop().await;
+}

@@ -1,0 +1,29 @@
+//! A request for each RPC of single sign-on.
+
+use prost::Message;
+use ward_proto::admin::v1 as admin;
+
+pub(super) fn request(method: &str) -> Option<Vec<u8>> {
+    let provider = admin::LoginProvider {
+        issuer: "https://provider.invalid".into(),
+        console_client_id: "console".into(),
+        groups: vec![admin::GroupRole {
+            group: "staff".into(),
+            operator_role: "viewer".into(),
+        }],
+        ..Default::default()
+    };
+    match method {
+        "SetLoginProvider" => {
+            let (provider, write) = (Some(provider), None);
+            Some(admin::SetLoginProviderRequest { provider, write }.encode_to_vec())
+        }
+        "DescribeLogin"
+        | "Login"
+        | "DescribeLoginProvider"
+        | "DeleteLoginProvider"
+        | "ListLogins"
+        | "Logout" => Some(Vec::new()),
+        _ => None,
+    }
+}
