@@ -4,11 +4,13 @@
 //! [`IdToken`] of a token and these keys, without I/O and without a clock.
 
 mod claim;
+mod device_flow;
 mod id_token;
 mod limits;
 mod provider;
 
 pub use claim::{BadRequiredClaim, RequiredClaim, account};
+pub use device_flow::DeviceLogin;
 pub use id_token::{Expected, IdToken, KeySet, TokenError, verify};
 pub use limits::CLOCK_SKEW_MAX;
 pub use provider::{ClientCredentials, OptionNames, Provider, Tokens, trust};

@@ -10,3 +10,13 @@ pub(crate) const PROVIDER_BYTES_MAX: usize = 1 << 20;
 
 /// How far the provider's clock may differ from this host's.
 pub const CLOCK_SKEW_MAX: Duration = Duration::from_secs(120);
+
+/// How long the device flow waits for a person, whatever the provider allows.
+pub(crate) const DEVICE_CODE_AGE_MAX: Duration = Duration::from_secs(1800);
+
+/// The pause between its requests for the token unless the provider names one, and what
+/// `slow_down` adds.
+pub(crate) const POLL_PAUSE_DEFAULT: Duration = Duration::from_secs(5);
+
+/// Such requests in a row that may get no answer.
+pub(crate) const POLL_FAILURES_MAX: u32 = 2;

@@ -2,6 +2,7 @@
 
 use common::error::{Error, with_causes};
 use common::reason::Reason;
+use http::StatusCode;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use net::external::Trust;
 use reqwest::RequestBuilder;
@@ -19,15 +20,16 @@ use crate::limits::{PROVIDER_BYTES_MAX, PROVIDER_CALL_MAX};
 /// A provider whose endpoints are known.
 pub struct Provider {
     http: reqwest::Client,
-    metadata: Metadata,
+    pub(crate) metadata: Metadata,
 }
 
 /// OpenID Connect Discovery 1.0, section 3.
 #[derive(Deserialize)]
-struct Metadata {
+pub(crate) struct Metadata {
     issuer: String,
     authorization_endpoint: String,
-    token_endpoint: String,
+    pub(crate) token_endpoint: String,
+    pub(crate) device_authorization_endpoint: Option<String>,
     jwks_uri: String,
     userinfo_endpoint: Option<String>,
     #[serde(default)]
@@ -122,23 +124,21 @@ impl Provider {
     ) -> Result<Tokens, Error> {
         let methods = &self.metadata.token_endpoint_auth_methods_supported;
         let has = |method| methods.iter().any(|it| it == method);
-        let mut request = self.http.post(&self.metadata.token_endpoint);
-        let mut parameters = parameters.to_vec();
-        if has("client_secret_post") && !has("client_secret_basic") {
+        let endpoint = &self.metadata.token_endpoint;
+        let request = if has("client_secret_post") && !has("client_secret_basic") {
+            let mut parameters = parameters.to_vec();
             parameters.extend([
-                ("client_id", &*client.id),
-                ("client_secret", &client.secret),
+                ("client_id", client.id.as_str()),
+                ("client_secret", client.secret.as_str()),
             ]);
+            self.post(endpoint, &parameters)
         } else {
             // RFC 6749, section 2.3.1.
             let encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
-            request = request.basic_auth(encode(&client.id), Some(encode(&client.secret)));
-        }
-        let form = Serializer::new(String::new())
-            .extend_pairs(parameters)
-            .finish();
-        let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        fetch(request.body(form), "a token").await
+            let request = self.post(endpoint, parameters);
+            request.basic_auth(encode(&client.id), Some(encode(&client.secret)))
+        };
+        fetch(request, "a token").await
     }
 
     /// The keys as they are now. Fetched for each login, so that a new key is accepted, and a
@@ -155,6 +155,14 @@ impl Provider {
         let request = self.http.get(endpoint).bearer_auth(&tokens.access_token);
         fetch(request, "the person's claims").await
     }
+
+    pub(crate) fn post(&self, endpoint: &str, parameters: &[(&str, &str)]) -> RequestBuilder {
+        let form = Serializer::new(String::new())
+            .extend_pairs(parameters)
+            .finish();
+        let request = self.http.post(endpoint).body(form);
+        request.header(CONTENT_TYPE, "application/x-www-form-urlencoded")
+    }
 }
 
 fn http_client(trust: Trust) -> Result<reqwest::Client, Error> {
@@ -170,27 +178,50 @@ fn http_client(trust: Trust) -> Result<reqwest::Client, Error> {
         .map_err(|error| failed().with_source(error))
 }
 
-async fn fetch<T: DeserializeOwned>(request: RequestBuilder, what: &str) -> Result<T, Error> {
-    let failed = |why: String| {
-        let message = format!("the login provider did not return {what}: {why}");
-        Error::new(Reason::Unavailable, message)
-    };
-    let unreachable = |error: reqwest::Error| failed(with_causes(&error));
+/// Sends a request for `what`, and reads a successful response.
+pub(crate) async fn fetch<T: DeserializeOwned>(
+    request: RequestBuilder,
+    what: &str,
+) -> Result<T, Error> {
+    send(request, what).await?.parse(what)
+}
+
+pub(crate) async fn send(request: RequestBuilder, what: &str) -> Result<Reply, Error> {
+    let unreachable = |error: reqwest::Error| not_returned(what, &with_causes(&error));
     let response = request.header(ACCEPT, "application/json").send().await;
     let (mut response, mut body) = (response.map_err(unreachable)?, Zeroizing::new(Vec::new()));
     while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
         if body.len() + chunk.len() > PROVIDER_BYTES_MAX {
-            return Err(failed("the response is too large".to_owned()));
+            return Err(not_returned(what, "the response is too large"));
         }
         body.extend_from_slice(&chunk);
     }
-    if !response.status().is_success() {
-        let body: Value = serde_json::from_slice(&body).unwrap_or_default();
-        let status = response.status();
-        return Err(failed(format!("HTTP {status}, {}", refusal(&body))));
+    let status = response.status();
+    Ok(Reply { status, body })
+}
+
+/// A response of any status.
+pub(crate) struct Reply {
+    pub(crate) status: StatusCode,
+    pub(crate) body: Zeroizing<Vec<u8>>,
+}
+
+impl Reply {
+    pub(crate) fn parse<T: DeserializeOwned>(&self, what: &str) -> Result<T, Error> {
+        if !self.status.is_success() {
+            let body: Value = serde_json::from_slice(&self.body).unwrap_or_default();
+            let why = format!("HTTP {}, {}", self.status, refusal(&body));
+            return Err(not_returned(what, &why));
+        }
+        // Without the parser's error, which may quote a token.
+        let parsed = serde_json::from_slice(&self.body);
+        parsed.map_err(|_| not_returned(what, "the response is not as specified"))
     }
-    // Without the parser's error, which may quote a token.
-    serde_json::from_slice(&body).map_err(|_| failed("the response is not as specified".to_owned()))
+}
+
+fn not_returned(what: &str, why: &str) -> Error {
+    let message = format!("the login provider did not return {what}: {why}");
+    Error::new(Reason::Unavailable, message)
 }
 
 /// The code and the description of an error response (RFC 6749, section 5.2). Long words are left
