@@ -74,6 +74,7 @@ pub mod data_keys;
 pub mod join;
 pub mod limits;
 pub mod login;
+pub mod login_nodes;
 pub mod model;
 pub mod stream;
 

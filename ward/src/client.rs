@@ -58,14 +58,40 @@ fn is_stopped(dir: &Path) -> bool {
     lock.exists() && !sys::file::Lock::is_held(&lock)
 }
 
+/// The folder of the permanent identity, or else of the login, unless that has ended.
 pub(crate) fn identity_dir(global: &GlobalOptions) -> Result<IdentityDir, Failure> {
     let dir = &global.data_dir;
-    for folder in [dir.clone(), dir.join("operator"), dir.join("tls")] {
+    if let Some(permanent) = permanent_identity(dir)? {
+        return Ok(permanent);
+    }
+    let login = IdentityDir::new(dir.join(LOGIN_FOLDER));
+    if !login.is_login() {
+        return Err(no_cluster(dir, "no identity"));
+    }
+    let ends_ms = login.has_certificate().then(|| login.load()).transpose()?;
+    let ends_ms = ends_ms.map(|identity| identity.facts().not_after_ms);
+    require_login(ends_ms, sys::clock::wall_ms())?;
+    Ok(login)
+}
+
+/// `ends_ms` is `None` after a logout.
+fn require_login(ends_ms: Option<u64>, now_ms: u64) -> Result<(), Failure> {
+    let what = match ends_ms {
+        Some(ends_ms) if now_ms <= ends_ms => return Ok(()),
+        Some(ends_ms) => format!("your login has ended ({})", crate::time::shown(ends_ms)),
+        None => "you are logged out".to_owned(),
+    };
+    let sentence = format!("{what}: run `ward login`");
+    Err(Failure::new(Reason::CERTIFICATE_EXPIRED, sentence))
+}
+
+pub(crate) fn permanent_identity(dir: &Path) -> Result<Option<IdentityDir>, Failure> {
+    for folder in [dir.to_owned(), dir.join("operator"), dir.join("tls")] {
         if is_there(&folder.join("key.pem"))? {
-            return Ok(IdentityDir::new(folder));
+            return Ok(Some(IdentityDir::new(folder)));
         }
     }
-    Err(no_cluster(dir, "no identity"))
+    Ok(None)
 }
 
 /// Whether a file exists; an error where this user may not read the folder.
@@ -98,4 +124,24 @@ pub(crate) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, F
         return Err(Failure::new(Reason::UNAVAILABLE, sentence));
     };
     Ok(inventory::collector_client(&client, &endpoint)?)
+}
+
+/// The folder of `ward login` in a data directory.
+pub(crate) const LOGIN_FOLDER: &str = "login";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_login_that_has_ended_names_the_command_for_the_next() {
+        assert!(require_login(Some(2_000), 2_000).is_ok());
+        for ends_ms in [Some(1_999), None] {
+            let failure = require_login(ends_ms, 2_000).unwrap_err();
+            assert!(
+                failure.sentence().ends_with("run `ward login`"),
+                "{failure}"
+            );
+        }
+    }
 }

@@ -54,6 +54,15 @@ pub(crate) fn confirm_identity(name: &str) -> Result<(), Failure> {
     confirm("revoke", name)
 }
 
+/// Confirms that the login provider is removed.
+pub(crate) fn confirm_provider(issuer: &str) -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    print_note("This ends all logins. Only operators with a key of their own keep their access.");
+    confirm("remove", issuer)
+}
+
 pub(crate) fn confirm_seal() -> Result<(), Failure> {
     if !is_at_terminal() {
         return Ok(());
@@ -170,7 +179,7 @@ fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> boo
     }
 }
 
-/// `verb` is `revoke`, `retire`, `declare` or `delete`.
+/// `verb` is `revoke`, `retire`, `declare`, `delete` or `remove`.
 fn confirm(verb: &str, id: &str) -> Result<(), Failure> {
     let typed = prompt(&format!("To {verb}, type {id} again: "))?;
     if typed.split_whitespace().eq(id.split_whitespace()) {

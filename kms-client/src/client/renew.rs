@@ -31,7 +31,8 @@ impl Client {
         self.inner.renew_unless_replaced(&used, end).await
     }
 
-    /// Whether the certificate should be renewed: well before half of its lifetime has passed.
+    /// Whether the certificate should be renewed: well before half of its lifetime has passed, and
+    /// never that of `ward login`.
     #[must_use]
     pub fn is_renewal_due(&self) -> bool {
         self.inner
@@ -39,6 +40,7 @@ impl Client {
             .identity()
             .facts()
             .is_due_for_renewal(sys::clock::wall_ms())
+            && !self.inner.dir.as_ref().is_some_and(IdentityDir::is_login)
     }
 
     /// Renews each certificate before half of its lifetime has passed. Never returns: run it as a
@@ -95,6 +97,10 @@ impl Inner {
             let message = "a client without an identity folder cannot renew its certificate";
             Error::new(Reason::InvalidArgument, message)
         })?;
+        if dir.is_login() {
+            let message = "the certificate of a login is never renewed; run `ward login`";
+            return Err(Error::new(Reason::CertificateExpired, message));
+        }
         let lock = timeout(remaining(end), self.renewal.lock()).await;
         let _lock = lock.map_err(|_| {
             let message = "another renewal of this certificate takes too long; try again";

@@ -10,7 +10,9 @@ use serde_json::Value;
 use tokio::time::{sleep, timeout};
 use zeroize::Zeroizing;
 
-use crate::limits::{DEVICE_CODE_AGE_MAX, POLL_FAILURES_MAX, POLL_PAUSE_DEFAULT};
+use crate::limits::{
+    AUTHENTICATION_AGE_MAX, DEVICE_CODE_AGE_MAX, POLL_FAILURES_MAX, POLL_PAUSE_DEFAULT,
+};
 use crate::provider::{Provider, Reply, Tokens, fetch, send};
 
 /// A login that waits for the person.
@@ -41,7 +43,13 @@ impl Provider {
         let endpoint = endpoint.ok_or_else(|| {
             Error::invalid("the login provider has no device flow; ask its administrator for it")
         })?;
-        let parameters = [("client_id", client_id), ("scope", scope), ("nonce", nonce)];
+        let max_age = AUTHENTICATION_AGE_MAX.as_secs().to_string();
+        let parameters = [
+            ("client_id", client_id),
+            ("scope", scope),
+            ("nonce", nonce),
+            ("max_age", max_age.as_str()),
+        ];
         fetch(self.post(endpoint, &parameters), "a code for the login").await
     }
 

@@ -12,5 +12,5 @@ mod provider;
 pub use claim::{BadRequiredClaim, RequiredClaim, account};
 pub use device_flow::DeviceLogin;
 pub use id_token::{Expected, IdToken, KeySet, TokenError, verify};
-pub use limits::CLOCK_SKEW_MAX;
-pub use provider::{ClientCredentials, OptionNames, Provider, Tokens, trust};
+pub use limits::{AUTHENTICATION_AGE_MAX, CLOCK_SKEW_MAX};
+pub use provider::{ClientCredentials, OptionNames, Provider, Tokens, scope, trust};

@@ -20,3 +20,7 @@ pub(crate) const POLL_PAUSE_DEFAULT: Duration = Duration::from_secs(5);
 
 /// Such requests in a row that may get no answer.
 pub(crate) const POLL_FAILURES_MAX: u32 = 2;
+
+/// `max_age` of a login that gives a certificate: after this time the provider authenticates the
+/// person again. It also obliges the provider to send `auth_time`.
+pub const AUTHENTICATION_AGE_MAX: Duration = Duration::from_secs(300);

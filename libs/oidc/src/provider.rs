@@ -73,6 +73,18 @@ pub fn trust(pem: &str) -> Result<Trust, Error> {
     Ok(trust)
 }
 
+/// The parameter `scope`: `openid`, `profile`, and each of the further scopes once.
+#[must_use]
+pub fn scope(further: &[String]) -> String {
+    let mut scopes = vec!["openid", "profile"];
+    for scope in further {
+        if !scopes.contains(&scope.as_str()) {
+            scopes.push(scope);
+        }
+    }
+    scopes.join(" ")
+}
+
 impl Provider {
     /// Reads its configuration.
     ///

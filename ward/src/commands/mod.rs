@@ -25,6 +25,7 @@ mod gateways;
 mod identities;
 mod join;
 mod keys;
+mod login;
 mod manual;
 mod nodes;
 mod patches;
@@ -69,6 +70,8 @@ use self::join::enroll::EnrollArguments;
 use self::join::init::InitArguments;
 use self::join::token::TokenVerb;
 use self::keys::KeyVerb;
+use self::login::LoginArguments;
+use self::login::provider::ProviderVerb;
 use self::manual::{CompletionsArguments, ManArguments};
 use self::nodes::NodeVerb;
 use self::patches::PatchVerb;
@@ -138,6 +141,15 @@ pub(crate) enum Verb {
     /// Makes a key here and gets its certificate. `ward token add` prints this command with its
     /// values. Devices do not join: see `ward device add`.
     Enroll(EnrollArguments),
+    /// Log in at the hospital's provider, for some hours.
+    ///
+    /// Prints an address and a code for any browser. The certificate is never renewed.
+    Login(LoginArguments),
+    /// End your login, and delete its key.
+    Logout,
+    /// Set where people log in, and which roles their groups give.
+    #[command(subcommand)]
+    Provider(ProviderVerb),
     /// See who has access, set roles, revoke access.
     #[command(subcommand)]
     Identity(IdentityVerb),
@@ -314,6 +326,9 @@ impl Cli {
             | Verb::Init(_)
             | Verb::Token(_)
             | Verb::Enroll(_)
+            | Verb::Login(_)
+            | Verb::Logout
+            | Verb::Provider(_)
             | Verb::Identity(_)
             | Verb::Service(_)
             | Verb::Route(_)
@@ -403,6 +418,9 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             call_kms(&global, join::token::create(&global, arguments))
         }
         Verb::Enroll(arguments) => runtime::block_on(join::enroll::run(&global, arguments)),
+        Verb::Login(arguments) => runtime::block_on(login::log_in(&global, arguments)),
+        Verb::Logout => runtime::block_on(login::log_out(&global)),
+        Verb::Provider(verb) => call_kms(&global, login::provider::run(&global, verb)),
         Verb::Key(verb) => call_kms(&global, keys::run(&global, verb)),
         Verb::Encrypt(arguments) => call_kms(&global, crypto::encrypt(&global, arguments)),
         Verb::Decrypt(arguments) => call_kms(&global, crypto::decrypt(&global, arguments)),

@@ -38,6 +38,12 @@ impl IdentityDir {
         self.path.join(CERTIFICATE).is_file()
     }
 
+    /// Whether its identity, if it has one, is from `ward login`, and so is never renewed.
+    #[must_use]
+    pub fn is_login(&self) -> bool {
+        self.path.join(LOGIN_FILE).is_file()
+    }
+
     /// Reads key, certificate and authority.
     ///
     /// # Errors
@@ -79,7 +85,7 @@ impl IdentityDir {
     }
 
     /// Stores the first certificate for this folder's key, and the authority's. Removes a stored
-    /// generation, which may be another cluster's.
+    /// generation, which may be another cluster's, and the file of a former login.
     ///
     /// # Errors
     ///
@@ -92,6 +98,7 @@ impl IdentityDir {
     ) -> Result<Identity, Error> {
         let identity = self.identity_with(certificate, ca)?;
         self.remove(GENERATION)?;
+        self.remove(LOGIN_FILE)?;
         self.store(&identity)?;
         Ok(identity)
     }
@@ -274,6 +281,9 @@ const ENDPOINTS: &str = "endpoints.toml";
 const GENERATION: &str = "generation";
 const OWNER_ONLY: u32 = 0o600;
 const PUBLIC: u32 = 0o644;
+
+/// The file that `ward login` adds to its folder.
+pub const LOGIN_FILE: &str = "login.toml";
 
 /// The largest file of an identity folder that is read.
 pub const IDENTITY_FILE_BYTES_MAX: u64 = 64 * 1024;

@@ -1,0 +1,191 @@
+//! `ward login` and `ward logout`: a certificate of some hours, for an ID token of the hospital's
+//! provider. `ward provider` has the settings.
+
+mod folder;
+pub(super) mod provider;
+
+use std::time::Duration;
+
+use clap::Args;
+use common::time::rfc3339_or_unknown;
+use kms_client::Client;
+use kms_client::login::{LoginKey, LoginKind, ProviderInfo, nonce};
+use kms_client::login_nodes::LoginNodes;
+use kms_client::model::OperatorRole;
+use oidc::{Expected, OptionNames, Provider, TokenError};
+use serde::Serialize;
+use sys::clock::wall_ms;
+use sys::terminal::visible_value;
+use zeroize::Zeroizing;
+
+use self::folder::LoginFolder;
+use crate::arguments::GlobalOptions;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print, print_note};
+use crate::progress;
+use crate::roles::roles_text;
+use crate::sha256::Sha256;
+use crate::time::shown_again;
+
+/// Which cluster.
+#[derive(Args, Debug)]
+pub(crate) struct LoginArguments {
+    /// The join listener of any node. Needed only the first time.
+    #[arg(long, value_name = "HOST:PORT", requires = "ca_sha256")]
+    endpoint: Option<String>,
+    /// SHA-256 of the cluster's authority, as `ward provider show` prints it.
+    #[arg(long, value_name = "HEX", requires = "endpoint")]
+    ca_sha256: Option<Sha256>,
+}
+
+pub(super) async fn log_in(
+    global: &GlobalOptions,
+    arguments: LoginArguments,
+) -> Result<(), Failure> {
+    let folder = LoginFolder::of(&global.data_dir)?;
+    let nodes = match arguments.endpoint.zip(arguments.ca_sha256) {
+        Some((address, Sha256(hash))) => LoginNodes {
+            addresses: vec![address],
+            ca_spki_sha256: vec![hash],
+        },
+        None => folder.nodes()?,
+    };
+    let described = Box::pin(nodes.describe_provider()).await;
+    let info = described.map_err(|error| match Failure::from(error) {
+        failure if *failure.reason() == Reason::CERTIFICATE_FOREIGN => {
+            failure.and("`ward provider show` prints today's values for `ward login`")
+        }
+        failure => failure,
+    })?;
+    let key = LoginKey::generate()?;
+    let (token, subject) = Box::pin(id_token(&info, &key)).await?;
+    let login = Box::pin(nodes.log_in(&token, &key, LoginKind::Tool)).await;
+    let login = login.map_err(|error| match &subject {
+        Some(subject) => Failure::from(error).and(format!("your subject is {subject:?}")),
+        None => error.into(),
+    })?;
+    let former = folder.running_session(FORMER_LOGOUT_MAX);
+    folder.store(&login, &key, &nodes)?;
+    if let Some(former) = former {
+        // Its key is overwritten, and the cluster may have ended it already.
+        drop(Box::pin(former.log_out()).await);
+    }
+    let view = LoginView {
+        identity: format!("operator:{}", login.operator),
+        subject,
+        roles: login.roles,
+        ends: rfc3339_or_unknown(login.ends_ms),
+    };
+    print(global.format(), &view)
+}
+
+/// Lets the person log in. Returns the token, and its subject if it is valid by this host's clock.
+async fn id_token(
+    info: &ProviderInfo,
+    key: &LoginKey,
+) -> Result<(Zeroizing<String>, Option<String>), Failure> {
+    let client_id = info.tool_client_id.as_str();
+    if client_id.is_empty() {
+        let sentence = "this cluster has logins only in the console; an administrator can allow \
+                        this one with `ward provider edit --client-id`";
+        return Err(Failure::new(Reason::DENIED, sentence));
+    }
+    let discovered = Provider::discover(&info.issuer, oidc::trust(&info.ca_pem)?, OPTION_NAMES);
+    let provider = discovered.await.map_err(|error| {
+        Failure::from(error).and("operators with a key of their own can work meanwhile")
+    })?;
+    let nonce = nonce(info.cluster_id, LoginKind::Tool, key);
+    let scope = oidc::scope(&info.scopes);
+    let pending = provider
+        .begin_device_login(client_id, &scope, &nonce)
+        .await?;
+    print_note(format_args!(
+        "Open {} and enter the code {}",
+        visible_value(&pending.verification_uri),
+        visible_value(&pending.user_code)
+    ));
+    progress::report("waiting for the login in the browser".to_owned());
+    let token = provider.await_device_login(client_id, &pending).await?;
+    let keys = provider.keys().await?;
+    let expected = Expected {
+        issuer: provider.issuer(),
+        audiences: &[client_id],
+        nonce: &nonce,
+        now_ms: wall_ms(),
+    };
+    let verified = oidc::verify(&token, &keys, &expected);
+    if matches!(verified, Err(TokenError::NoNonce)) {
+        let sentence = "the provider leaves the nonce out of the ID tokens of its device flow, so \
+                        the token cannot be tied to this key; ask its administrator to include it, \
+                        or log in at the console";
+        return Err(Failure::new(Reason::TOKEN_INVALID, sentence));
+    }
+    // The cluster decides about everything else.
+    Ok((token, verified.ok().map(|it| it.subject().to_owned())))
+}
+
+/// Deletes the key also if the cluster does not answer, and then fails.
+pub(super) async fn log_out(global: &GlobalOptions) -> Result<(), Failure> {
+    let folder = LoginFolder::of(&global.data_dir)?;
+    let session: Option<Client> = folder.running_session(LOGOUT_MAX);
+    folder.delete_key()?;
+    let Some(client) = session else {
+        return print(global.format(), &LogoutView { identity: None });
+    };
+    let ends = rfc3339_or_unknown(client.identity().facts().not_after_ms);
+    Box::pin(client.log_out()).await.map_err(|error| {
+        Failure::from(error).of(format!(
+            "the key is deleted, but the cluster has not confirmed the end of its certificate, \
+             which expires {}",
+            shown_again(&ends)
+        ))
+    })?;
+    let identity = Some(format!("operator:{}", client.id().id()));
+    print(global.format(), &LogoutView { identity })
+}
+
+#[derive(Serialize)]
+struct LoginView {
+    identity: String,
+    /// The claim `sub`, by which `ward provider edit --subject` lists a person.
+    subject: Option<String>,
+    roles: Vec<OperatorRole>,
+    ends: String,
+}
+
+impl Output for LoginView {
+    fn text(&self) -> String {
+        format!(
+            "logged in as {}\nsubject  {}\nroles    {}\nends     {}\n",
+            self.identity,
+            visible_value(self.subject.as_deref().unwrap_or("unknown")),
+            roles_text(&self.roles),
+            shown_again(&self.ends)
+        )
+    }
+}
+
+#[derive(Serialize)]
+struct LogoutView {
+    /// Null if nobody was logged in.
+    identity: Option<String>,
+}
+
+impl Output for LogoutView {
+    fn text(&self) -> String {
+        match &self.identity {
+            Some(identity) => format!("{identity} is logged out\n"),
+            None => "nobody is logged in\n".to_owned(),
+        }
+    }
+}
+
+const OPTION_NAMES: OptionNames = OptionNames {
+    issuer: "`ward provider edit --issuer`",
+    ca: "`ward provider edit --ca`",
+};
+
+const LOGOUT_MAX: Duration = Duration::from_secs(10);
+
+/// A login does not wait long for the end of the one that it replaces.
+const FORMER_LOGOUT_MAX: Duration = Duration::from_secs(2);
