@@ -23,7 +23,7 @@ use crate::state::State;
 pub enum Access {
     /// Whoever has its token, on this port of 127.0.0.1; 0 for a free one.
     Loopback(u16),
-    /// People who log in at the hospital's provider. They can only read.
+    /// People who log in at the hospital's provider.
     Network(Box<NetworkOptions>),
 }
 
@@ -70,7 +70,7 @@ impl Console {
                 let site = Site::https(&options.url)?;
                 let tls = Tls::load(options.certificate, options.key)?;
                 let callback = format!("{}/callback", site.origin());
-                let oidc = Box::pin(Oidc::discover(options.oidc, callback)).await?;
+                let oidc = Box::pin(Oidc::discover(options.oidc, callback, &client)).await?;
                 (listen(options.listen).await?.0, site, Some(tls), Some(oidc))
             }
         };

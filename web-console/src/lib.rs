@@ -1,4 +1,5 @@
-//! The web console: serves the inventory to browsers, under the identity that runs it.
+//! The web console: serves the inventory to browsers, under the identity that runs it, or with
+//! a certificate for each person who logs in.
 //!
 //! A request goes from `server` (connections, `Host` and `Origin`) through `api` (session, audit
 //! record, handler) to `cache`, which holds the inventory. Changes are calls to the cluster. The

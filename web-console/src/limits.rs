@@ -28,6 +28,9 @@ pub(crate) const BODY_BYTES_MAX: usize = 64 << 10;
 /// Sessions; one more ends the one that was used least recently.
 pub(crate) const SESSIONS_MAX: usize = 2048;
 
+/// Those with a certificate of their own; each holds a connection to the cluster.
+pub(crate) const PERSONAL_SESSIONS_MAX: usize = 256;
+
 pub(crate) const SESSIONS_PER_SUBJECT_MAX: usize = 16;
 
 /// How long a printed token can be exchanged for a session.

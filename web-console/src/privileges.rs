@@ -1,4 +1,4 @@
-//! What the console's identity may do. This chooses the buttons; the cluster decides each change.
+//! What an identity may do. This chooses the buttons; the cluster decides each change.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

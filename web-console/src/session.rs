@@ -11,9 +11,10 @@ use std::time::Duration;
 use common::error::Error;
 use sys::clock::boottime;
 
-use crate::actor::Actor;
+use crate::actor::Login;
 use crate::limits::{
-    SESSIONS_MAX, SESSIONS_PER_SUBJECT_MAX, TOKEN_AGE_MAX, VIEW_RECORD_AGE_MAX, VIEW_RECORDS_MAX,
+    PERSONAL_SESSIONS_MAX, SESSIONS_MAX, SESSIONS_PER_SUBJECT_MAX, TOKEN_AGE_MAX,
+    VIEW_RECORD_AGE_MAX, VIEW_RECORDS_MAX,
 };
 use crate::secret::{Secret, SecretHash};
 
@@ -37,7 +38,7 @@ pub(crate) struct Session {
     /// Who logged in at the provider; `None` on loopback.
     pub(crate) person: Option<Person>,
     /// The person's own certificate, where people make changes.
-    pub(crate) actor: Option<Actor>,
+    pub(crate) login: Option<Login>,
     /// When the view of each device, or of all (`None`), was last audited.
     recorded: Mutex<HashMap<Option<String>, Duration>>,
 }
@@ -83,23 +84,28 @@ impl Sessions {
     pub(crate) fn start(
         &self,
         person: Option<Person>,
+        login: Option<Login>,
     ) -> Result<(Arc<Session>, Credentials), Error> {
         let (cookie, key, now) = (Secret::generate()?, Secret::generate()?, boottime());
+        let (lifetime, count_max) = match &login {
+            Some(login) => (login.lifetime.min(self.lifetime), PERSONAL_SESSIONS_MAX),
+            None => (self.lifetime, SESSIONS_MAX),
+        };
         let session = Arc::new(Session {
             key: key.hash(),
             person,
-            actor: None,
+            login,
             recorded: Mutex::default(),
         });
         let mut entries = lock(&self.by_key);
         entries.retain(|_, entry| now < entry.ends_at);
         let is_own = |entry: &Entry| entry.session.subject() == session.subject();
         evict(&mut entries, SESSIONS_PER_SUBJECT_MAX, is_own);
-        evict(&mut entries, SESSIONS_MAX, |_| true);
+        evict(&mut entries, count_max, |_| true);
         let entry = Entry {
             cookie: cookie.hash(),
             used_at: now,
-            ends_at: now.saturating_add(self.lifetime),
+            ends_at: now.saturating_add(lifetime),
             session: Arc::clone(&session),
         };
         entries.insert(session.key, entry);
@@ -127,6 +133,12 @@ impl Sessions {
         if let Some(entry) = lock(&self.by_key).get_mut(&session.key) {
             entry.ends_at = boottime().saturating_add(self.lifetime);
         }
+    }
+
+    pub(crate) fn has_ended(&self, session: &Session) -> bool {
+        let entries = lock(&self.by_key);
+        let entry = entries.get(&session.key);
+        entry.is_none_or(|entry| boottime() >= entry.ends_at)
     }
 
     pub(crate) fn end(&self, session: &Session) {
@@ -180,7 +192,7 @@ mod tests {
             account: String::new(),
             name: String::new(),
         };
-        sessions.start(Some(person)).unwrap().1
+        sessions.start(Some(person), None).unwrap().1
     }
 
     fn is_valid(sessions: &Sessions, credentials: &Credentials) -> bool {

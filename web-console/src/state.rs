@@ -24,10 +24,16 @@ pub(crate) struct State {
 }
 
 impl State {
+    /// Whether each person who logs in gets a certificate of their own.
+    pub(crate) fn allows_changes(&self) -> bool {
+        self.oidc.as_ref().is_some_and(Oidc::allows_changes)
+    }
+
     /// The identity under which this session changes something, or reads what not every role may
     /// read: the person's own if it has one, and otherwise the console's.
     pub(crate) fn actor(&self, session: &Session) -> Result<Actor, Error> {
-        Ok(session.actor.clone().unwrap_or_else(|| Actor {
+        let own = session.login.as_ref().map(|login| login.actor.clone());
+        Ok(own.unwrap_or_else(|| Actor {
             client: self.client.clone(),
             privileges: Arc::clone(&self.privileges),
         }))

@@ -6,7 +6,7 @@ import { dateTime, duration, number } from "./format.js";
 import { badge, marked, note, simpleTable, withCode } from "./labels.js";
 
 const EMPTY = "There is no case. Open one on a finding's page, or with `ward case open TITLE`.";
-const SUMMARIES = "This console only reads, so it shows only summaries: no titles, steps or notes.";
+const SUMMARIES = "This session only reads, so it shows only summaries: no titles, steps or notes.";
 
 /** @returns {Page<CasesData>} */
 export function casesPage() {

@@ -19,14 +19,17 @@ import { load, store } from "./storage.js";
 
 /** Whose session this is; empty without one. */
 let name = "";
+/** @type {string[]} Of a person with a certificate of their own. */
+let roles = [];
 
 const live = new Live(showEntrance, (status) => {
-  update(byId("identity"), name, status.is_read_only && h("small", {}, "read only"));
+  const rights = status.is_read_only ? "read only" : roles.join(", ").replaceAll("-", " ");
+  update(byId("identity"), name, rights !== "" && h("small", {}, rights));
 });
 
 async function start() {
   try {
-    ({ name } = await establish());
+    ({ name, roles } = await establish());
   } catch (error) {
     showEntrance(ApiError.from(error));
     return;

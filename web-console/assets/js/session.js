@@ -7,7 +7,7 @@ import { load, store } from "./storage.js";
 
 /**
  * Returns whose session this browser has, after using what the address offers.
- * @returns {Promise<{name: string}>}
+ * @returns {Promise<{name: string, roles: string[]}>}
  */
 export async function establish() {
   const token = new URLSearchParams(location.hash.slice(1)).get("token");

@@ -191,7 +191,7 @@ async fn contain(state: &State, actor: &Actor, id: &str, requested: Order) -> Re
 /// Also an auditor's console refuses: others may see its screen, or log in to it.
 fn require_more_than_viewer(actor: &Actor) -> Result<(), Error> {
     if actor.privileges.is_read_only() {
-        let message = "this console only reads, so it shows only the summaries of cases";
+        let message = "this session only reads, so it shows only the summaries of cases";
         return Err(Error::new(Reason::Denied, message));
     }
     Ok(())

@@ -1,11 +1,14 @@
 //! Starts and ends sessions: by the printed token on loopback, by the provider on the network.
 
+use std::sync::Arc;
+
 use common::error::Error;
 use common::reason::Reason;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::exchange::{self, Request, Response};
+use crate::limits::PRIVILEGES_INTERVAL;
 use crate::secret::SecretHash;
 use crate::session::{Credentials, Session};
 use crate::site::Cookie;
@@ -22,7 +25,7 @@ pub(super) fn exchange_token(state: &State, request: &Request) -> Result<Respons
         let message = "this address is wrong, was used already, or is older than 10 minutes";
         return Err(Error::new(Reason::TokenInvalid, message));
     }
-    started(state, &state.sessions.start(None)?.1)
+    started(state, &state.sessions.start(None, None)?.1)
 }
 
 /// Returns the address at which to log in; on loopback there is none.
@@ -41,12 +44,12 @@ pub(super) fn begin(state: &State, request: &Request) -> Result<Response, Error>
     Ok(exchange::with_cookie(response, &cookie))
 }
 
-pub(super) async fn complete(state: &State, request: &Request) -> Result<Response, Error> {
+pub(super) async fn complete(state: &Arc<State>, request: &Request) -> Result<Response, Error> {
     let oidc = state.oidc.as_ref().ok_or_else(|| no_session(state))?;
     let cookies = state.site.cookies(Cookie::Login, &request.head.headers);
     let cookies: Vec<_> = cookies.map(SecretHash::of).collect();
-    let person = Box::pin(oidc.complete(&request.json()?, &cookies)).await;
-    let person = person.inspect_err(|error| {
+    let completed = Box::pin(oidc.complete(&request.json()?, &cookies)).await;
+    let (person, login) = completed.inspect_err(|error| {
         // Not the requests that anybody can make without the provider.
         if error.reason() != Reason::TokenInvalid {
             tracing::warn!(reason = %error.reason(), "login refused: {error}");
@@ -55,8 +58,15 @@ pub(super) async fn complete(state: &State, request: &Request) -> Result<Respons
     state.privileges.check().await?;
     super::page::write_record(state, &person, None).await?;
     tracing::info!(subject = ?person.subject, account = ?person.account, "logged in");
-    let (session, credentials) = state.sessions.start(Some(person))?;
+    let (session, credentials) = state.sessions.start(Some(person), login)?;
     session.set_recorded(None);
+    if session.login.is_some() {
+        // It ends with the session.
+        drop(sys::task::spawn(
+            "login",
+            supervise(Arc::clone(state), session),
+        ));
+    }
     let mut response = started(state, &credentials)?;
     for cookie in [Cookie::Login, Cookie::LoggedOut] {
         response = exchange::with_cookie(response, &state.site.set_cookie(cookie, ""));
@@ -64,11 +74,40 @@ pub(super) async fn complete(state: &State, request: &Request) -> Result<Respons
     Ok(response)
 }
 
+/// Ends the session when the cluster refuses its certificate, and the certificate when the session
+/// has ended. Pages are answered from the cache, so nothing else would notice a revocation.
+async fn supervise(state: Arc<State>, session: Arc<Session>) {
+    let Some(actor) = session.login.as_ref().map(|login| &login.actor) else {
+        return;
+    };
+    while !state.sessions.has_ended(&session) {
+        let refusals = [Reason::Denied, Reason::Unauthenticated];
+        let checked = actor.privileges.check().await;
+        if checked.is_err_and(|error| refusals.contains(&error.reason())) {
+            state.sessions.end(&session);
+            return;
+        }
+        tokio::time::sleep(PRIVILEGES_INTERVAL).await;
+    }
+    state.sessions.end(&session);
+    let is_expired = actor
+        .client
+        .identity()
+        .facts()
+        .is_expired(sys::clock::wall_ms());
+    if !is_expired && let Err(error) = Box::pin(actor.client.log_out()).await {
+        tracing::warn!(reason = %error.reason(), "cannot end a session's certificate: {error}");
+    }
+}
+
 /// Called when the page is loaded. People do that to see what has changed.
 pub(super) fn describe(state: &State, session: &Session) -> Result<Response, Error> {
     state.cache.invalidate();
     let name = session.person.as_ref().map(|person| person.name.clone());
-    exchange::json(&json!({"name": name.unwrap_or_else(|| state.privileges.name())}))
+    let name = name.unwrap_or_else(|| state.privileges.name());
+    let roles = session.login.iter().flat_map(|login| &login.roles);
+    let roles: Vec<_> = roles.map(|role| role.as_str()).collect();
+    exchange::json(&json!({"name": name, "roles": roles}))
 }
 
 pub(super) fn end(state: &State, session: &Session) -> Result<Response, Error> {

@@ -57,7 +57,7 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         ("GET", "/api/case") => Box::pin(case::describe(state, &session, request)).await,
         ("GET", "/api/timeline") => Box::pin(case::timeline(state, &session, request)).await,
         ("GET", "/api/status") => page::page(state, &state.cache.get()?, ()),
-        ("POST", _) if state.oidc.is_some() => {
+        ("POST", _) if state.oidc.is_some() && session.login.is_none() => {
             let message = "this console only reads; make changes with the tool";
             Err(Error::new(Reason::Denied, message))
         }

@@ -92,7 +92,7 @@ pub(super) fn page(
     let status = Status {
         now_ms: current.snapshot.now_ms,
         is_observed: current.snapshot.is_observed,
-        is_read_only: state.privileges.is_read_only(),
+        is_read_only: state.privileges.is_read_only() && !state.allows_changes(),
         notices,
         stale: current.staleness(),
         cluster_outage: state.privileges.outage(),

@@ -24,7 +24,8 @@ pub(super) async fn respond(
         let message = "a report needs what the collector has observed, which was not read";
         return Err(Error::new(Reason::Unavailable, message));
     }
-    let sources = Sources::load(&state.client, collector, &current.snapshot, month);
+    let actor = state.actor(session)?;
+    let sources = Sources::load(&actor.client, collector, &current.snapshot, month);
     let report = Report::new(
         &Box::pin(sources).await?,
         &request.parameter("organization"),

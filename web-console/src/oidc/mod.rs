@@ -1,12 +1,14 @@
 //! Login by OpenID Connect: the authorization code flow with PKCE, state and nonce.
 
 mod pending;
+mod personal;
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use common::error::Error;
 use common::reason::Reason;
+use kms_client::Client;
 use net::external::Trust;
 use net::tls::pem_file;
 use oidc::{ClientCredentials, Expected, OptionNames, Provider, RequiredClaim, Tokens};
@@ -17,6 +19,8 @@ use url::Url;
 use zeroize::Zeroizing;
 
 use self::pending::{PendingLogin, PendingLogins};
+use self::personal::PersonalLogins;
+use crate::actor::Login;
 use crate::limits::PROVIDER_CALLS_MAX;
 use crate::secret::{Secret, SecretHash};
 use crate::session::Person;
@@ -34,6 +38,8 @@ pub struct OidcOptions {
     pub scopes: Vec<String>,
     /// A person needs one of these; without any, everybody who can log in is admitted.
     pub required: Vec<RequiredClaim>,
+    /// Whether each person gets a certificate of their own. Otherwise everybody only reads.
+    pub allows_changes: bool,
 }
 
 /// The console as a relying party.
@@ -45,6 +51,7 @@ pub(crate) struct Oidc {
     redirect_uri: String,
     required: Vec<RequiredClaim>,
     pending: PendingLogins,
+    personal: Option<PersonalLogins>,
     calls: Semaphore,
 }
 
@@ -61,6 +68,7 @@ impl Oidc {
     pub(crate) async fn discover(
         options: OidcOptions,
         redirect_uri: String,
+        cluster: &Client,
     ) -> Result<Self, Error> {
         let secret = read_secret(&options.client_secret_file)?;
         let named = options.ca.as_deref().map(pem_file::certificates);
@@ -73,12 +81,21 @@ impl Oidc {
             let message = "the provider's authorization endpoint is not an https:// address";
             Error::new(Reason::InvalidArgument, message)
         })?;
-        let scope = format!("openid profile {}", options.scopes.join(" "));
+        let (mut scopes, mut personal) = (options.scopes, None);
+        if options.allows_changes {
+            let logins =
+                PersonalLogins::new(cluster.clone(), provider.issuer(), &options.client_id);
+            let logins = Box::pin(logins).await?;
+            scopes.extend_from_slice(logins.scopes());
+            personal = Some(logins);
+            let max_age = oidc::AUTHENTICATION_AGE_MAX.as_secs().to_string();
+            url.query_pairs_mut().append_pair("max_age", &max_age);
+        }
         url.query_pairs_mut()
             .append_pair("response_type", "code")
             .append_pair("client_id", &options.client_id)
             .append_pair("redirect_uri", &redirect_uri)
-            .append_pair("scope", scope.trim_end())
+            .append_pair("scope", &oidc::scope(&scopes))
             .append_pair("code_challenge_method", "S256");
         Ok(Self {
             provider,
@@ -90,24 +107,34 @@ impl Oidc {
             redirect_uri,
             required: options.required,
             pending: PendingLogins::default(),
+            personal,
             calls: Semaphore::new(PROVIDER_CALLS_MAX),
         })
     }
 
+    pub(crate) fn allows_changes(&self) -> bool {
+        self.personal.is_some()
+    }
+
     /// Returns where the browser at `address` logs in, and the cookie that it needs afterwards.
     pub(crate) fn begin(&self, address: IpAddr) -> Result<(Url, Secret), Error> {
-        let (state, nonce) = (Secret::generate()?, Secret::generate()?);
+        let state = Secret::generate()?;
+        let (key, nonce) = match &self.personal {
+            Some(personal) => personal.new_key().map(|(key, nonce)| (Some(key), nonce))?,
+            None => (None, Secret::generate()?.expose().to_owned()),
+        };
         let (verifier, cookie) = (Secret::generate()?, Secret::generate()?);
         let mut url = self.authorization_url.clone();
         url.query_pairs_mut()
             .append_pair("state", state.expose())
-            .append_pair("nonce", nonce.expose())
+            .append_pair("nonce", &nonce)
             .append_pair("code_challenge", &verifier.hash().encoded());
         self.pending.add(PendingLogin {
             address,
             state: state.hash(),
             cookie: cookie.hash(),
             nonce,
+            key,
             verifier,
         });
         Ok((url, cookie))
@@ -118,7 +145,7 @@ impl Oidc {
         &self,
         callback: &Callback,
         cookies: &[SecretHash],
-    ) -> Result<Person, Error> {
+    ) -> Result<(Person, Option<Login>), Error> {
         let issuer = self.provider.issuer();
         let login = self.pending.take(SecretHash::of(&callback.state), cookies);
         let login = login.filter(|_| callback.iss.as_ref().is_none_or(|iss| iss == issuer));
@@ -138,14 +165,19 @@ impl Oidc {
         let expected = Expected {
             issuer,
             audiences: &[self.client.id.as_str()],
-            nonce: login.nonce.expose(),
+            nonce: &login.nonce,
             now_ms: sys::clock::wall_ms(),
         };
         let token = oidc::verify(&tokens.id_token, &keys, &expected).map_err(|problem| {
             let message = format!("the provider's ID token {problem}");
             Error::new(Reason::Unauthenticated, message)
         })?;
-        self.admit(token.claims(), &tokens).await
+        let person = self.admit(token.claims(), &tokens).await?;
+        let Some((personal, key)) = self.personal.as_ref().zip(login.key.as_ref()) else {
+            return Ok((person, None));
+        };
+        let own = Box::pin(personal.log_in(&tokens.id_token, key)).await?;
+        Ok((person, Some(own)))
     }
 
     async fn admit(&self, claims: &Value, tokens: &Tokens) -> Result<Person, Error> {

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use kms_client::login::LoginKey;
 use sys::clock::boottime;
 
 use crate::limits::{PENDING_LOGIN_AGE_MAX, PENDING_LOGINS_MAX, PENDING_LOGINS_PER_ADDRESS_MAX};
@@ -20,7 +21,9 @@ pub(super) struct PendingLogin {
     pub(super) state: SecretHash,
     /// Of the cookie that the browser got.
     pub(super) cookie: SecretHash,
-    pub(super) nonce: Secret,
+    pub(super) nonce: String,
+    /// That the nonce names, where people get a certificate.
+    pub(super) key: Option<LoginKey>,
     pub(super) verifier: Secret,
 }
 
@@ -63,7 +66,8 @@ mod tests {
                 address: address.into(),
                 state: SecretHash::of(state),
                 cookie: SecretHash::of("cookie"),
-                nonce: Secret::generate().unwrap(),
+                nonce: String::new(),
+                key: None,
                 verifier: Secret::generate().unwrap(),
             });
         };

@@ -42,7 +42,7 @@ pub(crate) struct ConsoleArguments {
 }
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "For colleagues without the tool (read only)")]
+#[command(next_help_heading = "For colleagues without the tool")]
 struct NetworkArguments {
     /// Serve HTTPS on this address, with the hospital's login. The identity may only be a viewer or
     /// an auditor.
@@ -80,6 +80,12 @@ struct NetworkArguments {
     /// Request this scope too, such as groups; may be repeated.
     #[arg(long, value_name = "SCOPE", requires = "listen")]
     oidc_scope: Vec<String>,
+    /// Let each person make changes, under a certificate of their own that ends with their session.
+    ///
+    /// Their roles come from their groups: see `ward provider show`. Without this option everybody
+    /// only reads.
+    #[arg(long, requires = "listen")]
+    allow_changes: bool,
 }
 
 impl NetworkArguments {
@@ -97,6 +103,7 @@ impl NetworkArguments {
                 ca: self.oidc_ca,
                 scopes: self.oidc_scope,
                 required: self.oidc_require,
+                allows_changes: self.allow_changes,
             },
         })
     }
