@@ -1,4 +1,4 @@
-// `ward console --listen` with the OpenID provider of the package oidc-provider.
+// `ward console --listen` and `ward login` with the OpenID provider of the package oidc-provider.
 
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
@@ -7,9 +7,10 @@ const { once } = require("node:events");
 const fs = require("node:fs");
 const https = require("node:https");
 const path = require("node:path");
+const personalSteps = require("./personal.cjs");
 const support = require("./support.cjs");
 
-const { WARD_HOME, auditRecords, startConsole, ward } = support;
+const { WARD_HOME, auditRecords, startConsole, statusOf, ward } = support;
 
 const SECRET = "a secret: with+signs%";
 
@@ -83,9 +84,10 @@ async function startProvider(shared) {
     "oidc-scope": "groups",
     "oidc-require": "groups=biomed",
   };
-  shared.start = (changes) => {
+  shared.secret = SECRET;
+  shared.start = (changes, ...flags) => {
     const given = Object.entries({ ...options, ...changes }).filter(([, value]) => value);
-    return startConsole(...given.map(([name, value]) => `--${name}=${value}`));
+    return startConsole(...given.map(([name, value]) => `--${name}=${value}`), ...flags);
   };
 }
 
@@ -103,12 +105,7 @@ async function itRefusesToStartWithWrongSettings({ start, issuer }) {
 
 /** A new browser that asks for the page `hash`, and logs in at the provider. */
 async function logIn({ browser, url }, account, hash, prepare = () => {}) {
-  const page = await support.newPage(browser, { ignoreHTTPSErrors: true });
-  // The provider's own pages name a font on the internet.
-  await page.route(
-    (it) => it.hostname !== "127.0.0.1",
-    (route) => route.abort(),
-  );
+  const page = await support.newLoginPage(browser);
   await prepare(page);
   await page.goto(`${url}/${hash}`);
   await page.getByRole("button", { name: "Log in" }).click();
@@ -117,17 +114,6 @@ async function logIn({ browser, url }, account, hash, prepare = () => {}) {
   await page.getByRole("button", { name: "Sign-in" }).click();
   await page.getByRole("button", { name: "Continue" }).click();
   return page;
-}
-
-/** The status of a request that the page makes with its session. */
-function statusOf(page, path, body) {
-  return page.evaluate(
-    async ([path, body]) => {
-      const headers = { "X-Ward-Key": localStorage.getItem("ward-key") ?? "" };
-      return (await fetch(`/api/${path}`, { method: body ? "POST" : "GET", headers, body })).status;
-    },
-    [path, JSON.stringify(body)],
-  );
 }
 
 async function viewsOf(subject) {
@@ -195,5 +181,6 @@ support.run(
   aColleagueIsAuditedOnceForEachViewAndCannotChange,
   somebodyOutsideTheGroupGetsNothing,
   aLoginWithANewKeyCompletesOnlyInItsOwnBrowser,
+  ...personalSteps,
   itStopsWhenItsIdentityMayChangeSomething,
 );

@@ -50,7 +50,7 @@ fn only_the_browser_that_used_the_token_is_served_and_only_as_its_identity() {
 }
 
 #[test]
-fn colleagues_log_in_at_the_provider_are_audited_and_can_only_read() {
+fn people_log_in_at_the_provider_and_change_only_under_their_own_certificates() {
     run("login.cjs");
 }
 

@@ -53,10 +53,16 @@ async function auditRecords() {
     .map((line) => JSON.parse(line));
 }
 
+/** Starts the tool. It is ended with the script. */
+function start(...options) {
+  const child = spawn(WARD, options);
+  children.push(child);
+  return child;
+}
+
 /** Starts `ward console`. `nextUrl` waits for the next address that it prints. */
 async function startConsole(...options) {
-  const child = spawn(WARD, ["console", ...options]);
-  children.push(child);
+  const child = start("console", ...options);
   const running = { child, log: "", exit: once(child, "close") };
   child.stderr.on("data", (data) => (running.log += data));
   const lines = readline.createInterface(child.stdout)[Symbol.asyncIterator]();
@@ -87,6 +93,27 @@ async function newPage(browser, options = {}) {
     if (/Security Policy|Trusted/.test(message.text())) page.problems.push(message.text());
   });
   return page;
+}
+
+/** A page that also visits the login provider, whose own pages name a font on the internet. */
+async function newLoginPage(browser) {
+  const page = await newPage(browser, { ignoreHTTPSErrors: true });
+  await page.route(
+    (it) => it.hostname !== "127.0.0.1",
+    (route) => route.abort(),
+  );
+  return page;
+}
+
+/** The status of a request that the page makes with its session. */
+function statusOf(page, path, body) {
+  return page.evaluate(
+    async ([path, body]) => {
+      const headers = { "X-Ward-Key": localStorage.getItem("ward-key") ?? "" };
+      return (await fetch(`/api/${path}`, { method: body ? "POST" : "GET", headers, body })).status;
+    },
+    [path, JSON.stringify(body)],
+  );
 }
 
 /** Fails if axe-core finds anything, or the page is wider than its window. */
@@ -156,12 +183,15 @@ module.exports = {
   checkAccessibility,
   credentialsOf,
   freeAddress,
+  newLoginPage,
   newPage,
   operator,
   pidOf,
   request,
   run,
+  start,
   startConsole,
+  statusOf,
   waitFor,
   ward,
   wardJson,
