@@ -39,6 +39,13 @@ pub(crate) fn call_kms(
             let why = format!("`ward up` does not run on {}, start it", dir.display());
             return Err(failure.of(why));
         }
+        // The cluster can end a login before its certificate expires.
+        if *failure.reason() == Reason::CERTIFICATE_EXPIRED
+            && !failure.sentence().contains("`ward login`")
+            && identity_dir(global).is_ok_and(|folder| folder.is_login())
+        {
+            return Err(failure.and("run `ward login`"));
+        }
         Err(failure)
     })
 }

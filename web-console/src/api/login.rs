@@ -81,7 +81,11 @@ async fn supervise(state: Arc<State>, session: Arc<Session>) {
         return;
     };
     while !state.sessions.has_ended(&session) {
-        let refusals = [Reason::Denied, Reason::Unauthenticated];
+        let refusals = [
+            Reason::Denied,
+            Reason::Unauthenticated,
+            Reason::CertificateExpired,
+        ];
         let checked = actor.privileges.check().await;
         if checked.is_err_and(|error| refusals.contains(&error.reason())) {
             state.sessions.end(&session);

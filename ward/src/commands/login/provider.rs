@@ -30,7 +30,8 @@ pub(crate) enum ProviderVerb {
     Add(Box<Settings>),
     /// Change the named settings.
     ///
-    /// The logins end to which the new settings would give another name or other roles.
+    /// The logins end to which the new settings would give another name or other roles. All end if
+    /// the issuer, the CA, a client id or the claim changes.
     Edit {
         #[command(flatten)]
         settings: Box<Settings>,

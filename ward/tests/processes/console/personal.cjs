@@ -163,7 +163,7 @@ async function afterALogoutACopyOfTheKeyIsRefused() {
   await at("copy", "device show mon-1");
   await at("laptop", "logout");
   await assert.rejects(at("laptop", "device show mon-1"), /run `ward login`/);
-  await assert.rejects(at("copy", "device show mon-1"), /DENIED|UNAUTHENTICATED/);
+  await assert.rejects(at("copy", "device show mon-1"), /CERTIFICATE_EXPIRED.*run `ward login`/);
 }
 
 async function aTokenForAnotherClientOrWithoutNonceIsRefused(shared) {
