@@ -27,7 +27,7 @@ const FILES: [(&str, &[&str]); 3] = [
         "node.toml",
         &[
             "kms-server/src/config/file.rs",
-            "kms-server/crates/seal/src/pkcs11/settings.rs",
+            "libs/pkcs11/src/settings.rs",
             "libs/s3/src/settings.rs",
         ],
     ),

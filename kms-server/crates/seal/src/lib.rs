@@ -12,7 +12,6 @@ mod change;
 mod erase_keys;
 mod file;
 mod key_ring;
-mod pkcs11;
 mod root;
 mod sealing;
 mod secret;
