@@ -1,6 +1,7 @@
 //! Every key derivation of Ward's message formats; `hierarchy.rs` has two for long-lived keys.
 //!
-//! All are HKDF-Expand with SHA-512 (RFC 5869, section 2.3) from a uniformly random 256-bit key;
+//! One is PBKDF2, from a passphrase.
+//! The others are HKDF-Expand with SHA-512 (RFC 5869, section 2.3) from a random 256-bit key;
 //! the extract step would add nothing. Each info string begins with a name of its own that ends in
 //! a zero byte, followed by a salt of 192 bits or more at a fixed position, so no two messages
 //! share a key:
@@ -14,8 +15,10 @@
 //! record  term key      "ward/record/v1" 00 ‖ header (all before the commitment, ends in salt 32)
 //! ```
 
+use std::num::NonZeroU32;
+
 use ring::error::Unspecified;
-use ring::hkdf;
+use ring::{hkdf, pbkdf2};
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
@@ -37,6 +40,19 @@ pub(crate) fn blob(key_version: &SecretKey, header: &[u8; 56], context: &[u8]) -
 /// Derives what a sealed record is sealed with.
 pub(crate) fn record(term_key: &SecretKey, header: &[u8]) -> Derived {
     Derived::new(term_key, &[b"ward/record/v1\0", header])
+}
+
+/// Derives what a private key is encrypted with: PBKDF2 with HMAC-SHA-512 (RFC 8018, section 5.2).
+pub(crate) fn passphrase(
+    passphrase: &[u8],
+    salt: &[u8],
+    iterations: NonZeroU32,
+) -> Zeroizing<[u8; 32]> {
+    let mut key = Zeroizing::new([0; 32]);
+    let algorithm = pbkdf2::PBKDF2_HMAC_SHA512;
+    pbkdf2::derive(algorithm, iterations, salt, passphrase, key.as_mut_slice());
+    wipe::wipe_stack();
+    key
 }
 
 /// Key, base nonce and commitment of one message.

@@ -12,7 +12,7 @@
 //! Three rules hold everywhere. No nonce is a parameter: each message derives a key of its own from
 //! a random salt. A commitment to that key is compared before anything is decrypted. Every failure
 //! to open is the one error [`OpenFailed`], whatever its cause, and each failure to verify
-//! [`VerifyFailed`].
+//! [`VerifyFailed`]. Only [`passphrase`] has no commitment: its format is that of PKCS#8.
 #![warn(missing_docs)]
 
 pub mod approval;
@@ -25,6 +25,7 @@ pub mod import;
 pub mod limits;
 pub mod mac;
 pub mod object;
+pub mod passphrase;
 pub mod record;
 pub mod secret;
 pub mod segment;

@@ -19,6 +19,8 @@ pub enum TokenError {
     PinFileMode(PathBuf),
     #[error("the token refuses the PIN in {}: correct it; it is not tried again until the file changes", .0.display())]
     WrongPin(PathBuf),
+    #[error("the token `{0}` refuses the PIN; a few more wrong ones lock it")]
+    WrongTypedPin(String),
     /// One more wrong PIN would lock the token.
     #[error(
         "one more wrong PIN locks the token `{0}`, so none is tried: log in once with the vendor's tool"
@@ -33,6 +35,11 @@ pub enum TokenError {
          the key from the token's backup, or use another seal"
     )]
     NoKey(String),
+    #[error(
+        "the token has no P-256 key `{0}`: connect the token that it was generated in, or get a \
+         new invitation"
+    )]
+    NoSigningKey(String),
     /// The key with this label did not make the ciphertext.
     #[error(
         "the token's key `{0}` does not decrypt this seal: use the token that it was made with"

@@ -1,4 +1,4 @@
-//! Encrypts and decrypts a seal's secret with an AES key that never leaves a PKCS#11 token.
+//! Uses keys that never leave a PKCS#11 token: a seal's AES key, an operator's signing key.
 //!
 //! A module is foreign code that may hang. Each call runs on a thread of its own, one at a time in
 //! the process, and the caller waits for a limited time. A late answer to a decryption
@@ -9,6 +9,7 @@ mod error;
 mod pin;
 mod session;
 mod settings;
+mod signing;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ use std::time::Duration;
 use cryptoki::session::Session;
 use envelope::secret::SecretKey;
 pub use error::TokenError;
+pub use pin::TypedPin;
 pub use settings::TokenSettings;
 use zeroize::Zeroizing;
 
@@ -49,6 +51,42 @@ impl TokenSettings {
             cipher::decrypt(settings, session, &label, &ciphertext)
         })?;
         SecretKey::from_slice(&secret).map_err(|_| TokenError::WrongKey(key_label.to_owned()))
+    }
+
+    /// Generates a P-256 key that signs and cannot be extracted, and returns its public point.
+    ///
+    /// # Errors
+    /// The token cannot be used, or does not answer in time.
+    pub fn generate_signing_key(&self, key_label: &str) -> Result<Vec<u8>, TokenError> {
+        let label = key_label.to_owned();
+        let point = self.call(None, move |settings, session| {
+            signing::generate(settings, session, &label)
+        })?;
+        Ok(point.to_vec())
+    }
+
+    /// The uncompressed public point of a signing key.
+    ///
+    /// # Errors
+    /// The token cannot be used, lacks the key, or does not answer in time.
+    pub fn public_point(&self, key_label: &str) -> Result<Vec<u8>, TokenError> {
+        let label = key_label.to_owned();
+        let point = self.call(None, move |settings, session| {
+            signing::public_point(settings, session, &label)
+        })?;
+        Ok(point.to_vec())
+    }
+
+    /// Signs with ECDSA and SHA-256; the signature is in ASN.1.
+    ///
+    /// # Errors
+    /// The token cannot be used, lacks the key, or does not answer in time.
+    pub fn sign(&self, key_label: &str, message: &[u8]) -> Result<Vec<u8>, TokenError> {
+        let (label, message) = (key_label.to_owned(), message.to_vec());
+        let signature = self.call(None, move |settings, session| {
+            signing::sign(settings, session, &label, &message)
+        })?;
+        Ok(signature.to_vec())
     }
 
     /// Runs `work` in a session, on another thread. Calls with the same `id` have the same answer.

@@ -7,8 +7,9 @@ use cryptoki::error::{Error as ModuleError, RvError};
 use serde::{Deserialize, Serialize};
 
 use super::error::TokenError;
+use super::pin::TypedPin;
 
-/// How a node reaches its token. No secret is in it.
+/// How a node reaches its token. No secret is stored with it.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct TokenSettings {
@@ -18,6 +19,9 @@ pub struct TokenSettings {
     pub token: String,
     /// A file with the user's PIN, which only its owner may read.
     pub pin_file: PathBuf,
+    /// Used instead of the file.
+    #[serde(skip)]
+    pub typed_pin: Option<TypedPin>,
     /// The folder in which a refused PIN is remembered across restarts.
     #[serde(skip)]
     pub data_dir: Option<PathBuf>,
@@ -38,7 +42,11 @@ impl TokenSettings {
         let token = self.token.clone();
         match code {
             RvError::PinIncorrect | RvError::PinInvalid | RvError::PinLenRange => {
-                TokenError::WrongPin(self.pin_file.clone())
+                if self.typed_pin.is_some() {
+                    TokenError::WrongTypedPin(token)
+                } else {
+                    TokenError::WrongPin(self.pin_file.clone())
+                }
             }
             RvError::PinLocked | RvError::PinExpired => TokenError::PinLocked(token),
             RvError::SessionCount => TokenError::Sessions(token),

@@ -20,6 +20,7 @@ fn token() -> Option<TokenSettings> {
             module: "./faulty.so".into(),
             token: "ward".to_owned(),
             pin_file: "pin".into(),
+            typed_pin: None,
             data_dir: Some(".".into()),
             timeout: Duration::from_secs(3_600),
         });
@@ -88,6 +89,40 @@ fn a_secret_is_decrypted_only_by_its_key() {
         let error = refusal(&token, "seal", wrong);
         assert!(matches!(error, TokenError::WrongKey(_)), "{error}");
     }
+}
+
+#[test]
+fn a_signing_key_stays_in_the_token_and_its_signatures_verify() {
+    use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
+
+    let Some(token) = token() else { return };
+    let typed = |pin: &str| TokenSettings {
+        typed_pin: Some(TypedPin::new(pin.as_bytes().to_vec().into())),
+        pin_file: "missing".into(),
+        ..token.clone()
+    };
+    let point = token.generate_signing_key("eve").unwrap();
+    assert_eq!(typed(PIN).public_point("eve").unwrap(), point);
+    let signature = typed(PIN).sign("eve", b"message").unwrap();
+    let public = UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, &point);
+    assert!(public.verify(b"message", &signature).is_ok());
+    assert!(public.verify(b"another", &signature).is_err());
+
+    let attributes = session::with_session(&token, |session| {
+        let class = cryptoki::object::ObjectClass::PRIVATE_KEY;
+        let key = signing::find(&token, session, class, "eve")?;
+        let types = [AttributeType::NeverExtractable, AttributeType::Sensitive];
+        Ok(session.get_attributes(key, &types).unwrap())
+    });
+    let expected = [
+        Attribute::NeverExtractable(true),
+        Attribute::Sensitive(true),
+    ];
+    assert_eq!(attributes.unwrap(), expected);
+    let error = token.sign("other", b"message").unwrap_err();
+    assert!(matches!(error, TokenError::NoSigningKey(_)), "{error}");
+    let error = typed("000000").sign("eve", b"message").unwrap_err();
+    assert!(matches!(error, TokenError::WrongTypedPin(_)), "{error}");
 }
 
 #[test]

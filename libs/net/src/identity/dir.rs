@@ -1,14 +1,17 @@
 //! The folder of an identity: `key.pem` (0600), `cert.pem`, `ca.pem`, `endpoints.toml`, and
-//! after a restore of the cluster `generation`.
+//! after a restore of the cluster `generation`. A key is written when it is made and when it gets
+//! a passphrase; a renewal only reads it.
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use rcgen::{CertificateParams, KeyPair, PKCS_ECDSA_P256_SHA256};
-use rustls_pki_types::CertificateDer;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
 use super::endpoints::{self, Endpoint};
+use super::protected::{self, KeyFile, ProtectedKey};
 use super::{Identity, pem};
 use common::error::Error;
 use common::generation::Generation;
@@ -51,7 +54,7 @@ impl IdentityDir {
     /// [`Reason::Storage`] when a file is missing, unreadable or malformed;
     /// [`Reason::CertificateForeign`] when they do not belong together.
     pub fn load(&self) -> Result<Identity, Error> {
-        let key = pem::parse_key(&self.read(KEY)?).ok_or_else(|| self.malformed(KEY))?;
+        let key = self.key_file()?;
         sys::private_file::warn_if_public(&self.path.join(KEY));
         let chain = self.read_certificates(CERTIFICATE)?;
         let ca = self.read_certificates(AUTHORITY)?;
@@ -59,7 +62,57 @@ impl IdentityDir {
             .into_iter()
             .next()
             .ok_or_else(|| self.malformed(CERTIFICATE))?;
-        Identity::new(key, certificate, ca)
+        self.identity(&key, certificate, ca)
+    }
+
+    /// Reads the key's file, without opening a protected key.
+    ///
+    /// # Errors
+    ///
+    /// [`Reason::Storage`] when it is missing, unreadable or malformed.
+    pub fn key_file(&self) -> Result<KeyFile, Error> {
+        KeyFile::parse(&self.read(KEY)?).ok_or_else(|| self.malformed(KEY))
+    }
+
+    /// Whether there is a key's file, also one that cannot be used.
+    #[must_use]
+    pub fn has_key(&self) -> bool {
+        self.path.join(KEY).exists()
+    }
+
+    /// Makes a new key, which is stored only under this passphrase.
+    ///
+    /// # Errors
+    ///
+    /// [`Reason::Storage`] when it cannot be written.
+    pub fn create_encrypted_key(&self, passphrase: &[u8]) -> Result<(), Error> {
+        let key = Zeroizing::new(generate_key()?);
+        self.store_encrypted_key(key.serialized_der(), passphrase)
+    }
+
+    /// Replaces the key's file by this key in PKCS#8, under a passphrase.
+    ///
+    /// # Errors
+    ///
+    /// [`Reason::Storage`] when the key is malformed or cannot be written.
+    pub fn store_encrypted_key(&self, pkcs8: &[u8], passphrase: &[u8]) -> Result<(), Error> {
+        let key = ProtectedKey::from_pkcs8(pkcs8)?;
+        let sealed = envelope::passphrase::seal(passphrase, pkcs8);
+        let text = pem::block(protected::ENCRYPTED, &sealed);
+        self.write(KEY, text.as_bytes(), OWNER_ONLY)?;
+        protected::set_opened(&self.path, key);
+        Ok(())
+    }
+
+    /// Makes `key`, which is in a token at this URI, the key of this folder.
+    ///
+    /// # Errors
+    ///
+    /// [`Reason::Storage`] when the URI cannot be written.
+    pub fn store_token_key(&self, uri: &str, key: ProtectedKey) -> Result<(), Error> {
+        self.write(KEY, format!("{uri}\n").as_bytes(), OWNER_ONLY)?;
+        protected::set_opened(&self.path, key);
+        Ok(())
     }
 
     /// Answers a signing request (PKCS#10, DER) for this folder's key. The key is made and stored
@@ -70,17 +123,23 @@ impl IdentityDir {
     ///
     /// [`Reason::Storage`] when the key cannot be read, made or stored.
     pub fn create_csr(&self) -> Result<Vec<u8>, Error> {
-        let key = match self.read(KEY) {
-            Ok(text) => self.parse_key_pair(&text)?,
-            Err(_) if !self.path.join(KEY).exists() => self.create_key()?,
+        let parameters = CertificateParams::default();
+        let request = match self.key_file() {
+            Ok(KeyFile::Plain(der)) => {
+                let key = KeyPair::try_from(der.as_slice()).map_err(|_| self.malformed(KEY))?;
+                parameters.serialize_request(&key)
+            }
+            Ok(file @ (KeyFile::Encrypted(_) | KeyFile::Token(_))) => {
+                parameters.serialize_request(&protected::open(&self.path, &file)?)
+            }
+            Err(_) if !self.has_key() && !protected::was_opened(&self.path) => {
+                parameters.serialize_request(&self.create_key()?)
+            }
             Err(error) => return Err(error),
         };
-        let request = CertificateParams::default()
-            .serialize_request(&key)
-            .map_err(|error| {
-                Error::new(Reason::Internal, "the signing request cannot be made")
-                    .with_source(error)
-            })?;
+        let request = request.map_err(|error| {
+            Error::new(Reason::Internal, "the signing request cannot be made").with_source(error)
+        })?;
         Ok(request.der().to_vec())
     }
 
@@ -115,8 +174,7 @@ impl IdentityDir {
         certificate: &CertificateDer<'static>,
         ca: &[CertificateDer<'static>],
     ) -> Result<Identity, Error> {
-        let key = pem::parse_key(&self.read(KEY)?).ok_or_else(|| self.malformed(KEY))?;
-        Identity::new(key, certificate.clone(), ca.to_vec())
+        self.identity(&self.key_file()?, certificate.clone(), ca.to_vec())
     }
 
     /// Stores an identity of this folder's key.
@@ -205,18 +263,30 @@ impl IdentityDir {
         self.write(GENERATION, format!("{generation}\n").as_bytes(), PUBLIC)
     }
 
+    fn identity(
+        &self,
+        key: &KeyFile,
+        certificate: CertificateDer<'static>,
+        ca: Vec<CertificateDer<'static>>,
+    ) -> Result<Identity, Error> {
+        match key {
+            KeyFile::Plain(der) => {
+                let key = PrivateKeyDer::try_from(der.as_slice());
+                let key = key.map_err(|_| self.malformed(KEY))?;
+                Identity::new(key.clone_key(), certificate, ca)
+            }
+            KeyFile::Encrypted(_) | KeyFile::Token(_) => {
+                let key = protected::open(&self.path, key)?;
+                Identity::with_key(Arc::new(key), certificate, ca)
+            }
+        }
+    }
+
     fn create_key(&self) -> Result<KeyPair, Error> {
-        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(|error| {
-            Error::new(Reason::Internal, "a private key cannot be made").with_source(error)
-        })?;
+        let key = generate_key()?;
         let text = Zeroizing::new(key.serialize_pem());
         self.write(KEY, text.as_bytes(), OWNER_ONLY)?;
         Ok(key)
-    }
-
-    fn parse_key_pair(&self, text: &[u8]) -> Result<KeyPair, Error> {
-        let text = std::str::from_utf8(text).map_err(|_| self.malformed(KEY))?;
-        KeyPair::from_pem(text).map_err(|_| self.malformed(KEY))
     }
 
     fn read_certificates(&self, name: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
@@ -272,6 +342,12 @@ impl IdentityDir {
         );
         Error::new(Reason::Storage, message)
     }
+}
+
+fn generate_key() -> Result<KeyPair, Error> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(|error| {
+        Error::new(Reason::Internal, "a private key cannot be made").with_source(error)
+    })
 }
 
 const KEY: &str = "key.pem";
@@ -331,6 +407,31 @@ mod tests {
             identity.facts().spki_sha256,
             spki_sha256(&certificate).unwrap()
         );
+    }
+
+    #[test]
+    fn a_renewal_never_writes_an_unprotected_key() {
+        let authority = Authority::new("ward.test");
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = IdentityDir::new(temporary.path().join("eve"));
+        dir.create_encrypted_key(b"correct horse").unwrap();
+        let stored = std::fs::read_to_string(dir.path().join(KEY)).unwrap();
+        assert!(stored.starts_with("-----BEGIN ENCRYPTED PRIVATE KEY-----\n"));
+        let csr = dir.create_csr().unwrap();
+        let certificate = authority.issue_for_csr(&csr, &operator(&authority));
+        dir.store_certificate(&certificate, &[authority.certificate()])
+            .unwrap();
+        dir.load().unwrap().sign_p256(b"purpose").unwrap();
+        let after = std::fs::read_to_string(dir.path().join(KEY)).unwrap();
+        assert_eq!(after, stored);
+
+        let copy = IdentityDir::new(temporary.path().join("copy"));
+        copy.write(KEY, stored.as_bytes(), OWNER_ONLY).unwrap();
+        let refused = copy.create_csr().unwrap_err().to_string();
+        assert!(refused.contains("under a passphrase"), "{refused}");
+        dir.remove(KEY).unwrap();
+        assert!(dir.create_csr().is_err());
+        assert!(!dir.has_key());
     }
 
     #[test]

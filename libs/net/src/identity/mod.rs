@@ -6,6 +6,7 @@ mod dir;
 pub mod endpoints;
 mod incarnation;
 mod pem;
+mod protected;
 mod spiffe;
 
 use std::sync::Arc;
@@ -16,7 +17,8 @@ pub use certificate::{CertificateInfo, spki_sha256};
 pub use dir::{IDENTITY_FILE_BYTES_MAX, IdentityDir, LOGIN_FILE};
 pub use endpoints::{ENDPOINTS_MAX, Endpoint, NodeId};
 pub use incarnation::{FormerIncarnations, Incarnation, Lineage};
-use rustls::sign::CertifiedKey;
+pub use protected::{KeyFile, ProtectedKey, set_key_opener};
+use rustls::sign::{CertifiedKey, SigningKey};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 pub use spiffe::{Role, SpiffeId};
 
@@ -44,7 +46,6 @@ impl Identity {
         certificate: CertificateDer<'static>,
         ca: Vec<CertificateDer<'static>>,
     ) -> Result<Self, Error> {
-        let facts = CertificateInfo::read(&certificate)?;
         let signing_key = crate::crypto_provider::provider()
             .key_provider
             .load_private_key(key)
@@ -52,6 +53,15 @@ impl Identity {
                 let message = "the private key cannot be used; get a new identity by joining";
                 Error::new(Reason::Storage, message).with_source(error)
             })?;
+        Self::with_key(signing_key, certificate, ca)
+    }
+
+    fn with_key(
+        signing_key: Arc<dyn SigningKey>,
+        certificate: CertificateDer<'static>,
+        ca: Vec<CertificateDer<'static>>,
+    ) -> Result<Self, Error> {
+        let facts = CertificateInfo::read(&certificate)?;
         let certified = CertifiedKey::new(vec![certificate], signing_key);
         certified.keys_match().map_err(|error| {
             let message = "the certificate is for another private key; get a new one by joining";
@@ -103,9 +113,10 @@ impl Identity {
         let offered = [rustls::SignatureScheme::ECDSA_NISTP256_SHA256];
         let signer = self.certified.key.choose_scheme(&offered);
         let signer = signer.ok_or_else(unable)?;
-        signer
-            .sign(message)
-            .map_err(|error| unable().with_source(error))
+        signer.sign(message).map_err(|error| {
+            let message = format!("the private key has not signed ({error})");
+            Error::new(Reason::Storage, message)
+        })
     }
 
     /// The public key of the certificate, a SubjectPublicKeyInfo in DER.

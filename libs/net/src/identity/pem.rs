@@ -7,17 +7,26 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
 /// Writes certificates, one after the other.
 pub(super) fn certificates(certificates: &[CertificateDer<'_>]) -> String {
-    let mut text = String::new();
-    for certificate in certificates {
-        text.push_str("-----BEGIN CERTIFICATE-----\n");
-        let encoded = STANDARD.encode(certificate);
-        for line in encoded.as_bytes().chunks(64) {
-            text.extend(line.iter().copied().map(char::from));
-            text.push('\n');
-        }
-        text.push_str("-----END CERTIFICATE-----\n");
+    let blocks = certificates.iter().map(|it| block("CERTIFICATE", it));
+    blocks.collect()
+}
+
+/// Writes bytes that are no secret.
+pub(super) fn block(label: &str, der: &[u8]) -> String {
+    let mut text = format!("-----BEGIN {label}-----\n");
+    for line in STANDARD.encode(der).as_bytes().chunks(64) {
+        text.extend(line.iter().copied().map(char::from));
+        text.push('\n');
     }
-    text
+    text + &format!("-----END {label}-----\n")
+}
+
+/// Reads the first block with a label that rustls does not know.
+pub(super) fn parse_block(label: &str, text: &str) -> Option<Vec<u8>> {
+    let (_, rest) = text.split_once(&format!("-----BEGIN {label}-----"))?;
+    let (encoded, _) = rest.split_once(&format!("-----END {label}-----"))?;
+    let encoded: String = encoded.split_whitespace().collect();
+    STANDARD.decode(encoded).ok()
 }
 
 /// Reads all certificates; `None` when one is malformed or there is none.
