@@ -6,7 +6,7 @@ use net::identity::Role;
 use ward_proto::admin::v1 as admin;
 
 use super::Client;
-use crate::model::{KnownIdentity, OperatorRole};
+use crate::model::{Identities, KeyLimit, KeyProtection, KnownIdentity, OperatorRole};
 
 impl Client {
     /// Lists operators, applications and gateways.
@@ -57,6 +57,66 @@ impl Client {
         let request = admin::SetOperatorRolesRequest {
             id: id.into(),
             operator_roles: roles.iter().map(ToString::to_string).collect(),
+            write: None,
+        };
+        self.call(request).await.map(drop)
+    }
+
+    /// Lists the identities, with the origin and the ends of operators' keys.
+    ///
+    /// # Errors
+    ///
+    /// As [`list_identities`](Self::list_identities).
+    pub async fn describe_identities(&self) -> Result<Identities, Error> {
+        self.call(admin::ListIdentitiesRequest {}).await?.try_into()
+    }
+
+    /// Sets when an operator's key ends, how long it may be unused, or both. A limit for unused
+    /// keys that is not shorter than the present one also gives an expired key back.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for an unknown id, an end that has passed, and a limit of less than 7
+    /// days; `APPROVAL_REQUIRED` only for what extends.
+    pub async fn set_operator_end(
+        &self,
+        id: &str,
+        ends: Option<KeyLimit>,
+        unused: Option<KeyLimit>,
+    ) -> Result<(), Error> {
+        if id.is_empty() {
+            return Err(Error::invalid("name the operator"));
+        }
+        let request = admin::SetOperatorEndRequest {
+            id: id.into(),
+            ends_ms: ends.map(KeyLimit::to_wire),
+            unused_ms: unused.map(KeyLimit::to_wire),
+            write: None,
+        };
+        self.call(request).await.map(drop)
+    }
+
+    /// Sets how long the key of an operator without a limit of their own may be unused.
+    ///
+    /// # Errors
+    ///
+    /// As [`set_operator_end`](Self::set_operator_end).
+    pub async fn set_unused_limit(&self, unused: KeyLimit) -> Result<(), Error> {
+        let request = admin::SetOperatorEndRequest {
+            unused_ms: Some(unused.to_wire()),
+            ..Default::default()
+        };
+        self.call(request).await.map(drop)
+    }
+
+    /// Declares how this operator's key is stored, for lists of identities.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` for other identities than operators.
+    pub async fn declare_key_protection(&self, protection: KeyProtection) -> Result<(), Error> {
+        let request = admin::DeclareKeyProtectionRequest {
+            protection: protection.as_str().into(),
             write: None,
         };
         self.call(request).await.map(drop)

@@ -24,7 +24,7 @@ impl Client {
         id: Option<&str>,
         ttl: Duration,
     ) -> Result<CreatedJoinToken, Error> {
-        self.create_token(role, id, ttl, None, &[], "").await
+        self.create_token(request(role, id, ttl)).await
     }
 
     /// Creates a token for an operator who has these roles once they have joined.
@@ -38,10 +38,40 @@ impl Client {
         roles: &[OperatorRole],
         ttl: Duration,
     ) -> Result<CreatedJoinToken, Error> {
+        self.invite_operator(id, roles, ttl, 0).await
+    }
+
+    /// The same for a key that ends at `ends_ms`, in milliseconds since 1970-01-01 UTC.
+    ///
+    /// # Errors
+    ///
+    /// As [`Self::create_join_token`], also for an end that has passed; `VERSION_NEWER` until all
+    /// nodes know ends.
+    pub async fn create_operator_token_until(
+        &self,
+        id: &str,
+        roles: &[OperatorRole],
+        ttl: Duration,
+        ends_ms: u64,
+    ) -> Result<CreatedJoinToken, Error> {
+        self.invite_operator(id, roles, ttl, ends_ms.max(1)).await
+    }
+
+    async fn invite_operator(
+        &self,
+        id: &str,
+        roles: &[OperatorRole],
+        ttl: Duration,
+        key_ends_ms: u64,
+    ) -> Result<CreatedJoinToken, Error> {
         // An older node would ignore the roles and invite an administrator; it refuses this verb.
         self.list_identities().await?;
-        self.create_token(Role::Operator, Some(id), ttl, None, roles, "")
-            .await
+        let request = admin::CreateJoinTokenRequest {
+            operator_roles: roles.iter().map(ToString::to_string).collect(),
+            key_ends_ms,
+            ..request(Role::Operator, Some(id), ttl)
+        };
+        self.create_token(request).await
     }
 
     /// Creates a token with which a node can join in place of one that is lost. The former member
@@ -56,8 +86,11 @@ impl Client {
         former: NodeId,
         ttl: Duration,
     ) -> Result<CreatedJoinToken, Error> {
-        self.create_token(Role::Node, None, ttl, Some(former), &[], "")
-            .await
+        let request = admin::CreateJoinTokenRequest {
+            replaces: former.0,
+            ..request(Role::Node, None, ttl)
+        };
+        self.create_token(request).await
     }
 
     /// Creates a token for an edge gateway that serves the devices of a group, and sees no others.
@@ -76,32 +109,26 @@ impl Client {
         if group.is_empty() {
             return Err(Error::invalid("name the group of this gateway"));
         }
-        self.create_token(Role::Gateway, Some(id), ttl, None, &[], group)
-            .await
+        let request = admin::CreateJoinTokenRequest {
+            group: group.to_owned(),
+            ..request(Role::Gateway, Some(id), ttl)
+        };
+        self.create_token(request).await
     }
 
     async fn create_token(
         &self,
-        role: Role,
-        id: Option<&str>,
-        ttl: Duration,
-        replaces: Option<NodeId>,
-        roles: &[OperatorRole],
-        group: &str,
+        request: admin::CreateJoinTokenRequest,
     ) -> Result<CreatedJoinToken, Error> {
-        let request = admin::CreateJoinTokenRequest {
-            role: role.as_str().into(),
-            id: id.unwrap_or_default().into(),
-            ttl_ms: u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX),
-            write: None,
-            replaces: replaces.map_or(0, |node| node.0),
-            operator_roles: roles.iter().map(ToString::to_string).collect(),
-            group: group.to_owned(),
-        };
+        let (group, key_ends_ms) = (request.group.clone(), request.key_ends_ms);
         let response = self.call(request).await?;
         // An older node ignores the group, and its token would show the gateway every device.
         if response.group != group {
             let message = "the cluster does not know edge groups yet; upgrade all its nodes";
+            return Err(Error::new(Reason::VersionNewer, message));
+        }
+        if response.key_ends_ms != key_ends_ms {
+            let message = "the cluster does not know ends of keys yet; upgrade all its nodes";
             return Err(Error::new(Reason::VersionNewer, message));
         }
         let token =
@@ -110,5 +137,14 @@ impl Client {
             token,
             expires_ms: response.expires_ms,
         })
+    }
+}
+
+fn request(role: Role, id: Option<&str>, ttl: Duration) -> admin::CreateJoinTokenRequest {
+    admin::CreateJoinTokenRequest {
+        role: role.as_str().into(),
+        id: id.unwrap_or_default().into(),
+        ttl_ms: u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX),
+        ..Default::default()
     }
 }

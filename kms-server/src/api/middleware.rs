@@ -317,7 +317,9 @@ fn refusal_cause(failure: &ApiError, in_state: Option<Cause>) -> Option<Cause> {
     if failure.reason == Reason::CertificateExpired {
         return in_state.or(Some(Cause::Expired));
     }
-    if failure.identity.is_some() || failure.reason == Reason::Unauthenticated {
+    if failure.identity.is_some()
+        || matches!(failure.reason, Reason::Unauthenticated | Reason::Denied)
+    {
         return Some(refusals::cause(failure));
     }
     in_state.filter(|cause| *cause == Cause::Ended(IdentityRefusal::Revoked))

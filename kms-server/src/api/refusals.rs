@@ -41,11 +41,14 @@ pub(crate) async fn check_recorded(
 }
 
 pub(crate) fn cause(refusal: &ApiError) -> Cause {
-    if refusal.reason == Reason::CertificateExpired {
-        // The end of a session is no sign of a stolen key.
-        return Cause::Expired;
+    match refusal.identity {
+        Some(ended) => Cause::Ended(ended),
+        // The end of a session or of an operator's key is no sign of a stolen key.
+        None if matches!(refusal.reason, Reason::CertificateExpired | Reason::Denied) => {
+            Cause::Expired
+        }
+        None => Cause::Unknown,
     }
-    refusal.identity.map_or(Cause::Unknown, Cause::Ended)
 }
 
 /// Records the numbers of calls beyond the bound, of the windows that are over at `now`.

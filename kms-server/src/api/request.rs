@@ -438,6 +438,9 @@ pub(crate) fn check_caller(node: &NodeContext, caller: &Caller) -> Result<(), Ap
         return Err(ApiError::new(Reason::CertificateExpired, message));
     }
     match accepted {
+        Some(true) if role == Role::Operator && has_key_ended(node, id, key) => {
+            Err(ApiError::new(Reason::Denied, KEY_ENDED))
+        }
         Some(true) => Ok(()),
         Some(false) if is_revoked => Err(ApiError::identity_ended(IdentityRefusal::Revoked)),
         Some(false) => Err(ApiError::identity_ended(IdentityRefusal::Replaced)),
@@ -447,6 +450,18 @@ pub(crate) fn check_caller(node: &NodeContext, caller: &Caller) -> Result<(), Ap
         }
     }
 }
+
+/// By the agreed time, like a certificate: it is valid again when wrong clocks are corrected.
+fn has_key_ended(node: &NodeContext, id: &str, key: &state::SpkiHash) -> bool {
+    let now_ms = node.replica.agreed_ms();
+    node.replica.read(|index| {
+        let operator = index.identity(Role::Operator, id);
+        index.has_key_ended(id, now_ms) && operator.is_some_and(|it| it.accepts(key))
+    })
+}
+
+const KEY_ENDED: &str = "this key has passed its end, or was unused for too long; an administrator \
+                         can extend it with `ward identity edit`";
 
 /// Makes a request's audit record durable, whatever its result. A success is returned only together
 /// with the proof of that.

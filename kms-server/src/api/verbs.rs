@@ -179,6 +179,10 @@ services! {
             Write = identities::manage::revoke;
         set_operator_roles(SetOperatorRolesRequest) -> SetOperatorRolesResponse:
             Write = identities::manage::set_roles;
+        set_operator_end(SetOperatorEndRequest) -> SetOperatorEndResponse:
+            Write = identities::operator_keys::set_end;
+        declare_key_protection(DeclareKeyProtectionRequest) -> DeclareKeyProtectionResponse:
+            Write = identities::operator_keys::declare_protection;
     }
     admin::login_admin_service_server::{LoginAdminService, LoginAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {

@@ -20,6 +20,7 @@ fn commands_keep_their_bytes() {
     commands.extend(moves());
     commands.extend(super::recovery::commands());
     commands.extend(super::groups::commands());
+    commands.extend(super::operator_keys::commands());
     commands.extend(super::routes::commands());
     commands.extend(super::documents::commands());
     commands.extend(super::secrets::commands());

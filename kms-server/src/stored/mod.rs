@@ -14,6 +14,7 @@ mod documents;
 mod forwarded;
 mod groups;
 mod logins;
+mod operator_keys;
 mod raft;
 mod records;
 mod recovery;

@@ -171,3 +171,56 @@ async fn the_next_holder_of_a_revoked_id_gets_none_of_its_personal_grants() {
     assert_eq!(opens(&newcomer.unwrap(), &blob).await, Err(Reason::Denied));
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_ended_key_is_refused_and_only_extending_can_need_approval() {
+    use kms_client::model::KeyLimit::{Never, Of};
+
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let in_ms = |ms: u64| sys::clock::wall_ms() + ms;
+    let ends_ms = in_ms(3_600_000);
+    let created = admin.create_operator_token_until("vera", &[Viewer], TTL, ends_ms);
+    let token = created.await.unwrap().token;
+    let vera = cluster.join_with(&token, "vera").await.unwrap();
+    vera.list_keys("").await.unwrap();
+    let key = &admin.describe_identities().await.unwrap().keys["vera"];
+    assert_eq!(key.ends_ms, Some(ends_ms));
+    assert_eq!(key.invited_by, ["admin"]);
+    let hasty = admin.set_operator_end("admin", Some(Of(ends_ms)), None);
+    assert_eq!(reason(hasty.await), Some(Reason::InvalidArgument));
+
+    let two = r#"@id("ends") forbid (principal, action == Ward::Action::"SetOperatorEnd", resource)
+        unless { context.approved };"#;
+    admin.put_policy("ends", two).await.unwrap();
+    let refused = [
+        reason(admin.set_operator_end("vera", Some(Never), None).await),
+        reason(
+            admin
+                .create_operator_token_until("vera", &[], TTL, ends_ms + 1)
+                .await,
+        ),
+    ];
+    assert_eq!(refused, [Some(Reason::ApprovalRequired); 2]);
+    // On a slow machine an end has passed when it arrives.
+    let mut lead_ms = 200;
+    while let Err(error) = admin
+        .set_operator_end("vera", Some(Of(in_ms(lead_ms))), None)
+        .await
+    {
+        assert!(error.to_string().contains("has passed"), "{error}");
+        lead_ms *= 2;
+    }
+    crate::harness::eventually("the end of the key", || async {
+        reason(vera.list_keys("").await) == Some(Reason::Denied)
+    })
+    .await;
+    assert_eq!(reason(vera.renew_certificate().await), Some(Reason::Denied));
+    admin.delete_policy("ends").await.unwrap();
+    admin
+        .set_operator_end("vera", Some(Never), None)
+        .await
+        .unwrap();
+    vera.list_keys("").await.unwrap();
+    cluster.stop().await;
+}

@@ -20,6 +20,8 @@ pub mod error;
 pub mod feed;
 pub mod generation;
 pub mod ids;
+#[warn(missing_docs)]
+pub mod key_protection;
 pub mod local_time;
 #[warn(missing_docs)]
 pub mod login;

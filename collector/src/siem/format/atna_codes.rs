@@ -111,7 +111,7 @@ fn action_type(summary: &Summary) -> Option<Code> {
         | "ScheduleDestruction"
         | "CancelDestruction" => ("110135", "Object Security Attributes Changed"),
         "SetOperatorRoles" => ("110136", "Security Roles Changed"),
-        "CreateJoinToken" | "RevokeIdentity" | "RevokeGateway" => {
+        "CreateJoinToken" | "SetOperatorEnd" | "RevokeIdentity" | "RevokeGateway" => {
             ("110137", "User Security Attributes Changed")
         }
         _ => return None,

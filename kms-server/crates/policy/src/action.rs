@@ -202,6 +202,8 @@ actions! {
     RevokeIdentity, Other;
     /// Replaces the roles of an operator.
     SetOperatorRoles, Change;
+    /// Extends or removes an end of operators' keys. Shortening one is `RevokeIdentity`.
+    SetOperatorEnd, Change;
     /// Opens a data key of a device's archive.
     ReadArchive, Read;
     /// Opens it in order to send the objects again.

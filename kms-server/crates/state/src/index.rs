@@ -12,6 +12,7 @@ mod key_ring;
 pub(crate) mod keys;
 mod links;
 mod logins;
+mod operator_keys;
 pub(crate) mod policies;
 mod reverse_routes;
 mod roles;

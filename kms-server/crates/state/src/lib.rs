@@ -61,6 +61,7 @@ pub use records::keys::{
     Labels, PERIOD_MAX_S, PERIOD_MIN_S, VersionRecord,
 };
 pub use records::logins::{LoginProvider, PersonRecord, ProviderRecord, Session, SessionState};
+pub use records::operator_keys::{NEVER, OperatorKey};
 pub use records::outcome::Outcome;
 pub use records::policies::{POLICY_TTL_MAX_MS, PolicyRecord};
 pub use records::quotas::{QuotaClass, QuotaLimit, QuotaRecord};

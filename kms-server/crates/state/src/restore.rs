@@ -59,6 +59,7 @@ impl NewGeneration {
             .filter(|it| it.role == Role::Operator)
         {
             index.put(RecordId::OperatorRoles(identity.id.clone()), None);
+            index.put(RecordId::OperatorKey(identity.id.clone()), None);
         }
         let mut put = |id, record| drop(index.put(id, Some(record)));
         put(RecordId::Counters, Record::Counters(counters));

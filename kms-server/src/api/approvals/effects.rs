@@ -2,12 +2,13 @@
 
 use prost::Message;
 use ward_proto::admin::v1::{
-    CreateJoinTokenRequest, SetLoginProviderRequest, SetOperatorRolesRequest,
+    CreateJoinTokenRequest, SetLoginProviderRequest, SetOperatorEndRequest, SetOperatorRolesRequest,
 };
 
 use crate::api::context::NodeContext;
 use crate::api::identities::invitation::Invitation;
 use crate::api::identities::manage::role_names;
+use crate::api::identities::operator_keys;
 use crate::api::logins::provider;
 
 /// The effects of an encoded request in the present state, a sentence each.
@@ -16,6 +17,7 @@ pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<Strin
         "CreateJoinTokenRequest" => of_invitation(node, request),
         "SetOperatorRolesRequest" => of_roles(node, request),
         "SetLoginProviderRequest" => of_provider(node, request),
+        "SetOperatorEndRequest" => of_end(node, request),
         _ => None,
     };
     effects.unwrap_or_default()
@@ -38,4 +40,12 @@ fn of_roles(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
 fn of_provider(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
     let settings = SetLoginProviderRequest::decode(request).ok()?.provider?;
     Some(provider::effects(node, &settings))
+}
+
+fn of_end(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
+    let request = SetOperatorEndRequest::decode(request).ok()?;
+    let effect = node
+        .replica
+        .read(|index| operator_keys::effect(index, &request));
+    Some(vec![effect?])
 }

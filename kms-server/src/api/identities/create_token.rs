@@ -16,7 +16,9 @@ use crate::api::propose::{OnConflict, WriteIntent, propose_recorded};
 use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
-use crate::state::commands::{Command, CreateJoinToken, InviteMember, InviteOperator};
+use crate::state::commands::{
+    Command, CreateJoinToken, InviteMember, InviteOperator, InviteOperatorUntil,
+};
 use crate::state::{NodeId, OperatorRoles, is_id};
 
 /// Serves CreateJoinToken.
@@ -58,7 +60,7 @@ pub(crate) async fn create(
                 replaces,
                 expires_ms: token.expires_ms,
             };
-            Ok((authorized, invitation(token, roles, &request.group)))
+            Ok((authorized, invitation(call, token, roles, &request)))
         },
     )
     .await;
@@ -76,6 +78,7 @@ pub(crate) async fn create(
         expires_ms: token.expires_ms,
         applied,
         group: request.group.clone(),
+        key_ends_ms: request.key_ends_ms,
     })
 }
 
@@ -93,6 +96,7 @@ fn authorize(
     let invitation = Invitation::of(&call.node, role.into(), request)?;
     record.order = invitation.note();
     let authorized = authorized?;
+    invitation.check_end(call)?;
     invitation.check_approved(call)?;
     if request.replaces != 0 {
         // The cluster will remove the replaced member without another request.
@@ -101,7 +105,22 @@ fn authorize(
     Ok(authorized)
 }
 
-fn invitation(token: CreateJoinToken, roles: Option<OperatorRoles>, group: &str) -> Command {
+fn invitation(
+    call: &RequestContext,
+    token: CreateJoinToken,
+    roles: Option<OperatorRoles>,
+    request: &CreateJoinTokenRequest,
+) -> Command {
+    let (group, ends_ms) = (request.group.as_str(), request.key_ends_ms);
+    if ends_ms != 0 {
+        let replica = &call.node.replica;
+        let roles = roles.unwrap_or_else(|| replica.read(|it| it.operator_roles(&request.id)));
+        let invitation = InviteOperator { token, roles };
+        return Command::InviteOperatorUntil(InviteOperatorUntil {
+            invitation,
+            ends_ms,
+        });
+    }
     match roles {
         Some(roles) => Command::InviteOperator(InviteOperator { token, roles }),
         None if group.is_empty() => Command::CreateJoinToken(token),
@@ -118,6 +137,9 @@ fn check_options(role: Role, request: &CreateJoinTokenRequest) -> Result<(), Api
     }
     if !request.operator_roles.is_empty() && role != Role::Operator {
         return Err(ApiError::invalid("only operators have roles"));
+    }
+    if request.key_ends_ms != 0 && role != Role::Operator {
+        return Err(ApiError::invalid("only keys of operators have an end"));
     }
     if !request.group.is_empty() && (role != Role::Gateway || !is_id(&request.group)) {
         let message = "only edge gateways have a group, and its name has 1 to 64 of a-z 0-9 - . _";

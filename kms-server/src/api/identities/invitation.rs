@@ -4,11 +4,12 @@
 use ward_proto::admin::v1::CreateJoinTokenRequest;
 
 use super::manage::{parse_roles, role_names, roles_note};
+use super::operator_keys::end_text;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::policy::{Action, RequestAttributes};
-use crate::state::{IdentityState, OperatorRoles, Role};
+use crate::state::{IdentityState, NEVER, OperatorRoles, Role};
 
 pub(crate) struct Invitation<'a> {
     role: Role,
@@ -17,6 +18,10 @@ pub(crate) struct Invitation<'a> {
     group: &'a str,
     /// Those that an operator gets, whether or not the request names them.
     roles: Option<OperatorRoles>,
+    /// The end of an operator's key, whether or not the request names it.
+    key_ends_ms: u64,
+    /// Whether that is after the present end.
+    extends: bool,
     /// Of the identity that has the id now.
     holder: Option<IdentityState>,
     /// The stored policies that name the id, and will apply to the joiner.
@@ -34,10 +39,11 @@ impl<'a> Invitation<'a> {
         request: &'a CreateJoinTokenRequest,
     ) -> Result<Self, ApiError> {
         let id = request.id.as_str();
-        let (holder, present_roles) = node.replica.read(|index| {
+        let (holder, present_roles, stored_end_ms) = node.replica.read(|index| {
             (
                 index.identity(role, id).map(|it| it.state),
                 index.operator_roles(id),
+                index.operator_key(id).ends_ms,
             )
         });
         let roles = parse_roles(&request.operator_roles)?.unwrap_or(present_roles);
@@ -53,7 +59,15 @@ impl<'a> Invitation<'a> {
             naming
         });
         let roles = (role == Role::Operator).then_some(roles);
+        let is_operator = role == Role::Operator && holder == Some(IdentityState::Active);
+        let present_end_ms = if is_operator { stored_end_ms } else { NEVER };
+        let key_ends_ms = match request.key_ends_ms {
+            0 => present_end_ms,
+            named_ms => named_ms,
+        };
         Ok(Self {
+            key_ends_ms,
+            extends: key_ends_ms > present_end_ms,
             role,
             id,
             group: &request.group,
@@ -79,6 +93,25 @@ impl<'a> Invitation<'a> {
         }
     }
 
+    /// Checks that the key would work, and that the caller may extend the end if it does that.
+    ///
+    /// # Errors
+    /// INVALID_ARGUMENT, DENIED or APPROVAL_REQUIRED.
+    pub(super) fn check_end(&self, call: &RequestContext) -> Result<(), ApiError> {
+        if self.key_ends_ms <= call.node.replica.agreed_ms() {
+            let message = "the end of this operator's key has passed; name a later one";
+            return Err(ApiError::invalid(message));
+        }
+        if self.extends {
+            drop(call.authorize_on_cluster(Action::SetOperatorEnd)?);
+        }
+        Ok(())
+    }
+
+    fn end(&self) -> Option<String> {
+        (self.key_ends_ms != NEVER || self.extends).then(|| end_text(self.key_ends_ms))
+    }
+
     /// The details of its audit record.
     pub(super) fn note(&self) -> Option<String> {
         let holder = self.holder.map(|state| match state {
@@ -87,7 +120,8 @@ impl<'a> Invitation<'a> {
         });
         let group = (!self.group.is_empty()).then(|| format!("group={}", self.group));
         let given = self.roles.map(roles_note).or(group);
-        let parts = Vec::from_iter(given.into_iter().chain(holder));
+        let end = self.end().map(|end| format!("ends={end}"));
+        let parts = Vec::from_iter(given.into_iter().chain(end).chain(holder));
         (!parts.is_empty()).then(|| parts.join(" "))
     }
 
@@ -104,6 +138,10 @@ impl<'a> Invitation<'a> {
                 role_names(roles).join(", ")
             ));
         }
+        effects.extend(
+            self.end()
+                .map(|end| format!("the key of {name} ends: {end}")),
+        );
         if !self.group.is_empty() {
             effects.push(format!("{name} serves the devices of {}", self.group));
         }

@@ -6,7 +6,7 @@ use ward_proto::admin::v1::{
     RevokeIdentityResponse, SetOperatorRolesRequest, SetOperatorRolesResponse,
 };
 
-use super::revoked;
+use super::{operator_keys, revoked};
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
@@ -25,22 +25,30 @@ pub(crate) async fn list(
         .await?;
     let applied = convert::applied(call.node.replica.applied_index());
     let mut naming = call.node.policies.with_current(PolicySet::by_identity);
+    let now_ms = call.node.replica.agreed_ms();
+    let unused_ms = call.node.replica.read(|index| index.unused_limit_ms());
     let identities = call.node.replica.read(|index| {
         let roles = [Role::Operator, Role::App, Role::Gateway].into_iter();
         let all = roles.flat_map(|role| index.identities(role));
         all.map(|identity| {
             let policies = naming.remove(&(identity.role, identity.id.clone()));
-            describe(index, identity, policies.unwrap_or_default())
+            describe(index, identity, policies.unwrap_or_default(), now_ms)
         })
         .collect()
     });
     Ok(ListIdentitiesResponse {
         identities,
         applied,
+        unused_ms: operator_keys::to_wire(unused_ms),
     })
 }
 
-fn describe(index: &Index, identity: &IdentityRecord, policies: Vec<String>) -> Identity {
+fn describe(
+    index: &Index,
+    identity: &IdentityRecord,
+    policies: Vec<String>,
+    now_ms: u64,
+) -> Identity {
     let ends = identity.keys.iter().map(|key| key.not_after_ms);
     let not_after_ms = ends.max().unwrap_or_default();
     let roles = (identity.role == Role::Operator).then(|| index.operator_roles(&identity.id));
@@ -52,6 +60,7 @@ fn describe(index: &Index, identity: &IdentityRecord, policies: Vec<String>) -> 
         issued_ms: not_after_ms.saturating_sub(lifetime_ms(identity.role.into())),
         not_after_ms,
         policies,
+        operator_key: operator_keys::describe(index, identity, now_ms),
     }
 }
 

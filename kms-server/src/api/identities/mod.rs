@@ -7,4 +7,5 @@ pub(crate) mod issue;
 pub(crate) mod join;
 pub(crate) mod manage;
 mod marks;
+pub(crate) mod operator_keys;
 mod revoked;

@@ -34,6 +34,17 @@ pub(super) fn request(method: &str, variant: &str) -> Option<Vec<u8>> {
             write,
         }
         .encode_to_vec(),
+        "SetOperatorEnd" => admin::SetOperatorEndRequest {
+            id: nobody,
+            ends_ms: Some(0),
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "DeclareKeyProtection" => admin::DeclareKeyProtectionRequest {
+            protection: "token".into(),
+            write,
+        }
+        .encode_to_vec(),
         "UpdateDevice" => admin::UpdateDeviceRequest {
             device_id: nobody,
             ..Default::default()

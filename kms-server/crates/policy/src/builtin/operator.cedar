@@ -298,6 +298,7 @@ permit (
   action in [
     Ward::Action::"ReadIdentities",
     Ward::Action::"RevokeIdentity",
+    Ward::Action::"SetOperatorEnd",
     Ward::Action::"SetOperatorRoles"
   ],
   resource

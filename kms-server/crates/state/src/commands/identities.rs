@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::gateways::revoked_record;
 use super::incarnations::{self, are_counted, begin_next};
-use super::{groups, roles, sessions};
+use super::{groups, operator_keys, roles, sessions};
 use crate::context::ApplyContext;
 use crate::limits::{ADDRESS_BYTES_MAX, IDENTITY_KEYS_MAX, PUBLIC_KEY_BYTES_MAX};
 use crate::names::is_id;
@@ -96,6 +96,9 @@ impl ConsumeJoinToken {
         }
         if token.role == Role::Gateway {
             groups::join(context, &id, &token_id(&self.secret_sha256))?;
+        }
+        if token.role == Role::Operator {
+            operator_keys::join(context, &id, token_id(&self.secret_sha256));
         }
         if let Some(given) = context.index.token_roles(&token_id(&self.secret_sha256)) {
             roles::set(context, &id, given)?;
@@ -307,6 +310,7 @@ pub(super) fn remove_token(context: &mut ApplyContext<'_>, token_id: [u8; 16]) {
     context.writes.remove(RecordId::Token(token_id));
     context.writes.remove(RecordId::TokenMakers(token_id));
     groups::remove_token_group(context, token_id);
+    operator_keys::remove_token_end(context, token_id);
     // Members of an older format cannot read this id, also in a removal.
     if context.index.token_roles(&token_id).is_some() {
         context.writes.remove(RecordId::TokenRoles(token_id));
@@ -362,6 +366,9 @@ impl RecordCertificate {
         if identity.keys.len() > IDENTITY_KEYS_MAX {
             identity.keys.remove(0);
             context.counters.identity_epoch += 1;
+        }
+        if self.role == Role::Operator {
+            operator_keys::record_use(context, &self.id);
         }
         if let Some(held) = held {
             let held = self.add_certificate(context, held, &identity);

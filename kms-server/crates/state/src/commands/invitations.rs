@@ -29,6 +29,22 @@ impl InviteOperator {
     }
 }
 
+/// The same, with the end of the key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InviteOperatorUntil {
+    pub invitation: InviteOperator,
+    /// Milliseconds since 1970-01-01 UTC.
+    pub ends_ms: u64,
+}
+
+impl InviteOperatorUntil {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let id = RecordId::TokenKeyEnd(token_id(&self.invitation.token.secret_sha256));
+        context.writes.put(id, Record::TokenKeyEnd(self.ends_ms));
+        self.invitation.apply(context)
+    }
+}
+
 /// An operator or application whose requests are refused from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokeIdentity {

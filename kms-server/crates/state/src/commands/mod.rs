@@ -30,6 +30,7 @@ mod key_ring;
 mod keys;
 mod login;
 mod login_provider;
+mod operator_keys;
 mod orders;
 pub(crate) mod policies;
 mod quotas;
@@ -76,7 +77,7 @@ pub use gateways::{AnnounceGateway, ForgetGateway, RevokeGateway};
 pub use identities::TokenClaim;
 pub use identities::{ConsumeJoinToken, CreateJoinToken, NodeJoin, RecordCertificate};
 pub use imports::{CreateImport, ImportKey};
-pub use invitations::{InviteMember, InviteOperator, RevokeIdentity};
+pub use invitations::{InviteMember, InviteOperator, InviteOperatorUntil, RevokeIdentity};
 pub use key_names::{DeleteAlias, PutAlias, SetKeyLabels};
 pub use key_names::{check_delete, check_put};
 pub use key_ring::{AdvanceRotation, ChangeKeyRing, Rewrapped, SetManualSeal, StagedTerm};
@@ -86,6 +87,7 @@ pub use keys::{
 };
 pub use login::Login;
 pub use login_provider::{DeleteLoginProvider, SetLoginProvider};
+pub use operator_keys::{DeclareKeyProtection, SetOperatorEnd};
 pub use orders::{AdoptOrders, EndedGateway};
 pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
 pub use quotas::{DeleteQuota, PutQuota};
@@ -277,9 +279,17 @@ commands! {
     71 login: Login(Box<Login>), 12, waits, none;
     /// Ends one session.
     72 logout: Logout(Logout), 12, urgent, none;
+    /// Stores the hash of a join token for an operator whose key ends.
+    73 invite_operator_until: InviteOperatorUntil(InviteOperatorUntil), 12, waits,
+        |it, index| revision::identity(index, crate::Role::Operator, &it.invitation.token.id);
+    /// Sets when an operator's key ends, or how long keys may be unused.
+    74 set_operator_end: SetOperatorEnd(SetOperatorEnd), 12, waits,
+        |it, index| it.id.as_deref().map_or(0, |id| index.operator_key(id).ends_ms);
+    /// Records how an operator says that their key is stored.
+    75 declare_key_protection: DeclareKeyProtection(DeclareKeyProtection), 12, waits, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    73 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    76 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -291,6 +301,8 @@ impl Command {
             Self::CreateJoinToken(_)
                 | Self::InviteOperator(_)
                 | Self::InviteMember(_)
+                | Self::InviteOperatorUntil(_)
+                | Self::DeclareKeyProtection(_)
                 | Self::ConfirmHostOff(_)
                 | Self::SettleByStatement(_)
                 | Self::ReportRoutes(_)

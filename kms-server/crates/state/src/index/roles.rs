@@ -1,8 +1,6 @@
 //! Reads of the roles of operators.
 
-use common::operator_role::OperatorRole;
-
-use crate::{IdentityState, Index, OperatorRoles, Record, RecordId, Role};
+use crate::{Index, OperatorRoles, Record, RecordId};
 
 impl Index {
     pub fn operator_roles(&self, id: &str) -> OperatorRoles {
@@ -15,15 +13,12 @@ impl Index {
         self.roles_at(&RecordId::TokenRoles(*token_id))
     }
 
-    /// Whether this operator is an administrator with a key, and no other is.
+    /// Whether this operator is an administrator with a key that has not ended, and no other is.
     pub fn is_last_administrator(&self, id: &str) -> bool {
-        let administrators = self.identities(Role::Operator).filter(|operator| {
-            let roles = self.operator_roles(&operator.id);
-            operator.state == IdentityState::Active
-                && !operator.keys.is_empty()
-                && roles.contains(OperatorRole::Administrator)
-        });
-        administrators.map(|operator| operator.id.as_str()).eq([id])
+        let now_ms = self.counters().time_ms;
+        self.administrators_with_key()
+            .filter(|it| !self.has_key_ended(it, now_ms))
+            .eq([id])
     }
 
     fn roles_at(&self, id: &RecordId) -> Option<OperatorRoles> {

@@ -16,6 +16,10 @@ impl Index {
             || self
                 .tokens()
                 .any(|(_, token)| unrecorded.contains(&token.expires_ms))
+            // The state's time decides who the last administrator is.
+            || self
+                .administrators_with_key()
+                .any(|id| unrecorded.contains(&self.operator_key(id).first_end_ms()))
     }
 
     pub(crate) fn key_rotations(&self) -> impl Iterator<Item = (KeyId, KeyRotation)> {

@@ -19,6 +19,7 @@ pub(crate) mod incarnations;
 pub(crate) mod key_ring;
 pub(crate) mod keys;
 pub(crate) mod logins;
+pub(crate) mod operator_keys;
 pub(crate) mod outcome;
 pub(crate) mod policies;
 pub(crate) mod quotas;
@@ -177,6 +178,12 @@ pub enum RecordId {
     LoginProvider,
     /// Somebody who has logged in, by the operator's id.
     Person(String),
+    /// The ends of an operator's key.
+    OperatorKey(String),
+    /// The end of the key that a join token gives, by the token's id.
+    TokenKeyEnd([u8; 16]),
+    /// How long keys of operators may be unused.
+    UnusedLimit,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -287,6 +294,11 @@ pub enum Record {
     ReverseRoute(Box<EntryRecord>),
     LoginProvider(Box<logins::ProviderRecord>),
     Person(Box<logins::PersonRecord>),
+    OperatorKey(Box<operator_keys::OperatorKey>),
+    /// Milliseconds since 1970-01-01 UTC.
+    TokenKeyEnd(u64),
+    /// Milliseconds.
+    UnusedLimit(u64),
 }
 
 impl RecordId {
@@ -301,6 +313,7 @@ impl RecordId {
                 | Self::TokenMakers(_)
                 | Self::TokenRoles(_)
                 | Self::TokenGroup(_)
+                | Self::TokenKeyEnd(_)
                 | Self::RouteReport(_)
                 | Self::RouteProgress(_)
                 | Self::FlowEndOrders
@@ -344,6 +357,7 @@ macro_rules! sealed_field {
             | Record::RouteProgress(_) | Record::FlowEndOrders(_) | Record::FormerOrders(_)
             | Record::Group(_) | Record::FormerGroups(_) | Record::Statement(_)
             | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
+            | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
             | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
         }

@@ -14,6 +14,7 @@ mod incarnations;
 mod keys;
 mod labels;
 mod logins;
+mod operator_keys;
 mod policies;
 mod quotas;
 mod reverse_routes;
