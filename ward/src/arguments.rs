@@ -33,6 +33,9 @@ pub(crate) struct GlobalOptions {
     /// Whether the command runs for several archives in turn, and `archive_dir` is one of them.
     #[arg(skip)]
     pub(crate) is_one_of_several: bool,
+    /// A file with the passphrase of your key, or the PIN of its token [default: ask].
+    #[arg(long, global = true, env = "WARD_PASSPHRASE_FILE", value_name = "FILE")]
+    pub(crate) passphrase_file: Option<PathBuf>,
     /// Call this node only (the N of node-N); it serves or forwards.
     #[arg(long, global = true, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) node: Option<u64>,

@@ -11,7 +11,7 @@ use net::identity::IdentityDir;
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
-use crate::runtime;
+use crate::{protected_key, runtime};
 
 /// Opens the client of the data directory, bound to `--node` where that was given.
 pub(crate) fn client(global: &GlobalOptions) -> Result<Client, Failure> {
@@ -51,11 +51,15 @@ pub(crate) fn call_kms(
 }
 
 pub(crate) async fn renew_if_due(global: &GlobalOptions) {
-    if let Ok(client) = client(global)
-        && client.is_renewal_due()
-        && let Err(failure) = client.renew_certificate().await
-    {
+    let Some(client) = client(global).ok().filter(Client::is_renewal_due) else {
+        return;
+    };
+    if let Err(failure) = client.renew_certificate().await {
         tracing::debug!(%failure, "cannot renew the certificate; the command will fail with the reason");
+    } else if let Ok(dir) = identity_dir(global)
+        && let Err(failure) = protected_key::declare(&dir).await
+    {
+        tracing::debug!(%failure, "cannot declare the key's protection");
     }
 }
 

@@ -1,10 +1,12 @@
-//! Reads shares and secrets from standard input without echo, and shows shares on a screen that
+//! Reads shares, secrets and passphrases without echo, and shows shares on a screen that
 //! leaves no scrollback.
 //!
 //! While a terminal is in use, Ctrl-C ends the line instead of sending a signal. The command then
 //! fails in the usual manner, and `Drop` restores the terminal.
 
+use std::fs::File;
 use std::io::{self, IsTerminal, Write};
+use std::os::fd::{AsFd, BorrowedFd};
 
 use rustix::termios::{self, LocalModes, OptionalActions, SpecialCodeIndex, Termios};
 use zeroize::Zeroizing;
@@ -12,8 +14,9 @@ use zeroize::Zeroizing;
 use crate::error::{Failure, Reason};
 use crate::progress::{self, Pause};
 
-/// Standard input; without echo if it is a terminal, until this is dropped.
+/// An input; without echo if it is a terminal, until this is dropped.
 pub(crate) struct HiddenInput {
+    input: Box<dyn AsFd + Send + Sync>,
     /// The terminal's settings before; `None` without a terminal.
     original: Option<Termios>,
     on_alternate_screen: bool,
@@ -21,14 +24,29 @@ pub(crate) struct HiddenInput {
 }
 
 impl HiddenInput {
+    /// Reads standard input.
     pub(crate) fn open() -> Result<Self, Failure> {
-        let stdin = io::stdin();
+        Self::of(Box::new(io::stdin()))
+    }
+
+    /// Reads the terminal, also where standard input has the command's data. `None` where nobody
+    /// would see a prompt.
+    pub(crate) fn open_terminal() -> Result<Option<Self>, Failure> {
+        match File::open("/dev/tty") {
+            Ok(terminal) if io::stderr().is_terminal() => Self::of(Box::new(terminal)).map(Some),
+            Ok(_) | Err(_) => Ok(None),
+        }
+    }
+
+    fn of(input: Box<dyn AsFd + Send + Sync>) -> Result<Self, Failure> {
         let mut console = Self {
+            input,
             original: None,
             on_alternate_screen: false,
             _pause: progress::pause(),
         };
-        if !stdin.is_terminal() {
+        let input = console.input.as_fd();
+        if !input.is_terminal() {
             return Ok(console);
         }
         let failed = |error| {
@@ -37,13 +55,13 @@ impl HiddenInput {
                 &io::Error::from(error),
             )
         };
-        let original = termios::tcgetattr(&stdin).map_err(failed)?;
+        let original = termios::tcgetattr(input).map_err(failed)?;
         let mut hidden = original.clone();
         hidden.local_modes -= LocalModes::ECHO | LocalModes::ECHONL | LocalModes::ISIG;
         hidden.local_modes |= LocalModes::ICANON;
         hidden.special_codes[SpecialCodeIndex::VEOL] = CTRL_C;
         // What was typed ahead has been shown, and is discarded.
-        termios::tcsetattr(&stdin, OptionalActions::Flush, &hidden).map_err(failed)?;
+        termios::tcsetattr(input, OptionalActions::Flush, &hidden).map_err(failed)?;
         console.original = Some(original);
         Ok(console)
     }
@@ -76,10 +94,10 @@ impl HiddenInput {
         limit: &str,
     ) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
         if !self.is_terminal() {
-            return read_line(limit);
+            return read_line(self.input.as_fd(), limit);
         }
         write(prompt)?;
-        let line = read_line(limit);
+        let line = read_line(self.input.as_fd(), limit);
         write("\n")?;
         line
     }
@@ -93,17 +111,21 @@ impl Drop for HiddenInput {
         }
         if let Some(original) = &self.original {
             // Flushing prevents the rest of a pasted text from reaching the shell.
-            termios::tcsetattr(io::stdin(), OptionalActions::Flush, original).unwrap_or_default();
+            let input = self.input.as_fd();
+            termios::tcsetattr(input, OptionalActions::Flush, original).unwrap_or_default();
         }
     }
 }
 
-/// Reads byte by byte: the buffer of the standard library is never wiped.
-fn read_line(limit: &str) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+/// Reads a line byte by byte: the buffer of the standard library is never wiped.
+pub(crate) fn read_line(
+    input: BorrowedFd<'_>,
+    limit: &str,
+) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
     let mut line = Zeroizing::new(Vec::with_capacity(LINE_BYTES_MAX));
     let mut byte = Zeroizing::new([0]);
     while line.len() < LINE_BYTES_MAX {
-        let read = rustix::io::retry_on_intr(|| rustix::io::read(io::stdin(), &mut byte[..]));
+        let read = rustix::io::retry_on_intr(|| rustix::io::read(input, &mut byte[..]));
         let read = read.map_err(|error| Failure::io("cannot read the input", &error.into()))?;
         match (read, byte[0]) {
             (0, _) => return Ok((!line.is_empty()).then_some(line)),

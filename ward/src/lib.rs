@@ -29,6 +29,7 @@ mod gateway_socket;
 mod help;
 mod hidden_input;
 mod host;
+mod key_limit;
 mod known_device;
 mod known_services;
 pub(crate) mod layout;
@@ -41,6 +42,7 @@ mod out_file;
 mod output;
 pub(crate) mod ports;
 mod progress;
+mod protected_key;
 mod report;
 mod report_file;
 mod reverse_routes;
@@ -79,6 +81,7 @@ pub fn main() -> ExitCode {
     if cli.global.format() == output::Format::Text {
         screen::detect();
     }
+    protected_key::enable(cli.global.passphrase_file.clone());
     let done = if cli.verb.serves() {
         commands::run(cli, &warnings)
     } else {

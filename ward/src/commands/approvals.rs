@@ -232,6 +232,7 @@ fn request_text(request: &str, resource: &str) -> String {
         ("ChangeRoutes", _) => "change routes or services",
         ("ChangeReverseRoute", _) => "change a reverse route",
         ("CreateJoinToken", _) => "invite into the cluster",
+        ("SetOperatorEnd", _) => "let keys of people be used for longer",
         ("SetOperatorRoles", _) => "change the roles of a person",
         ("ScheduleDestruction", _) => "destroy a key",
         _ => {

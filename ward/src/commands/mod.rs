@@ -65,7 +65,7 @@ use self::endpoints::EndpointsVerb;
 use self::findings::FindingVerb;
 use self::firmware::FirmwareVerb;
 use self::gateways::GatewayVerb;
-use self::identities::IdentityVerb;
+use self::identities::IdentityCommand;
 use self::join::enroll::EnrollArguments;
 use self::join::init::InitArguments;
 use self::join::token::TokenVerb;
@@ -152,7 +152,7 @@ pub(crate) enum Verb {
     Provider(ProviderVerb),
     /// See who has access, set roles, revoke access.
     #[command(subcommand)]
-    Identity(IdentityVerb),
+    Identity(IdentityCommand),
     /// Manage the keys that the cluster holds.
     #[command(subcommand)]
     Key(KeyVerb),
@@ -430,7 +430,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::VerifyMac(arguments) => call_kms(&global, crypto::verify_mac(&global, arguments)),
         Verb::Random(arguments) => call_kms(&global, crypto::random(&global, arguments)),
         Verb::Secret(verb) => call_kms(&global, secrets::run(&global, verb)),
-        Verb::Identity(verb) => call_kms(&global, identities::run(&global, verb)),
+        Verb::Identity(command) => identities::run(&global, command),
         Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Segment(verb) => call_kms(&global, segments::run(&global, verb)),

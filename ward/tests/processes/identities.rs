@@ -1,8 +1,11 @@
 //! `ward identity`, and the roles of people.
 
+use std::path::Path;
+use std::process::Command;
+
 use serde_json::json;
 
-use crate::harness::{Stack, refused, wait_for};
+use crate::harness::{Stack, WARD, refused, skip, wait_for};
 use crate::policies::{entered, entered_with};
 use crate::routes::{column, json_of, run};
 use crate::typing::{assert_prints, assert_refused};
@@ -69,3 +72,71 @@ fn a_person_has_the_roles_of_the_invitation_until_they_are_changed_or_revoked() 
     let output = run(&stack, "identity revoke operator:operator");
     assert_refused(&output, "INVALID_ARGUMENT", "administrator");
 }
+
+#[test]
+fn keys_under_a_passphrase_and_in_a_token_join_and_approve() {
+    if !Path::new(SOFTHSM).exists() {
+        return skip("SoftHSM (install softhsm2)");
+    }
+    let stack = Stack::up(&["--nodes", "1"]);
+    let dir = stack.dir().join("people");
+    std::fs::create_dir_all(dir.join("tokens")).unwrap();
+    let conf = format!("directories.tokendir = {}/tokens", dir.display());
+    for (name, text) in [
+        ("conf", conf.as_str()),
+        ("pin", "4711\n"),
+        ("first", "correct horse battery\n"),
+        ("second", "staple another horse"),
+    ] {
+        sys::file::write_atomic(&dir.join(name), text.as_bytes(), 0o600).unwrap();
+    }
+    let in_dir = |program: &str, line: &str| {
+        let mut command = Command::new(program);
+        command.args(line.split_whitespace()).current_dir(&dir);
+        command
+            .env("SOFTHSM2_CONF", dir.join("conf"))
+            .output()
+            .unwrap()
+    };
+    let ward = |line: &str| in_dir(WARD, line);
+    let init = "--init-token --free --label card --pin 4711 --so-pin 123456";
+    assert_prints(in_dir("softhsm2-util", init), &[]);
+    let enroll = |id: &str, options: &str| {
+        let token = json_of(&stack, &format!("token add {id} --role administrator"));
+        let [endpoint, ca, token] =
+            ["endpoint", "ca_sha256", "token"].map(|it| token[it].as_str().unwrap().to_owned());
+        let line = format!("enroll --endpoint {endpoint} --ca-sha256 {ca} --token {token}");
+        ward(&format!("{line} --out {id} {options}"))
+    };
+    let short = enroll("eve", "--protect --passphrase-file pin");
+    assert_refused(&short, "INVALID_ARGUMENT", "at least 12 characters");
+    assert_prints(enroll("eve", "--protect --passphrase-file first"), &["eve"]);
+    let card = format!("--pkcs11-module {SOFTHSM} --pkcs11-token card --passphrase-file pin");
+    assert_prints(enroll("tom", &card), &["tom"]);
+
+    let eve = |line: &str| ward(&format!("--data-dir eve {line}"));
+    let tom = |line: &str| ward(&format!("--data-dir tom --passphrase-file pin {line}"));
+    assert_refused(&eve("key list"), "UNAUTHENTICATED", "--passphrase-file");
+    let changed = eve("--passphrase-file first identity passphrase --file second");
+    assert_prints(changed, &["new passphrase"]);
+    let former = eve("--passphrase-file first key list");
+    assert_refused(&former, "UNAUTHENTICATED", "does not open");
+    let listed = json_of(&stack, "identity list --role operator --sort identity");
+    assert_eq!(listed[0]["declared_protection"], "passphrase");
+    assert_eq!(listed[0]["invited_by"], "operator");
+    assert_eq!(listed[1]["declared_protection"], json!(null));
+    assert_eq!(listed[2]["declared_protection"], "token");
+
+    let two = r#"@id("ends") forbid (principal, action == Ward::Action::"SetOperatorEnd", resource)
+        unless { context.approved };"#;
+    std::fs::write(dir.join("ends.cedar"), two).unwrap();
+    assert_prints(tom("policy add ends.cedar"), &[]);
+    assert_prints(tom("identity expire-unused 90d"), &["unused for 90d"]);
+    let extend = "--passphrase-file second identity edit operator:eve --expire-unused never";
+    assert_eq!(refused(&eve(extend)), "APPROVAL_REQUIRED");
+    let id = column(&stack, "approval list", "id").remove(0);
+    assert_prints(tom(&format!("approve {id} --yes")), &[]);
+    assert_prints(eve(extend), &["does not expire when unused"]);
+}
+
+const SOFTHSM: &str = "/usr/lib/softhsm/libsofthsm2.so";

@@ -6,14 +6,18 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, ValueEnum};
 use common::time::rfc3339_or_unknown;
 use kms_client::Client;
-use kms_client::model::{KnownIdentity, OperatorRole};
+use kms_client::model::{Identities, KeyLimit, KnownIdentity, OperatorRole, Person};
+use net::identity::Role;
 use serde::Serialize;
 
+use super::edit::UnusedView;
+use super::people::{self, PersonView};
 use crate::duration::{self, approximate};
 use crate::error::Failure;
 use crate::listing::{self, count_line};
-use crate::output::{Format, Output, print};
+use crate::output::{Format, Output, print, print_note};
 use crate::roles::roles_text;
+use crate::screen;
 use crate::text::Table;
 use crate::time::local;
 
@@ -24,7 +28,7 @@ pub(crate) struct ListArguments {
     #[arg(long, value_name = "ROLE", value_parser = kind_or_role())]
     role: Option<String>,
     /// Only those in this state.
-    #[arg(long, value_name = "STATE", value_parser = [ACTIVE, EXPIRED, REVOKED])]
+    #[arg(long, value_name = "STATE", value_parser = [ACTIVE, EXPIRED, ENDED, REVOKED])]
     state: Option<String>,
     /// Only active ones whose certificate ends within this time: 12h, 30d.
     #[arg(long, value_name = "TIME", value_parser = duration::span)]
@@ -52,8 +56,21 @@ pub(super) async fn run(
     format: Format,
     arguments: &ListArguments,
 ) -> Result<(), Failure> {
-    let (known, now_ms) = (client.list_identities().await?, sys::clock::wall_ms());
-    let views = known.iter().map(|it| IdentityView::new(it, now_ms));
+    let (mut listed, now_ms) = (client.describe_identities().await?, sys::clock::wall_ms());
+    // Older nodes describe no keys, and know no logins.
+    let logins = if listed.keys.is_empty() {
+        Vec::new()
+    } else {
+        client.list_logins().await.unwrap_or_else(|error| {
+            print_note(format_args!("warning: logins are not shown: {error}"));
+            Vec::new()
+        })
+    };
+    add_people_without_key(&mut listed.identities, &logins);
+    let known = &listed.identities;
+    let views = known
+        .iter()
+        .map(|it| IdentityView::new(it, &listed, &logins, now_ms));
     let mut identities: Vec<_> = views.filter(|it| arguments.matches(it)).collect();
     let key = arguments.sort.map(|order| {
         move |view: &IdentityView<'_>| match order {
@@ -66,7 +83,31 @@ pub(super) async fn run(
     });
     listing::sort(&mut identities, key, arguments.reverse);
     let all = known.len();
-    print(format, &IdentityList { identities, all })
+    let unused = listed.unused_ms.map(|ms| UnusedView::new(KeyLimit::Of(ms)));
+    print(
+        format,
+        &IdentityList {
+            identities,
+            all,
+            unused,
+        },
+    )
+}
+
+fn add_people_without_key(known: &mut Vec<KnownIdentity>, logins: &[Person]) {
+    for person in logins {
+        let is_same = |it: &KnownIdentity| it.role == Role::Operator && it.id == person.operator;
+        if !known.iter().any(is_same) {
+            known.push(KnownIdentity {
+                role: Role::Operator,
+                id: person.operator.clone(),
+                revoked: false,
+                operator_roles: person.roles.clone(),
+                issued_ms: None,
+                not_after_ms: person.sessions.iter().map(|it| it.ends_ms).max(),
+            });
+        }
+    }
 }
 
 impl ListArguments {
@@ -93,6 +134,8 @@ struct IdentityView<'a> {
     /// Of its newest certificate; null where the cluster has no record of one.
     issued: Option<String>,
     expires: Option<String>,
+    #[serde(flatten)]
+    person: Option<PersonView<'a>>,
     #[serde(skip)]
     known: &'a KnownIdentity,
     #[serde(skip)]
@@ -103,9 +146,22 @@ struct IdentityView<'a> {
 }
 
 impl<'a> IdentityView<'a> {
-    fn new(known: &'a KnownIdentity, now_ms: u64) -> Self {
+    fn new(
+        known: &'a KnownIdentity,
+        listed: &'a Identities,
+        logins: &[Person],
+        now_ms: u64,
+    ) -> Self {
+        let is_person = known.role == Role::Operator;
+        let key = listed.keys.get(&known.id).filter(|_| is_person);
+        let login = logins
+            .iter()
+            .find(|it| is_person && it.operator == known.id);
+        let has_session = login.is_some_and(|it| !it.sessions.is_empty());
         let (state, remaining) = match known.not_after_ms.map(|end| end.checked_sub(now_ms)) {
             _ if known.revoked => (REVOKED, None),
+            _ if key.is_some_and(|it| it.ended) && !has_session => (ENDED, None),
+            None if login.is_some() && !has_session => (EXPIRED, None),
             Some(None) => (EXPIRED, None),
             remaining_ms => (ACTIVE, remaining_ms.flatten().map(Duration::from_millis)),
         };
@@ -118,6 +174,7 @@ impl<'a> IdentityView<'a> {
             state,
             issued: known.issued_ms.map(rfc3339_or_unknown),
             expires: known.not_after_ms.map(rfc3339_or_unknown),
+            person: PersonView::new(known, key, login),
             known,
             age: known.issued_ms.map(since),
             remaining,
@@ -132,6 +189,9 @@ struct IdentityList<'a> {
     identities: Vec<IdentityView<'a>>,
     #[serde(skip)]
     all: usize,
+    /// The cluster's limit for unused keys.
+    #[serde(skip)]
+    unused: Option<UnusedView>,
 }
 
 impl Output for IdentityList<'_> {
@@ -150,12 +210,19 @@ impl Output for IdentityList<'_> {
                 },
             ]);
         }
-        table.text() + &count_line(self.identities.len(), self.all, "identity")
+        let views = self.identities.iter();
+        let persons = views.filter_map(|it| Some((it.identity.as_str(), it.person.as_ref()?)));
+        let persons = people::table(&Vec::from_iter(persons));
+        let unused = self.unused.as_ref().map(Output::text).unwrap_or_default();
+        let persons = screen::choose(persons + &unused, String::new());
+        table.text() + &count_line(self.identities.len(), self.all, "identity") + &persons
     }
 }
 
 const ACTIVE: &str = "active";
 const EXPIRED: &str = "expired";
+/// The key, not only its certificate.
+const ENDED: &str = "ended";
 const REVOKED: &str = "revoked";
 
 /// As it is typed: `app:portal`.

@@ -1,39 +1,53 @@
 //! `ward identity …`: the people, applications and gateways that have joined the cluster.
 
+mod edit;
 mod list;
+mod passphrase;
+mod people;
 
 use clap::{Args, Subcommand};
 use common::text::nearest;
 use kms_client::Client;
-use kms_client::model::OperatorRole;
+use kms_client::model::{KeyLimit, OperatorRole};
 use net::identity::Role;
 use serde::Serialize;
 
 use self::list::name;
 use crate::arguments::GlobalOptions;
-use crate::client::client;
-use crate::confirm;
+use crate::client::{call_kms, client};
 use crate::error::{Failure, Reason};
 use crate::gateway_revocation::{self, RevokeGatewayArguments};
 use crate::output::{Output, print};
-use crate::roles::{role, roles_text};
+use crate::roles::role;
+use crate::{confirm, key_limit, runtime};
 
 /// What to do with identities.
 #[derive(Debug, Subcommand)]
+pub(crate) enum IdentityCommand {
+    #[command(flatten)]
+    Cluster(IdentityVerb),
+    /// Store your own key under a passphrase, or change its passphrase.
+    ///
+    /// Earlier copies of the key still work. If there may be one, get a new invitation instead.
+    Passphrase(passphrase::PassphraseArguments),
+}
+
+/// What to do with the cluster's identities.
+#[derive(Debug, Subcommand)]
 pub(crate) enum IdentityVerb {
     /// List people, applications and gateways, with roles and the age and end of certificates.
+    ///
+    /// A terminal and JSON also show who invited each person, how they sign in, and until when.
     List(list::ListArguments),
-    /// Replace the roles of a person; in force for their next request.
+    /// Change the roles of a person or the end of their key; in force for their next request.
     ///
     /// Somebody who is no longer an administrator loses their unused invitations.
     Edit {
         /// The person, as `ward identity list` shows it.
         #[arg(value_name = "operator:ID", value_parser = operator_id)]
         id: String,
-        /// All roles that the person has from now on, separated by commas.
-        #[arg(long, value_name = "ROLE", required = true, value_delimiter = ',',
-              value_parser = role())]
-        roles: Vec<OperatorRole>,
+        #[command(flatten)]
+        changes: edit::Changes,
     },
     /// The released spelling of `edit --roles`.
     #[command(hide = true)]
@@ -42,6 +56,14 @@ pub(crate) enum IdentityVerb {
     ///
     /// Asks for confirmation at a terminal. A new token lets its id join again.
     Revoke(RevokeArguments),
+    /// Let the keys of people expire when they are not used.
+    ///
+    /// It applies to everybody without a limit of their own, and counts from now.
+    ExpireUnused {
+        /// How long a key may be unused: 90d, at least 7d; or never.
+        #[arg(value_name = "TIME", value_parser = key_limit::unused)]
+        after: KeyLimit,
+    },
 }
 
 /// Whose roles, and which.
@@ -66,18 +88,31 @@ pub(crate) struct RevokeArguments {
     yes: bool,
 }
 
-pub(super) async fn run(global: &GlobalOptions, verb: IdentityVerb) -> Result<(), Failure> {
+pub(super) fn run(global: &GlobalOptions, command: IdentityCommand) -> Result<(), Failure> {
+    match command {
+        IdentityCommand::Cluster(verb) => call_kms(global, run_in_cluster(global, verb)),
+        IdentityCommand::Passphrase(arguments) => {
+            runtime::block_on(passphrase::run(global, &arguments))
+        }
+    }
+}
+
+async fn run_in_cluster(global: &GlobalOptions, verb: IdentityVerb) -> Result<(), Failure> {
     let client = client(global)?;
     match verb {
         IdentityVerb::List(arguments) => list::run(&client, global.format(), &arguments).await,
-        IdentityVerb::Edit { id, mut roles }
-        | IdentityVerb::SetRoles(RolesArguments { id, mut roles }) => {
+        IdentityVerb::Edit { id, changes } => {
             check_known(&client, Role::Operator, &id).await?;
-            roles.sort();
-            roles.dedup();
-            client.set_operator_roles(&id, &roles).await?;
-            let identity = format!("operator:{id}");
-            print(global.format(), &RolesView { identity, roles })
+            print(global.format(), &changes.apply(&client, &id).await?)
+        }
+        IdentityVerb::SetRoles(RolesArguments { id, roles }) => {
+            check_known(&client, Role::Operator, &id).await?;
+            let changes = edit::Changes::of_roles(roles);
+            print(global.format(), &changes.apply(&client, &id).await?)
+        }
+        IdentityVerb::ExpireUnused { after } => {
+            client.set_unused_limit(after).await?;
+            print(global.format(), &edit::UnusedView::new(after))
         }
         IdentityVerb::Revoke(RevokeArguments { identity, yes }) => {
             let (role, id) = identity;
@@ -140,18 +175,6 @@ fn revocable(text: &str) -> Result<(Role, String), &'static str> {
         Some(("device", _)) => Err("devices have their own commands: `ward device --help`"),
         Some(("node", _)) => Err("nodes have their own commands: `ward node --help`"),
         _ => Err("write operator:ID, app:ID or gateway:ID, as `ward identity list` shows it"),
-    }
-}
-
-#[derive(Serialize)]
-struct RolesView {
-    identity: String,
-    roles: Vec<OperatorRole>,
-}
-
-impl Output for RolesView {
-    fn text(&self) -> String {
-        format!("{} is now: {}\n", self.identity, roles_text(&self.roles))
     }
 }
 

@@ -29,6 +29,7 @@ use crate::host::node_file::NodeFile;
 use crate::host::{ProcessFolder, not_utf8};
 use crate::output::{Output, print, print_note};
 use crate::progress;
+use crate::protected_key::{self, ProtectionArguments};
 use crate::sha256::Sha256;
 
 /// How to enter.
@@ -68,6 +69,8 @@ pub(crate) struct EnrollArguments {
     /// be repeated with the same token.
     #[arg(long, value_name = "HEX")]
     pub(crate) accept_settings: Option<String>,
+    #[command(flatten)]
+    protection: ProtectionArguments,
     #[command(flatten)]
     inline: BoxArguments,
     /// Do not ask before this host is changed.
@@ -116,6 +119,11 @@ pub(crate) async fn run(
     check_authority(&token, &arguments)?;
     let role = role_of(&token, &arguments)?;
     check_floating_option(&arguments)?;
+    if role != Role::Operator && arguments.protection.is_requested() {
+        let sentence = "only an operator's key can be under a passphrase or in a token: the others \
+                        start unattended";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
     let enrolment = Enrolment {
         id: &token.id,
         side: arguments.role.and_then(TokenRole::side),
@@ -135,8 +143,10 @@ async fn enroll(
     let home = ProcessFolder::create(&arguments.out)?;
     let view = match role {
         Role::Node => node(&home, arguments).await?,
-        Role::Gateway => gateway(&home, arguments, token).await?,
-        Role::App | Role::Operator | Role::Device => identity(&home, arguments, token).await?,
+        Role::Gateway => gateway(global, &home, arguments, token).await?,
+        Role::App | Role::Operator | Role::Device => {
+            identity(global, &home, arguments, token).await?
+        }
     };
     print(global.format(), &view)?;
     if let Some(warning) = &view.warning {
@@ -233,6 +243,7 @@ async fn node(home: &ProcessFolder, arguments: &EnrollArguments) -> Result<Enrol
 }
 
 async fn gateway(
+    global: &GlobalOptions,
     home: &ProcessFolder,
     arguments: &EnrollArguments,
     token: &JoinToken,
@@ -258,7 +269,7 @@ async fn gateway(
         );
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
-    let mut view = identity(home, arguments, token).await?;
+    let mut view = identity(global, home, arguments, token).await?;
     if role == kms_client::model::GatewayRole::Edge {
         // Only now, so that a call that has failed can be repeated with other options for a box.
         let new_text = arguments.inline.settings(&file.text())?;
@@ -280,6 +291,7 @@ async fn gateway(
 }
 
 async fn identity(
+    global: &GlobalOptions,
     home: &ProcessFolder,
     arguments: &EnrollArguments,
     token: &JoinToken,
@@ -298,18 +310,23 @@ async fn identity(
     let identity = match unconfirmed {
         Some(identity) => identity,
         None => {
+            let secret_file = global.passphrase_file.as_deref();
+            arguments
+                .protection
+                .create_key(&dir, &token.id, secret_file)?;
             let request = dir.create_csr()?;
             let joined = join::join(&arguments.endpoint, token, &request, None).await?;
             joined.store(&dir)?
         }
     };
+    let warning = protected_key::declare_or_warning(&dir).await;
     Ok(EnrollView {
         role: identity.id().role().as_str(),
         identity: identity.id().to_string(),
         out: home.root().to_owned(),
         config: None,
         seal: None,
-        warning: None,
+        warning,
     })
 }
 

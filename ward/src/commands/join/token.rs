@@ -14,9 +14,10 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::duration::join_ttl;
 use crate::error::{Failure, Reason};
+use crate::key_limit;
 use crate::output::{Output, print};
 use crate::roles::{described_roles, role, roles_text};
-use crate::time::local;
+use crate::time::{local, shown_again};
 
 /// What to do with join tokens.
 #[derive(Debug, Subcommand)]
@@ -43,6 +44,10 @@ pub(crate) struct TokenArguments {
     #[arg(long = "as", value_name = "ROLE", value_delimiter = ',',
           value_parser = role())]
     pub(crate) roles: Vec<OperatorRole>,
+    /// For a person: the last day on which the key works, such as 2031-03-31 [default: none, or the
+    /// end that this operator has already].
+    #[arg(long, value_name = "TIME", value_parser = key_limit::end_ms)]
+    pub(crate) ends: Option<u64>,
     /// With --role edge: the group whose devices it serves, and the only ones that it sees. For a
     /// standby, name the id of the edge that it stands in for.
     #[arg(long, value_name = "GROUP")]
@@ -119,16 +124,9 @@ pub(crate) async fn create(
     let further = person.filter(|role| !arguments.roles.contains(role));
     arguments.roles.extend(further);
     let role = joiner.role();
-    let name = arguments.name.or(arguments.id);
+    let name = arguments.name.take().or(arguments.id.take());
     check_id(role, name.as_deref())?;
-    if role != Role::Operator && !arguments.roles.is_empty() {
-        let sentence = "--as goes with --role operator; policies decide what the others may do";
-        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
-    }
-    if joiner != TokenRole::Edge && arguments.group.is_some() {
-        let sentence = "--group goes with --role edge; no other identity is in a group";
-        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
-    }
+    check_options(joiner, &arguments)?;
     let client = client(global)?;
     let endpoint = join_endpoint(&client).await?;
     let (id, ttl) = (name.as_deref(), arguments.ttl);
@@ -140,14 +138,21 @@ pub(crate) async fn create(
             ),
             None => (client.create_join_token(role, id, ttl).await?, Vec::new()),
         },
-        (Some(id), []) => {
-            let created = client.create_join_token(role, Some(id), ttl).await?;
-            (created, default_roles(&client, id).await)
+        (Some(id), roles) => {
+            let created = match (arguments.ends, roles) {
+                (Some(ms), _) => {
+                    client
+                        .create_operator_token_until(id, roles, ttl, ms)
+                        .await?
+                }
+                (None, []) => client.create_join_token(role, Some(id), ttl).await?,
+                (None, _) => client.create_operator_token(id, roles, ttl).await?,
+            };
+            match roles {
+                [] => (created, default_roles(&client, id).await),
+                _ => (created, roles.to_vec()),
+            }
         }
-        (Some(id), roles) => (
-            client.create_operator_token(id, roles, ttl).await?,
-            roles.to_vec(),
-        ),
     };
     let token = created.token.encode();
     let token = token.map_err(|error| Failure::with_reason("INTERNAL", &error))?;
@@ -168,6 +173,7 @@ pub(crate) async fn create(
         token: &token,
         expires: rfc3339_or_unknown(created.expires_ms),
         expires_ms: created.expires_ms,
+        key_ends: arguments.ends.map(rfc3339_or_unknown),
     };
     print(global.format(), &view)
 }
@@ -180,6 +186,23 @@ async fn default_roles(client: &Client, id: &str) -> Vec<OperatorRole> {
         .into_iter()
         .find(|it| it.role == Role::Operator && it.id == id);
     operator.map_or(vec![OperatorRole::Administrator], |it| it.operator_roles)
+}
+
+fn check_options(joiner: TokenRole, arguments: &TokenArguments) -> Result<(), Failure> {
+    let role = joiner.role();
+    if role != Role::Operator && !arguments.roles.is_empty() {
+        let sentence = "--as goes with --role operator; policies decide what the others may do";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    if joiner != TokenRole::Edge && arguments.group.is_some() {
+        let sentence = "--group goes with --role edge; no other identity is in a group";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    if role != Role::Operator && arguments.ends.is_some() {
+        let sentence = "--ends is for a person; other identities last until they are revoked";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    Ok(())
 }
 
 fn check_id(role: Role, id: Option<&str>) -> Result<(), Failure> {
@@ -231,6 +254,8 @@ struct TokenView<'a> {
     expires: String,
     #[serde(skip)]
     expires_ms: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_ends: Option<String>,
 }
 
 impl Output for TokenView<'_> {
@@ -253,13 +278,15 @@ impl Output for TokenView<'_> {
         };
         let group = self.group.iter().map(|name| format!("group      {name}\n"));
         let group: String = group.collect();
+        let end = self.key_ends.iter().map(|it| shown_again(it));
+        let end: String = end.map(|it| format!("key ends   {it}\n")).collect();
         let (endpoint, ca_sha256, token) = (&self.endpoint, &self.ca_sha256, self.token);
         format!(
             "endpoint   {endpoint}\n\
              ca sha256  {ca_sha256}\n\
              token      {token}\n\
              expires    {} (can be used once)\n\
-             {group}{roles}{policies}\n\
+             {group}{roles}{end}{policies}\n\
              On the new host:\n\
              ward enroll --endpoint {endpoint} --ca-sha256 {ca_sha256} \\\n  --token {token} \\\n  \
              {more}\n",

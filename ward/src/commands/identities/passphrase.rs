@@ -1,0 +1,64 @@
+//! `ward identity passphrase`. It works without the cluster.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use net::identity::{CertificateInfo, Role};
+use net::tls::pem_file;
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::client::identity_dir;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print, print_note};
+use crate::protected_key;
+
+/// Where the new passphrase comes from.
+#[derive(Args, Debug)]
+pub(crate) struct PassphraseArguments {
+    /// A file with the new passphrase [default: ask].
+    #[arg(long, value_name = "FILE")]
+    file: Option<PathBuf>,
+}
+
+pub(super) async fn run(
+    global: &GlobalOptions,
+    arguments: &PassphraseArguments,
+) -> Result<(), Failure> {
+    let dir = identity_dir(global)?;
+    let certificates = pem_file::certificates(&dir.path().join("cert.pem"))?;
+    let facts = certificates
+        .first()
+        .map(CertificateInfo::read)
+        .transpose()?;
+    if facts.is_none_or(|it| it.id.role() != Role::Operator) {
+        let sentence = format!(
+            "{} is not an operator's folder, and its process could not start: name yours with \
+             --data-dir",
+            dir.path().display()
+        );
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    let (present, new) = (global.passphrase_file.as_deref(), arguments.file.as_deref());
+    protected_key::set_passphrase(&dir, present, new)?;
+    let key = dir.path().join("key.pem");
+    print(global.format(), &PassphraseView { key })?;
+    if let Some(warning) = protected_key::declare_or_warning(&dir).await {
+        print_note(format_args!("warning: {warning}"));
+    }
+    Ok(())
+}
+
+#[derive(Serialize)]
+struct PassphraseView {
+    key: PathBuf,
+}
+
+impl Output for PassphraseView {
+    fn text(&self) -> String {
+        format!(
+            "{} is under the new passphrase; earlier copies of it still work\n",
+            self.key.display()
+        )
+    }
+}

@@ -1,0 +1,127 @@
+//! An operator's key in a PKCS#11 token, and the URI by which its folder names it (RFC 7512).
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use net::identity::{IdentityDir, ProtectedKey};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use pkcs11::{TokenError, TokenSettings, TypedPin};
+
+use super::passphrase;
+use crate::error::{Failure, Reason};
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct TokenKey {
+    module: String,
+    token: String,
+    label: String,
+}
+
+impl TokenKey {
+    /// A key with a new label, so that none is used that somebody has imported into the token.
+    pub(super) fn new(module: &Path, token: &str, operator: &str) -> Result<Self, Failure> {
+        let absolute = std::path::absolute(module).ok();
+        let module = absolute.as_deref().and_then(Path::to_str).ok_or_else(|| {
+            let sentence = "--pkcs11-module is no path in UTF-8: name the vendor's library";
+            Failure::new(Reason::INVALID_ARGUMENT, sentence)
+        })?;
+        let random = envelope::secret::SecretKey::generate();
+        Ok(Self {
+            module: module.to_owned(),
+            token: token.to_owned(),
+            label: format!("ward-{operator}-{}", hex::encode(&random.expose()[..6])),
+        })
+    }
+
+    pub(super) fn parse(uri: &str) -> Result<Self, Failure> {
+        let attribute = |name: &str| {
+            let parts = uri.trim_start_matches("pkcs11:").split([';', '?', '&']);
+            let mut pairs = parts.filter_map(|part| part.split_once('='));
+            let value = pairs.find(|(key, _)| *key == name).map(|(_, value)| value);
+            let value = value.and_then(|value| percent_decode_str(value).decode_utf8().ok());
+            value.map(|value| value.into_owned()).ok_or_else(|| {
+                let sentence = format!("the PKCS#11 URI in key.pem has no `{name}`: correct it");
+                Failure::new(Reason::STORAGE, sentence)
+            })
+        };
+        Ok(Self {
+            module: attribute("module-path")?,
+            token: attribute("token")?,
+            label: attribute("object")?,
+        })
+    }
+
+    fn uri(&self) -> String {
+        format!(
+            "pkcs11:token={};object={};type=private?module-path={}",
+            utf8_percent_encode(&self.token, ESCAPED),
+            utf8_percent_encode(&self.label, ESCAPED),
+            utf8_percent_encode(&self.module, ESCAPED_IN_QUERY),
+        )
+    }
+
+    /// Generates the key, and makes it that of the folder.
+    pub(super) fn generate(self, dir: &IdentityDir, pin: Option<&Path>) -> Result<(), Failure> {
+        let settings = self.settings(dir.path(), pin)?;
+        let point = settings.generate_signing_key(&self.label).map_err(failed)?;
+        let uri = self.uri();
+        Ok(dir.store_token_key(&uri, self.into_key(settings, point))?)
+    }
+
+    /// Logs in once, so that a wrong PIN is reported here and not by a TLS handshake.
+    pub(super) fn open(self, dir: &Path, pin: Option<&Path>) -> Result<ProtectedKey, Failure> {
+        let settings = self.settings(dir, pin)?;
+        let point = settings.public_point(&self.label).map_err(failed)?;
+        Ok(self.into_key(settings, point))
+    }
+
+    fn into_key(self, settings: TokenSettings, point: Vec<u8>) -> ProtectedKey {
+        ProtectedKey::new(point, move |message| {
+            let signature = settings.sign(&self.label, message);
+            signature.map_err(|error| error.to_string())
+        })
+    }
+
+    fn settings(&self, dir: &Path, pin_file: Option<&Path>) -> Result<TokenSettings, Failure> {
+        // The library reads a file itself, and remembers one that the token has refused.
+        let typed_pin = if pin_file.is_some() {
+            None
+        } else {
+            let what = format!("PIN of the token {}", self.token);
+            Some(TypedPin::new(passphrase::read(&what, None)?))
+        };
+        Ok(TokenSettings {
+            module: PathBuf::from(&self.module),
+            token: self.token.clone(),
+            pin_file: pin_file.map(Path::to_path_buf).unwrap_or_default(),
+            typed_pin,
+            data_dir: Some(dir.to_owned()),
+            timeout: TIMEOUT,
+        })
+    }
+}
+
+fn failed(error: TokenError) -> Failure {
+    Failure::with_reason("UNAUTHENTICATED", &error)
+}
+
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
+const ESCAPED_IN_QUERY: &AsciiSet = &ESCAPED.remove(b'/');
+/// A smart card is slow at generating a key.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_uri_names_module_token_and_key_whatever_their_characters() {
+        let key = TokenKey::new(Path::new("/opt/a&b/p11.so"), "Zoë; card?", "eve").unwrap();
+        let uri = key.uri();
+        assert!(uri.starts_with("pkcs11:token=Zo%C3%AB%3B%20card%3F;object=ward-eve-"));
+        assert!(uri.ends_with("?module-path=/opt/a%26b/p11.so"), "{uri}");
+        assert_eq!(TokenKey::parse(&uri).unwrap(), key);
+        let failure = TokenKey::parse("pkcs11:token=a;object=b").unwrap_err();
+        assert!(failure.sentence().contains("module-path"));
+    }
+}
