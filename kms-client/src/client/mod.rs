@@ -41,6 +41,7 @@ mod rewraps;
 mod routes;
 mod seals;
 mod secrets;
+mod security;
 mod status;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

@@ -100,7 +100,11 @@ async fn refresh(nodes: &Nodes, dir: Option<IdentityDir>, seen: &SeenGeneration)
         let Ok(node) = nodes.channel(&target) else {
             continue;
         };
-        let request = request_in(seen.get(), v1::GetClusterStatusRequest { addresses_only });
+        let message = v1::GetClusterStatusRequest {
+            addresses_only,
+            with_security: false,
+        };
+        let request = request_in(seen.get(), message);
         if let Ok(Ok(response)) = timeout(ATTEMPT_MAX, unary(node.channel, request)).await
             && seen.accept_applied(response.get_ref().applied).is_ok()
             && let Ok(status) = status_from_wire(response.into_inner())

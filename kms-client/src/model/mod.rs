@@ -30,6 +30,7 @@ mod rewrap;
 mod route;
 mod seal;
 mod secret;
+mod security;
 mod signature;
 mod watch;
 
@@ -128,6 +129,7 @@ pub use seal::{
 pub(crate) use seal::{key_ring_from_wire, seal_from_wire};
 pub(crate) use secret::secret_metadata_from_wire;
 pub use secret::{Secret, SecretValue, SecretVersion, SecretWritten};
+pub use security::{Administrator, SecurityReview, SecurityWarning};
 pub use signature::Mac;
 use ward_proto::v1;
 pub use watch::{KeyChange, WatchEvent, WatchEventKind};

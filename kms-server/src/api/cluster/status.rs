@@ -120,6 +120,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         backups: Some(backups),
         gateways,
         groups: Vec::new(),
+        security: None,
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
         health: Some(health),
