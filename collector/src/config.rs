@@ -7,6 +7,7 @@ use common::error::Error;
 use common::reason::Reason;
 use serde::{Deserialize, Serialize};
 
+use crate::feeds::FeedBounds;
 use crate::limits::STORE_MIB_DEFAULT;
 use crate::siem::{self, DestinationConfig, SiemSection};
 
@@ -34,6 +35,8 @@ pub struct ConfigFile {
     pub require_hybrid_key_exchange: bool,
     /// Health and metrics, in plain HTTP; not served without this table.
     pub ops: Option<OpsSection>,
+    /// What feeds may request and read. Without this table: any server and any folder.
+    pub bounds: Option<BoundsSection>,
     /// A destination for events, findings and audit logs; at most eight. Relative paths start at
     /// the folder of this file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -50,6 +53,18 @@ pub struct OpsSection {
     pub any_address: bool,
 }
 
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BoundsSection {
+    /// The servers of feeds, of their links and redirects, and their proxies, each as
+    /// `https://HOST` or `http://HOST:PORT`; by default none.
+    #[serde(default)]
+    pub servers: Vec<String>,
+    /// The folders in and below which feeds are followed; by default none.
+    #[serde(default)]
+    pub folders: Vec<PathBuf>,
+}
+
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Where gateways, the tool and the console connect.
@@ -58,6 +73,8 @@ pub struct Config {
     pub ops: Option<SocketAddr>,
     /// Where events, findings and audit logs are sent.
     pub siem: Vec<DestinationConfig>,
+    /// What feeds may request and read.
+    pub bounds: FeedBounds,
     /// The folder of its identity.
     pub identity_dir: PathBuf,
     /// The folder of its store.
@@ -122,6 +139,10 @@ impl Config {
         let folder = absolute.parent().unwrap_or(Path::new("."));
         let mut problems = file.problems();
         let siem = siem::destinations(&file.siem, folder, &mut problems);
+        let bounds = file.bounds.map(|bounds| {
+            let folders = bounds.folders.iter().map(|it| folder.join(it)).collect();
+            FeedBounds::new(&bounds.servers, folders, &mut problems)
+        });
         if !problems.is_empty() {
             return Err(invalid(path, &problems.join("; ")));
         }
@@ -130,6 +151,7 @@ impl Config {
             listen: file.listen,
             ops: file.ops.map(|ops| ops.listen),
             siem,
+            bounds: bounds.unwrap_or_default(),
             identity_dir: dir(file.identity_dir),
             data_dir: dir(file.data_dir),
             store_bytes_max: file.store_max_mib.unwrap_or(STORE_MIB_DEFAULT) << 20,

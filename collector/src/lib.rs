@@ -26,7 +26,8 @@ mod summary;
 mod vendors;
 
 pub use cluster::register::{Registration, register};
-pub use config::{Config, ConfigFile, OpsSection};
+pub use config::{BoundsSection, Config, ConfigFile, OpsSection};
+pub use feeds::FeedBounds;
 pub use feeds::address::TaxiiCollection;
 pub use feeds::folder::FolderFile;
 pub use feeds::limits::{BATCH_BYTES, BATCH_FILES_MAX};

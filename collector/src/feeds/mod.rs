@@ -5,6 +5,7 @@
 //! `state::feeds` commits the changes and runs a task for each feed that is followed.
 
 pub(crate) mod address;
+mod bounds;
 mod draft;
 mod entry;
 pub(crate) mod folder;
@@ -13,6 +14,7 @@ mod registry;
 mod status;
 mod views;
 
+pub use bounds::FeedBounds;
 pub(crate) use draft::Draft;
 pub(crate) use entry::{Entry, NewFile};
 pub(crate) use registry::Feeds;

@@ -25,7 +25,7 @@ use crate::cluster::access::Access;
 use crate::cluster::cases::Cases;
 use crate::cluster::directory::Directory;
 use crate::config::Config;
-use crate::feeds::Feeds;
+use crate::feeds::{FeedBounds, Feeds};
 use crate::firewalls::Firewalls;
 use crate::model::Observations;
 use crate::ports::Ports;
@@ -43,6 +43,7 @@ pub(crate) struct Collector {
     pub(crate) directory: Directory,
     pub(crate) vendors: Vendors,
     pub(crate) feeds: Feeds,
+    bounds: FeedBounds,
     pub(crate) firewalls: Firewalls,
     pub(crate) ports: Ports,
     evaluator: Evaluator,
@@ -74,6 +75,7 @@ impl Collector {
             client,
             vendors,
             feeds: Feeds::load(&mut store.reader()?, config.store_bytes_max)?,
+            bounds: config.bounds.clone(),
             firewalls: Firewalls::default(),
             ports: Ports::default(),
             evaluator: Evaluator::new(store.load_findings()?)?,

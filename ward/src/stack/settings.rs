@@ -193,6 +193,7 @@ impl Settings<'_> {
             .then(|| collector::ConfigFile::load(&path))
             .transpose()?;
         Ok(collector::ConfigFile {
+            bounds: written.as_ref().and_then(|it| it.bounds.clone()),
             listen: local(ports.api),
             any_address: false,
             identity_dir: Some(self.layout.identity(name)),

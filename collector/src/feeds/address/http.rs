@@ -14,6 +14,7 @@ use rustls::sign::CertifiedKey;
 use url::Url;
 
 use super::settings::{client_certificate, is_loopback, shown};
+use crate::feeds::bounds::FeedBounds;
 use crate::feeds::folder::too_large;
 use crate::feeds::limits::{
     CONNECT_TIMEOUT, DOWNLOAD_TIMEOUT, PATH_BYTES_MAX, READ_TIMEOUT, REDIRECTS_MAX,
@@ -26,6 +27,7 @@ pub(super) struct Http {
     own: Client,
     other: Client,
     credentials: FeedCredentials,
+    bounds: FeedBounds,
     pub(super) root: Url,
 }
 
@@ -42,7 +44,8 @@ pub(crate) struct FetchError {
 
 impl Http {
     /// Reads the host's authorities, so it may block.
-    pub(super) fn new(address: &FeedAddress) -> Result<Self, FetchError> {
+    pub(super) fn new(address: &FeedAddress, bounds: FeedBounds) -> Result<Self, FetchError> {
+        bounds.permit_proxy(&address.proxy)?;
         let root = Url::parse(&address.url).map_err(|_| unusable("address"))?;
         let credentials = address.credentials.clone();
         let other = client(address, &root, None)?;
@@ -56,6 +59,7 @@ impl Http {
             own,
             other,
             credentials,
+            bounds,
             root,
         })
     }
@@ -102,6 +106,8 @@ impl Http {
             if !may_request(&self.root, &url) {
                 return Err(FetchError::permanent(problem));
             }
+            let permitted = self.bounds.permit_server(&url);
+            permitted.map_err(|error| FetchError::permanent(error.message()))?;
             is_own &= url.origin() == self.root.origin();
             let client = if is_own { &self.own } else { &self.other };
             let mut request = match body {
@@ -295,6 +301,37 @@ const CAUSE_CHARS_MAX: usize = 300;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_redirect_out_of_the_bounds_is_not_followed() {
+        use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+        let listed = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let other = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        other.set_nonblocking(true).unwrap();
+        let address = FeedAddress {
+            url: format!("http://{}/", listed.local_addr().unwrap()),
+            proxy: String::new(),
+            ca_certificates: Vec::new(),
+            every_ms: 0,
+            credentials: FeedCredentials::default(),
+        };
+        let servers = std::slice::from_ref(&address.url);
+        let bounds = FeedBounds::new(servers, Vec::new(), &mut Vec::new());
+        let http = Http::new(&address, bounds).unwrap();
+        let serve = async {
+            let (mut stream, _) = listed.accept().await.unwrap();
+            assert!(stream.read(&mut [0; 1_024]).await.unwrap() > 0);
+            let to = other.local_addr().unwrap();
+            let answer = format!("HTTP/1.1 302 Found\r\nLocation: https://{to}/\r\n\r\n");
+            stream.write_all(answer.as_bytes()).await.unwrap();
+            stream
+        };
+        let (_stream, got) = tokio::join!(serve, Box::pin(http.get(&http.root, None)));
+        let message = got.map(drop).unwrap_err().message;
+        assert!(message.contains("bounds.servers"), "{message}");
+        assert!(other.accept().is_err());
+    }
 
     #[test]
     fn retry_after_is_seconds_or_a_date_and_at_most_a_day() {

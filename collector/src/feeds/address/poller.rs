@@ -11,6 +11,7 @@ use super::http::{FetchError, Http, blocking};
 use super::index::{self, Index, Link};
 use super::settings::{shown, taxii_objects};
 use super::taxii::{self, Objects, Position};
+use crate::feeds::bounds::FeedBounds;
 use crate::feeds::entry::{Entry, NewFile};
 use crate::feeds::limits::{
     BACKOFF_FIRST_MS, BACKOFF_MAX_MS, DOCUMENTS_MAX, INDEXES_MAX, REVALIDATE_MS,
@@ -79,9 +80,13 @@ impl Poller {
     }
 
     /// Begins an attempt: requests the address, and the indexes that it names.
-    pub(crate) async fn list(&mut self, address: &FeedAddress) -> Result<Listing, FetchError> {
-        let address = address.clone();
-        let http = blocking(move || Http::new(&address)).await??;
+    pub(crate) async fn list(
+        &mut self,
+        address: &FeedAddress,
+        bounds: &FeedBounds,
+    ) -> Result<Listing, FetchError> {
+        let (address, bounds) = (address.clone(), bounds.clone());
+        let http = blocking(move || Http::new(&address, bounds)).await??;
         let root = self.http.insert(http).root.clone();
         if let Some(url) = taxii_objects(&root) {
             let read = taxii::read(self.http()?, &url, &self.position).await;

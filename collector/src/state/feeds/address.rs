@@ -58,7 +58,8 @@ impl Follower {
 
     async fn attempt(&mut self) -> Outcome {
         let origin = self.feed.origin.clone();
-        let file = match self.poller.list(&self.address).await? {
+        let bounds = &self.collector.bounds;
+        let file = match self.poller.list(&self.address, bounds).await? {
             Listing::Links(links, problems) => {
                 let names = self.fetch_all(&links).await?;
                 if problems.is_empty() {

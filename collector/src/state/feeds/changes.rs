@@ -10,6 +10,7 @@ use common::error::Error;
 use common::reason::Reason;
 use common::text::counted_ungrouped;
 use sys::terminal::visible_value;
+use url::Url;
 
 use crate::feeds::limits::{BATCH_FILES_MAX, PATH_BYTES_MAX};
 use crate::feeds::{Draft, NewFile, address, folder};
@@ -61,6 +62,7 @@ impl Collector {
         let feed = entry.as_ref().map(|it| &it.feed).filter(|feed| {
             feed.source == FeedSource::Folder
                 || (feed.source == FeedSource::Copy
+                    && self.bounds.permit_folder(Path::new(&feed.origin)).is_ok()
                     && folder::has_files(Path::new(&feed.origin), &request.files))
         });
         if let Some(Feed { name, origin, .. }) = feed.filter(|it| it.source == FeedSource::Copy) {
@@ -77,6 +79,10 @@ impl Collector {
         request: &v1::FollowAddressRequest,
     ) -> Result<v1::FollowAddressResponse, Error> {
         let (origin, address) = address::check(request)?;
+        let url =
+            Url::parse(&address.url).map_err(|_| Error::invalid("the address is not valid"))?;
+        self.bounds.permit_server(&url)?;
+        self.bounds.permit_proxy(&address.proxy)?;
         self.add_source(&request.feed, &origin, FeedSource::Address(address), caller)?;
         Ok(v1::FollowAddressResponse {
             has_credentials: request.credentials.is_some(),

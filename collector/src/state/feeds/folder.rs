@@ -47,6 +47,7 @@ pub(super) async fn follow(collector: Arc<Collector>, feed: Arc<Feed>) -> Infall
 fn scan(collector: &Collector, feed: &Feed, former: &Scanned) -> Result<Scanned, Error> {
     let failed = |problem: String| Error::new(Reason::Storage, problem);
     let origin = &feed.origin;
+    collector.bounds.permit_folder(Path::new(origin))?;
     let files = FolderFile::list(Path::new(origin))
         .map_err(|error| failed(format!("{origin} cannot be read ({error})")))?;
     if files.is_empty() {

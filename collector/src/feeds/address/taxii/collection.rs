@@ -14,6 +14,7 @@ use super::pages::page_url;
 use super::request::request;
 use crate::feeds::address::http::{FetchError, Http};
 use crate::feeds::address::settings::{check, is_loopback, shown, taxii_objects};
+use crate::feeds::bounds::FeedBounds;
 use crate::feeds::limits::{EVERY_MAX_MS, TAXII_PENDING_MAX};
 
 /// A collection of a TAXII 2.1 server, with the credentials for it.
@@ -31,7 +32,8 @@ impl TaxiiCollection {
     pub fn new(mut settings: FollowAddressRequest) -> Result<Self, Error> {
         (settings.every_s, settings.allow_http) = (EVERY_MAX_MS / 1_000, true);
         let (_, address) = check(&settings)?;
-        let http = Http::new(&address).map_err(|error| Error::invalid(error.message))?;
+        let http = Http::new(&address, FeedBounds::default());
+        let http = http.map_err(|error| Error::invalid(error.message))?;
         let is_private = http.root.scheme() == "https" || is_loopback(&http.root);
         if !is_private || taxii_objects(&http.root).is_none() {
             return Err(Error::invalid(
