@@ -51,6 +51,7 @@ mod rollout;
 mod route;
 mod runtime;
 mod screen;
+mod security_warnings;
 mod serve_arguments;
 mod sha256;
 mod shares;

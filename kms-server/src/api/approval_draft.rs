@@ -7,9 +7,10 @@ use net::identity::SpiffeId;
 use prost::Message;
 
 use crate::api::caller::Caller;
+use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::{Action, RequestAttributes, Resource, SpecialCase};
 use crate::raft::Applied;
 use crate::state::commands::{Command, RequestApproval};
 use crate::state::{ApprovalId, ApprovalRecord, Outcome, RecordPath, Role};
@@ -121,13 +122,24 @@ pub(crate) fn has_void_approval(call: &RequestContext, request: &ApprovalRecord)
         expired: false,
     };
     let is_accepted = call.node.replica.read(|index| index.is_accepted(approver));
+    let facts = approval_attributes(&call.node, &request.proposer, &approver.id);
     let approver = RequestContext::on_behalf(&call.node, caller, None);
-    let permitted = approver.authorize(
-        Action::ApproveRequest,
-        Resource::Cluster,
-        RequestAttributes::None,
-    );
+    let permitted = approver.authorize(Action::ApproveRequest, Resource::Cluster, facts);
     !is_accepted || permitted.is_err()
+}
+
+/// What policies see of an approval. Only who made an invitation has had its token, so the operator
+/// who approved that invitation does not count as the inviter here.
+pub(crate) fn approval_attributes(
+    node: &NodeContext,
+    requester: &str,
+    approver: &str,
+) -> RequestAttributes<'static> {
+    let is_inviter = node.replica.read(|index| {
+        let inviter = index.inviters(requester).first();
+        inviter.is_some_and(|inviter| inviter == approver)
+    });
+    SpecialCase::ByInviter.attributes_if(is_inviter)
 }
 
 /// Tells the caller how to get the approval that the cluster now waits for.

@@ -1,6 +1,7 @@
-//! The latest results of a node's checks of its seals and of other generations, in memory only.
+//! The latest results of a node's checks of seals, data folder and generations, in memory only.
 //! `node::self_checks` writes them, and the node's status has them.
 
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
@@ -8,24 +9,43 @@ use common::generation::Generation;
 use common::status::Status;
 use ward_proto::v1::SealTrial;
 
+use crate::api::folder_secrets::FolderSecrets;
 use crate::backup::OtherGeneration;
 use crate::limits::{OTHER_GENERATION_TTL, SELF_CHECK_AGE_MAX};
 
-#[derive(Default)]
-pub(crate) struct NodeChecks(Mutex<Results>);
+pub(crate) struct NodeChecks {
+    pub(crate) data_dir: PathBuf,
+    results: Mutex<Results>,
+}
 
 #[derive(Default)]
 struct Results {
     /// Whether each seal opened, by its name.
     seals: Option<(Instant, Vec<(String, bool)>)>,
+    folder: Option<FolderSecrets>,
     backups: Option<(Instant, Option<OtherGeneration>)>,
     /// The last gateway that knew a later generation.
     gateway: Option<(Instant, String, Generation)>,
 }
 
 impl NodeChecks {
+    pub(crate) fn new(data_dir: &Path) -> Self {
+        Self {
+            data_dir: data_dir.to_owned(),
+            results: Mutex::default(),
+        }
+    }
+
     pub(crate) fn record_seals(&self, trials: Vec<(String, bool)>) {
         self.results().seals = Some((sys::clock::monotonic(), trials));
+    }
+
+    pub(crate) fn record_folder(&self, found: Option<FolderSecrets>) {
+        self.results().folder = found;
+    }
+
+    pub(crate) fn folder_secrets(&self) -> Option<FolderSecrets> {
+        self.results().folder.clone()
     }
 
     /// Records that the backups were searched, and what was found.
@@ -86,7 +106,7 @@ impl NodeChecks {
     }
 
     fn results(&self) -> MutexGuard<'_, Results> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

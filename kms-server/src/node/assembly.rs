@@ -104,7 +104,7 @@ pub(super) async fn assemble(
         writes: WriteTasks::new(),
         waits: PendingContainments::new(config.lease),
         leases: Leases::default(),
-        checks: NodeChecks::default(),
+        checks: NodeChecks::new(layout.root()),
         watches: KeyedLimiter::new(WATCHES_MAX, WATCHES_PER_IDENTITY_MAX),
         use_streams: KeyedLimiter::new(USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX),
         rate: IdentityRate::new(IDENTITY_RATE),

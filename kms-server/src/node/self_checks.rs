@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::api::context::NodeContext;
+use crate::api::folder_secrets::FolderSecrets;
 use crate::api::write_tasks::blocking;
 use crate::backup::{GenerationSearch, TargetSettings};
 use crate::limits::{SELF_CHECK_INTERVAL, SELF_CHECK_REMOTE_INTERVAL};
@@ -13,7 +14,8 @@ use crate::node::periodic::pause;
 use crate::seal::{SealError, TokenError};
 use crate::state::{Index, SealKind};
 
-/// Tries the seals at intervals and after each change of them, until the node drains.
+/// Checks the data folder and tries the seals, at intervals and after each change of the seals,
+/// until the node drains.
 pub(super) async fn seal_loop(node: &Arc<NodeContext>) {
     let interval = interval(node.keys.seals.pkcs11.is_some());
     let (mut tried, mut tried_at) = (Vec::new(), None::<Instant>);
@@ -26,6 +28,9 @@ pub(super) async fn seal_loop(node: &Arc<NodeContext>) {
         if is_current || node.crypto.is_sealed() {
             continue;
         }
+        let (dir, settings) = (node.checks.data_dir.clone(), node.keys.seals.clone());
+        let found = blocking(move || FolderSecrets::find(&dir, &settings)).await;
+        node.checks.record_folder(found);
         let mut trials = Vec::new();
         for seal in &seals {
             trials.push((seal.0.clone(), opens(node, seal).await));

@@ -21,6 +21,7 @@ mod documents;
 mod early_records;
 mod flow_policies;
 mod groups;
+mod hardening;
 mod harness;
 mod health;
 mod imports;

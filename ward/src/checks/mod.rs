@@ -2,6 +2,7 @@
 //! nothing.
 
 pub(crate) mod collector;
+pub(crate) mod exposure;
 pub(crate) mod gateway;
 pub(crate) mod node;
 pub(crate) mod running;

@@ -7,7 +7,9 @@ use clap::Args;
 use common::status::Status;
 use rustix::process::{Resource, getrlimit};
 
-use crate::checks::{collector, gateway, node, running};
+use crate::arguments::GlobalOptions;
+use crate::checks::{collector, exposure, gateway, node, running};
+use crate::error::Failure;
 use crate::host::settings_kind::{is_collector, is_gateway};
 use crate::report::Report;
 use crate::time::shown;
@@ -20,9 +22,19 @@ pub(crate) struct DoctorArguments {
     pub(crate) config: Option<PathBuf>,
 }
 
+pub(crate) fn run(
+    global: &GlobalOptions,
+    arguments: &DoctorArguments,
+    warnings: &[String],
+) -> Result<(), Failure> {
+    let mut report = report(arguments, warnings);
+    report.append(exposure::report(global, arguments.config.as_deref()));
+    report.finish(global.format())
+}
+
 /// Checks the host, and one process's settings if they are named. `warnings` come from the
 /// hardening of this process: core dumps, swap.
-pub(crate) fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report {
+fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report {
     let mut report = Report::default();
     report.ok("version", env!("CARGO_PKG_VERSION"));
     clock(&mut report);

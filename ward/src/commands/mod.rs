@@ -22,6 +22,7 @@ mod endpoints;
 mod findings;
 mod firmware;
 mod gateways;
+mod harden;
 mod identities;
 mod join;
 mod keys;
@@ -65,6 +66,7 @@ use self::endpoints::EndpointsVerb;
 use self::findings::FindingVerb;
 use self::firmware::FirmwareVerb;
 use self::gateways::GatewayVerb;
+use self::harden::HardenArguments;
 use self::identities::IdentityCommand;
 use self::join::enroll::EnrollArguments;
 use self::join::init::InitArguments;
@@ -153,6 +155,11 @@ pub(crate) enum Verb {
     /// See who has access, set roles, revoke access.
     #[command(subcommand)]
     Identity(IdentityCommand),
+    /// Make the dangerous changes take two people.
+    ///
+    /// Shows the rules, what each costs and who can approve for whom, and asks before it applies
+    /// them. Containment never waits.
+    Harden(HardenArguments),
     /// Manage the keys that the cluster holds.
     #[command(subcommand)]
     Key(KeyVerb),
@@ -330,6 +337,7 @@ impl Cli {
             | Verb::Logout
             | Verb::Provider(_)
             | Verb::Identity(_)
+            | Verb::Harden(_)
             | Verb::Service(_)
             | Verb::Route(_)
             | Verb::Segment(_)
@@ -412,7 +420,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Advisory(verb) => advisories::run(&global, verb),
         Verb::Discovery(verb) => discovery::run(&global, verb),
         Verb::Collector(command) => collector::run(&global, command, warnings),
-        Verb::Doctor(arguments) => doctor::report(&arguments, warnings).finish(global.format()),
+        Verb::Doctor(arguments) => doctor::run(&global, &arguments, warnings),
         Verb::Init(arguments) => run_init(&global, arguments),
         Verb::Token(TokenVerb::Add(arguments)) => {
             call_kms(&global, join::token::create(&global, arguments))
@@ -431,6 +439,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Random(arguments) => call_kms(&global, crypto::random(&global, arguments)),
         Verb::Secret(verb) => call_kms(&global, secrets::run(&global, verb)),
         Verb::Identity(command) => identities::run(&global, command),
+        Verb::Harden(arguments) => call_kms(&global, harden::run(&global, arguments)),
         Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Segment(verb) => call_kms(&global, segments::run(&global, verb)),

@@ -21,7 +21,7 @@ pub(super) const GROUPS: [(&str, &str); 7] = [
     ),
     (
         "Control access",
-        "login logout identity token provider policy approval approve quota secret",
+        "login logout identity token provider policy approval approve harden quota secret",
     ),
     (
         "Use keys",

@@ -145,6 +145,10 @@ fn attribute_parts(
             part(reason.as_bytes());
             part(&[u8::from(plaintext)]);
         }
+        RequestAttributes::Special(case) => {
+            part(b"special");
+            part(&[case as u8]);
+        }
     }
 }
 

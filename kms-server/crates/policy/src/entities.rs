@@ -11,7 +11,8 @@ use cedar_policy::{
 use common::time::rfc3339;
 
 use super::request::{
-    PrincipalKind, Request, RequestAttributes, RequestEnvironment, Resource, app_of_key,
+    PrincipalKind, Request, RequestAttributes, RequestEnvironment, Resource, SpecialCase,
+    app_of_key,
 };
 use super::{DenialReason, DeviceRef, LoginAttributes, PolicySet, Principal};
 
@@ -142,7 +143,8 @@ fn context(
     known: &mut Vec<Entity>,
 ) -> Result<Context, DenialReason> {
     let mut pairs = match &request.facts {
-        RequestAttributes::None => Vec::new(),
+        RequestAttributes::Special(SpecialCase::WithoutRoles) => vec![text("role", "operator")],
+        RequestAttributes::None | RequestAttributes::Special(_) => Vec::new(),
         RequestAttributes::Invite { role } => vec![text("role", role)],
         RequestAttributes::Document { kind } => vec![text("kind", kind)],
         RequestAttributes::DocumentChange {
@@ -195,7 +197,16 @@ fn context(
     if request.action.is_change() {
         pairs.push(("approved".to_owned(), Expression::new_bool(approved)));
     }
+    pairs.extend(special_case(request));
     Context::from_pairs(pairs).map_err(|_| DenialReason::Evaluation)
+}
+
+/// The attribute that says whether a request is the special case of its action, if that has one.
+fn special_case(request: &Request<'_>) -> Option<(String, Expression)> {
+    let mut all = SpecialCase::ALL.into_iter();
+    let (case, _, name) = all.find(|(_, action, _)| *action == request.action)?;
+    let applies = matches!(request.facts, RequestAttributes::Special(it) if it == case);
+    Some((name.to_owned(), Expression::new_bool(applies)))
 }
 
 fn text(name: &str, value: &str) -> (String, Expression) {

@@ -16,6 +16,7 @@ mod error;
 mod file;
 mod flows;
 mod format;
+pub mod hardening;
 mod identities;
 mod logins;
 mod member_flows;
@@ -40,7 +41,7 @@ pub use file::PolicyText;
 pub use names::Named;
 pub use request::{
     DeviceRef, GatewayRole, LoginAttributes, Principal, PrincipalKind, Request, RequestAttributes,
-    RequestEnvironment, Resource,
+    RequestEnvironment, Resource, SpecialCase,
 };
 pub use schema::SCHEMA;
 pub use set::PolicySet;

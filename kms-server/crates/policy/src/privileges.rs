@@ -26,7 +26,7 @@ impl PolicySet {
     }
 }
 
-fn has_principal(policy: &Policy, own: &EntityUid, groups: &[EntityUid]) -> bool {
+pub(super) fn has_principal(policy: &Policy, own: &EntityUid, groups: &[EntityUid]) -> bool {
     let is_in = |group: &EntityUid| group == own || groups.contains(group);
     match policy.principal_constraint() {
         PrincipalConstraint::Any => true,

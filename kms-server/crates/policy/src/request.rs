@@ -172,6 +172,41 @@ pub enum RequestAttributes<'a> {
         /// Whether a replay is sent without TLS.
         plaintext: bool,
     },
+    Special(SpecialCase),
+}
+
+/// A case of an action that policies see as a Boolean attribute. In all other requests of that
+/// action the attribute is false.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SpecialCase {
+    /// An invitation of an operator that names no roles.
+    WithoutRoles,
+    /// An approval by the operator who invited the requester.
+    ByInviter,
+    /// A rejection by the operator whom the request is about.
+    BySubject,
+    /// The removal of a reverse route.
+    Removal,
+}
+
+impl SpecialCase {
+    /// Each with its action and the name of its attribute.
+    pub(super) const ALL: [(Self, Action, &'static str); 4] = [
+        (Self::WithoutRoles, Action::CreateJoinToken, "without_roles"),
+        (Self::ByInviter, Action::ApproveRequest, "by_inviter"),
+        (Self::BySubject, Action::RejectRequest, "by_subject"),
+        (Self::Removal, Action::PutReverseRoutes, "removal"),
+    ];
+
+    /// The attributes of a request that has no others.
+    #[must_use]
+    pub fn attributes_if(self, applies: bool) -> RequestAttributes<'static> {
+        if applies {
+            RequestAttributes::Special(self)
+        } else {
+            RequestAttributes::None
+        }
+    }
 }
 
 impl RequestAttributes<'_> {
@@ -192,7 +227,8 @@ impl RequestAttributes<'_> {
             | Self::Document { .. }
             | Self::DocumentChange { .. }
             | Self::Secret { .. }
-            | Self::Read { .. } => 1,
+            | Self::Read { .. }
+            | Self::Special(_) => 1,
         }
     }
 }

@@ -11,12 +11,12 @@ use ward_proto::admin::v1::{
 };
 
 use super::read::{approval_message, parse_id, unexpired};
-use crate::api::approval_draft::{has_void_approval, resource};
-use crate::api::convert;
+use crate::api::approval_draft::{approval_attributes, has_void_approval, resource};
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, execute, execute_for_cluster};
+use crate::api::propose::{OnConflict, WriteIntent, execute};
 use crate::api::request::RequestContext;
-use crate::policy::Action;
+use crate::api::{convert, special_case};
+use crate::policy::{Action, RequestAttributes, SpecialCase};
 use crate::state::Refusal;
 use crate::state::commands::approvals::FORMAT_LATEST_APPROVER;
 use crate::state::commands::{ApproveRequest, Command, RejectRequest};
@@ -44,7 +44,13 @@ pub(crate) async fn approve(
         spki_sha256: call.caller.spki_sha256,
     };
     let made = execute(call, &intent, OnConflict::Refuse, record, |_barrier| {
-        let authorized = call.authorize_on_cluster(action)?;
+        let facts = unexpired(call, &approval_id).map_or(RequestAttributes::None, |stored| {
+            approval_attributes(&call.node, &stored.proposer, call.caller.id.id())
+        });
+        let advice =
+            "a policy forbids approving for somebody whom you invited; ask another operator";
+        let facts = [facts, RequestAttributes::None];
+        let authorized = special_case::authorize(call, action, facts, advice)?;
         verify(call, &command, &request)?;
         Ok((authorized, Command::ApproveRequest(command.clone())))
     })
@@ -68,8 +74,18 @@ pub(crate) async fn reject(
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let record = call.record(action.name(), &resource(&approval_id));
     let command = Command::RejectRequest(RejectRequest { approval_id });
-    let made =
-        execute_for_cluster(call, &intent, OnConflict::Retry, record, action, command).await?;
+    let made = execute(call, &intent, OnConflict::Retry, record, |_barrier| {
+        let own = call.caller.id.id();
+        let is_subject = unexpired(call, &approval_id).is_ok_and(|stored| {
+            stored.proposer != own && stored.resource.strip_prefix("operator/") == Some(own)
+        });
+        let facts = SpecialCase::BySubject.attributes_if(is_subject);
+        let advice = "a policy forbids rejecting a request about yourself; ask another operator";
+        let facts = [facts, RequestAttributes::None];
+        let authorized = special_case::authorize(call, action, facts, advice)?;
+        Ok((authorized, command.clone()))
+    })
+    .await?;
     Ok(RejectRequestResponse {
         applied: convert::applied(made.index),
     })

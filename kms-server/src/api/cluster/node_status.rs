@@ -9,6 +9,7 @@ use crate::raft::ReplicaRole;
 /// This node's status, without what only the membership and the leader know.
 pub(crate) fn own(node: &NodeContext) -> NodeStatus {
     let status = node.replica.status();
+    let secrets = node.checks.folder_secrets();
     NodeStatus {
         node_id: node.id.0,
         api_address: node.addresses.api.clone(),
@@ -22,6 +23,7 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         postponed: node.retention.postponed(),
         seal_trials: node.checks.seal_trials(),
         generation_status: Some(node.checks.generation_status().into()),
+        data_folder: secrets.map(|it| node.replica.read(|index| it.message(index))),
         seal_hint: match (node.crypto.is_sealed(), node.check_manual_seal()) {
             (true, _) => unseal::hint(node),
             (false, Err(sealed)) => sealed.message,

@@ -15,7 +15,7 @@ use ward_proto::v1::{
     ManualSeal, NodeRole, NodeStatus,
 };
 
-use super::{assess, health, node_status};
+use super::{assess, health, node_status, security};
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -33,7 +33,8 @@ pub(crate) async fn status(
     request: GetClusterStatusRequest,
 ) -> Result<GetClusterStatusResponse, ApiError> {
     // A sealed node cannot open added policies; the built-in ones let everyone see the cluster.
-    if !call.node.crypto.is_sealed() {
+    let knows_policies = !call.node.crypto.is_sealed();
+    if knows_policies {
         call.authorize_on_cluster(Action::GetClusterStatus)
             .map(drop)?;
     }
@@ -56,7 +57,10 @@ pub(crate) async fn status(
             node.postponed.clear();
             node.seal_trials.clear();
             node.generation_status = None;
+            node.data_folder = None;
         }
+    } else if request.with_security && knows_policies {
+        status.security = Some(security::review(call, &status.nodes));
     }
     if let Some(backups) = &mut status.backups {
         backups::unsaved::name_keys(call, backups).await;

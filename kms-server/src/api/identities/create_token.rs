@@ -10,12 +10,12 @@ use zeroize::Zeroizing;
 use super::invitation::Invitation;
 use super::manage::parse_roles;
 use super::{authority, revoked};
-use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, propose_recorded};
 use crate::api::request::RequestContext;
+use crate::api::{convert, special_case};
 use crate::audit::AuditRecord;
-use crate::policy::{Action, Authorized, RequestAttributes, Resource};
+use crate::policy::{Action, Authorized, RequestAttributes, Resource, SpecialCase};
 use crate::state::commands::{
     Command, CreateJoinToken, InviteMember, InviteOperator, InviteOperatorUntil,
 };
@@ -92,7 +92,13 @@ fn authorize(
     let facts = RequestAttributes::Invite {
         role: role.as_str(),
     };
-    let authorized = call.authorize(Action::CreateJoinToken, Resource::Cluster, facts);
+    let authorized = if role == Role::Operator && request.operator_roles.is_empty() {
+        let advice = "a policy requires the roles of an invited operator; name them with --as";
+        let special = RequestAttributes::Special(SpecialCase::WithoutRoles);
+        special_case::authorize(call, Action::CreateJoinToken, [special, facts], advice)
+    } else {
+        call.authorize(Action::CreateJoinToken, Resource::Cluster, facts)
+    };
     let invitation = Invitation::of(&call.node, role.into(), request)?;
     record.order = invitation.note();
     let authorized = authorized?;

@@ -8,6 +8,7 @@ use ward_proto::admin::v1::{
 };
 
 use super::plaintext;
+use crate::api::approval_draft::approval_attributes;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::policy_refresh::{PutError, try_policy};
@@ -266,7 +267,7 @@ fn has_approver(call: &RequestContext, engine: &Engine, author: &str) -> bool {
             principal: &principal,
             action: Action::ApproveRequest,
             resource: Resource::Cluster,
-            facts: RequestAttributes::None,
+            facts: approval_attributes(&call.node, author, other),
             circumstances: now(false),
         });
         decision.is_ok()

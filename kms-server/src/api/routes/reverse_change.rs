@@ -19,7 +19,7 @@ use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::RequestContext;
 use crate::api::route_entries::{Entries, checked_key, describe_reverse, key_of, name_of};
-use crate::policy::{Action, Authorized};
+use crate::policy::{Action, Authorized, Resource, SpecialCase};
 use crate::state::commands::{ChangeReverseRoute, ChangedEntry, Command};
 use crate::state::{ContainLevel, Index, RouteKey};
 
@@ -62,7 +62,8 @@ fn decide(
     request: &ChangeReverseRouteRequest,
     text: &mut String,
 ) -> Result<(Authorized, Command), ApiError> {
-    let authorized = call.authorize_on_cluster(Action::PutReverseRoutes)?;
+    let facts = SpecialCase::Removal.attributes_if(request.route.is_none());
+    let authorized = call.authorize(Action::PutReverseRoutes, Resource::Cluster, facts)?;
     let (key, after) = read(request)?;
     let (replica, expected) = (&call.node.replica, request.expected_revision);
     let plan = replica.read(|index| Plan::new(index, &key, after.as_ref(), expected))?;

@@ -72,6 +72,15 @@ pub fn spki_sha256(certificate: &CertificateDer<'_>) -> Result<[u8; 32], Error> 
     Ok(sha256(parse(certificate)?.public_key().raw))
 }
 
+/// Answers the last moment of any certificate, in milliseconds since 1970-01-01 UTC.
+///
+/// # Errors
+///
+/// [`Reason::CertificateForeign`] when it is not a certificate.
+pub fn not_after_ms(certificate: &CertificateDer<'_>) -> Result<u64, Error> {
+    Ok(ms(parse(certificate)?.validity().not_after.timestamp()))
+}
+
 /// A certificate's SubjectPublicKeyInfo in DER.
 pub(super) fn spki(certificate: &CertificateDer<'_>) -> Result<Vec<u8>, Error> {
     Ok(parse(certificate)?.public_key().raw.to_vec())

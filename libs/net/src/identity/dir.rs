@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 use super::endpoints::{self, Endpoint};
 use super::protected::{self, KeyFile, ProtectedKey};
-use super::{Identity, pem};
+use super::{CertificateInfo, Identity, pem};
 use common::error::Error;
 use common::generation::Generation;
 use common::reason::Reason;
@@ -45,6 +45,14 @@ impl IdentityDir {
     #[must_use]
     pub fn is_login(&self) -> bool {
         self.path.join(LOGIN_FILE).is_file()
+    }
+
+    /// What the certificate says, if the folder has one and a key file. The key is not read.
+    #[must_use]
+    pub fn key_holder(&self) -> Option<CertificateInfo> {
+        let chain = self.read_certificates(CERTIFICATE).ok()?;
+        let holder = CertificateInfo::read(chain.first()?).ok()?;
+        self.path.join(KEY).is_file().then_some(holder)
     }
 
     /// Reads key, certificate and authority.

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use common::status::Status;
 use kms_client::model::{
     BackupStatus, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal, NodeStatus,
+    SecurityWarning,
 };
 use serde::Serialize;
 
@@ -18,14 +19,16 @@ use crate::gateway_health;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
 use crate::screen;
+use crate::security_warnings;
 use crate::text::Table;
 use crate::time::shown;
 
 /// Shows leader, health, nodes and gateways.
 pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
-    let report = client(global)?.cluster_report().await?;
+    let (report, review) = client(global)?.cluster_report_with_security().await?;
     let names = NodeNames::load(&global.data_dir)?;
-    print(global.format(), &StatusView::new(report, &names))
+    let view = StatusView::new(report, review.warnings, &names);
+    print(global.format(), &view)
 }
 
 #[derive(Serialize)]
@@ -63,6 +66,8 @@ struct StatusView {
     seal_status: Option<Status>,
     /// Whether this is the only generation in use. Null as `seal_status`.
     generation_status: Option<Status>,
+    /// What one person or one copied file can do.
+    warnings: Vec<SecurityWarning>,
     #[serde(skip)]
     summary: String,
 }
@@ -129,7 +134,7 @@ struct FaultView {
 }
 
 impl StatusView {
-    fn new(report: ClusterReport, names: &NodeNames) -> Self {
+    fn new(report: ClusterReport, warnings: Vec<SecurityWarning>, names: &NodeNames) -> Self {
         let groups = groups::views(&report);
         let health = report.status.health;
         let state = |node| State::of(node, report.problems_of(node), health.as_ref());
@@ -172,6 +177,7 @@ impl StatusView {
             gateway_status,
             seal_status: report.seal_status,
             generation_status: report.generation_status,
+            warnings,
             summary,
         }
     }
@@ -339,9 +345,15 @@ impl Output for StatusView {
         let postponed = self.postponed.iter().map(|it| format!("postponed: {it}\n"));
         let postponed: String = postponed.collect();
         let groups = groups::text(&self.groups);
+        // A pipe keeps the released text.
+        let warnings = if screen::get().is_some() && !self.warnings.is_empty() {
+            format!("\n{}", security_warnings::text(&self.warnings))
+        } else {
+            String::new()
+        };
         format!(
             "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\
-             {postponed}\n{nodes}\n{gateways}{groups}"
+             {postponed}\n{nodes}\n{gateways}{groups}{warnings}"
         )
     }
 }

@@ -133,6 +133,9 @@ async fn serve(global: &GlobalOptions, arguments: ConsoleArguments) -> Result<In
         Some(options) => Access::Network(Box::new(options)),
         None => Access::Loopback(arguments.port.unwrap_or(0)),
     };
+    if matches!(&access, Access::Network(options) if options.oidc.required.is_empty()) {
+        tracing::warn!("without --oidc-require, every account of the provider can log in");
+    }
     let is_loopback = matches!(access, Access::Loopback(_));
     let client = client::client(global)?;
     let console = Box::pin(Console::bind(client, access, arguments.session_lifetime)).await?;

@@ -1,0 +1,13 @@
+//! The rules of `ward harden`, and the `review` of what one person can do without them (ADR 0083).
+
+mod review;
+#[cfg(test)]
+mod tests;
+
+pub use review::{PROBES, Probe, Verdict};
+
+/// The id under which the rules are stored.
+pub const POLICY_ID: &str = "harden";
+
+/// The rules. The comment above each says what it demands and what it costs.
+pub const RULES: &str = include_str!("rules.cedar");

@@ -1,0 +1,131 @@
+//! The rules refuse one person and admit two, and the review follows the decisions.
+
+use kms_server_state::OperatorRoles;
+
+use super::{POLICY_ID, PROBES, RULES, Verdict};
+use crate::{
+    Action, DeviceRef, Engine, PolicySet, PolicyText, Principal, PrincipalKind, Request,
+    RequestAttributes, RequestEnvironment, Resource, SpecialCase,
+};
+
+fn engine(text: &str) -> Engine {
+    let name = POLICY_ID;
+    Engine::new(PolicySet::with(&[PolicyText { name, text }], 1).unwrap())
+}
+
+fn administrator() -> Principal {
+    Principal {
+        kind: PrincipalKind::Operator(OperatorRoles::ADMINISTRATOR),
+        id: "alice".to_owned(),
+    }
+}
+
+/// The phrases of the probes with this verdict.
+fn phrases(text: &str, approved: bool, verdict: Verdict) -> Vec<&'static str> {
+    let (engine, alice) = (engine(text), administrator());
+    let found = PROBES
+        .iter()
+        .filter(|probe| probe.decide(&engine, &alice, 0, approved) == verdict);
+    found.map(|probe| probe.phrase).collect()
+}
+
+fn permits_one(action: Action, resource: Resource<'_>, facts: RequestAttributes<'_>) -> bool {
+    let request = Request {
+        principal: &administrator(),
+        action,
+        resource,
+        facts,
+        circumstances: RequestEnvironment::default(),
+    };
+    engine(RULES).authorize(&request).is_ok()
+}
+
+#[test]
+fn every_rule_refuses_one_person_and_admits_two() {
+    assert_eq!(phrases(RULES, false, Verdict::Refused).len(), PROBES.len());
+    let refused_to_two = [
+        "leave out an invitation's role",
+        "approve for somebody whom they invited",
+        "reject their own revocation",
+        "use the keys of applications",
+        "read archives without a reason",
+    ];
+    assert_eq!(phrases(RULES, true, Verdict::Refused), refused_to_two);
+    assert!(phrases(RULES, true, Verdict::Unknown).is_empty());
+}
+
+#[test]
+fn the_review_notices_each_deleted_rule() {
+    let rules: Vec<_> = RULES.split("\n\n").collect();
+    for deleted in &rules {
+        assert!(deleted.contains("// Cost: "), "{deleted}");
+        let rest = RULES.replace(deleted, "");
+        let permitted = phrases(&rest, false, Verdict::Permitted);
+        assert!(!permitted.is_empty(), "{deleted}");
+    }
+}
+
+#[test]
+fn a_hospital_s_own_policy_counts_with_what_handlers_derive_from_it() {
+    let own = r#"@id("own") forbid (principal, action == Ward::Action::"CreateJoinToken", resource)
+        when { context.role == "operator" } unless { context.approved };"#;
+    let refused = phrases(own, false, Verdict::Refused);
+    for phrase in ["invite operators", "invite nodes", "change roles"] {
+        assert!(refused.contains(&phrase), "{phrase}");
+    }
+    assert!(phrases(own, false, Verdict::Permitted).contains(&"invite gateways"));
+}
+
+#[test]
+fn a_rule_that_depends_on_the_time_or_a_name_is_unknown() {
+    for condition in [
+        r#"context.now < datetime("2000-01-01")"#,
+        r#"resource.name != "lab""#,
+        r#"!resource.hasTag("free")"#,
+    ] {
+        let text = format!(
+            r#"@id("own")
+            forbid (principal, action == Ward::Action::"ScheduleDestruction", resource)
+            when {{ {condition} }} unless {{ context.approved }};"#
+        );
+        assert_eq!(phrases(&text, false, Verdict::Unknown), ["destroy keys"]);
+    }
+}
+
+#[test]
+fn containment_and_removals_wait_for_nobody() {
+    let (cluster, none) = (Resource::Cluster, RequestAttributes::None);
+    let device = Resource::Device(DeviceRef {
+        id: "pump",
+        gateway: None,
+    });
+    for (action, resource) in [
+        (Action::ContainDevice, device),
+        (Action::RevokeDevice, device),
+        (Action::RetireDevice, device),
+        (Action::SetOfflineAllowance, device),
+        (Action::DisableKey, Resource::key("lab")),
+        (Action::RevokeGateway, cluster),
+        (Action::EndPlain, cluster),
+        (Action::PutRoutes, cluster),
+        (Action::SealCluster, cluster),
+    ] {
+        assert!(permits_one(action, resource, none), "{action}");
+    }
+    let removal = RequestAttributes::Special(SpecialCase::Removal);
+    assert!(permits_one(Action::PutReverseRoutes, cluster, removal));
+}
+
+/// A new action that can take two gets a rule, or a line here and in docs/keys/harden.md.
+#[test]
+fn every_change_has_a_rule_or_is_left_to_one_person() {
+    let left = "CreateKey RotateKey EnableKey EnableKeyVersion SetKeyMinimum SetKeyRotation \
+                GetImportParameters StartRewrap CancelRewrap UnsealCluster PutSecret EnrollDevice \
+                UpdateDevice RetireDevice ReleaseDevice SetOfflineAllowance PutRoutes";
+    let built_in = "OrderPlain RedirectService";
+    for action in Action::ALL.iter().filter(|action| action.is_change()) {
+        let mut listed = left.split(' ').chain(built_in.split(' '));
+        let has_rule = RULES.contains(&format!("::\"{action}\""));
+        assert_ne!(has_rule, listed.any(|it| it == action.name()), "{action}");
+    }
+}

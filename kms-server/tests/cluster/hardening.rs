@@ -1,0 +1,120 @@
+//! The rules of `ward harden` and the review, through real clients.
+
+use std::time::Duration;
+
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::{ContainLevel, ContainOrder, NewDevice, OperatorRole};
+use kms_server::policy::hardening::{POLICY_ID, RULES};
+use net::identity::Role;
+
+use crate::approvals::approve_only;
+use crate::harness::Cluster;
+
+const TTL: Duration = Duration::from_secs(60);
+
+fn reason<T>(answer: Result<T, Error>) -> Option<Reason> {
+    answer.err().map(|error| error.reason())
+}
+
+async fn invite(cluster: &Cluster, by: &Client, id: &str) -> Result<Client, Error> {
+    let roles = [OperatorRole::Administrator];
+    let created = by.create_operator_token(id, &roles, TTL).await?;
+    cluster.join_with(&created.token, id).await
+}
+
+/// The ids of the warnings about one person.
+async fn alone(client: &Client) -> Vec<String> {
+    let warnings = client.security_review().await.unwrap().warnings;
+    let ids = warnings.into_iter().map(|it| it.id);
+    ids.filter(|id| id.starts_with("alone-")).collect()
+}
+
+async fn approvers(client: &Client, id: &str) -> Vec<String> {
+    let all = client.security_review().await.unwrap().administrators;
+    all.into_iter().find(|it| it.id == id).unwrap().approvers
+}
+
+/// A hardened cluster whose first operator has invited three people and was revoked.
+async fn hardened() -> (Cluster, [Client; 3]) {
+    let cluster = Cluster::of_one().await;
+    let first = cluster.operator();
+    let alice = invite(&cluster, &first, "alice").await.unwrap();
+    let bob = invite(&cluster, &first, "bob").await.unwrap();
+    let carol = invite(&cluster, &first, "carol").await.unwrap();
+    assert!(approvers(&first, "admin").await.is_empty());
+    assert_eq!(approvers(&first, "alice").await, ["bob", "carol"]);
+    assert!(alone(&first).await.iter().any(|id| id == "alone-policies"));
+    let revoked = alice.revoke_identity(Role::Operator, "admin").await;
+    revoked.unwrap();
+    alice.put_policy(POLICY_ID, RULES).await.unwrap();
+    assert!(alone(&alice).await.is_empty());
+    (cluster, [alice, bob, carol])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_administrator_gets_no_second_identity() {
+    let (cluster, [alice, bob, carol]) = Box::pin(hardened()).await;
+    let waits = Some(Reason::ApprovalRequired);
+    for (role, id) in [
+        (Role::Node, None),
+        (Role::Gateway, Some("core-9")),
+        (Role::App, Some("collector")),
+    ] {
+        assert_eq!(reason(alice.create_join_token(role, id, TTL).await), waits);
+        approve_only(&bob).await;
+        alice.create_join_token(role, id, TTL).await.unwrap();
+    }
+    let without_roles = alice.create_join_token(Role::Operator, Some("dave"), TTL);
+    let refused = without_roles.await.map(drop).unwrap_err();
+    assert!(refused.message().contains("--as"), "{refused}");
+
+    // alice may have used the token of dave herself.
+    assert_eq!(reason(invite(&cluster, &alice, "dave").await), waits);
+    approve_only(&bob).await;
+    let dave = invite(&cluster, &alice, "dave").await.unwrap();
+    assert_eq!(approvers(&bob, "dave").await, ["bob", "carol"]);
+    assert_eq!(reason(dave.delete_policy(POLICY_ID).await), waits);
+    let id = alice.list_approvals().await.unwrap()[0].id;
+    let request = alice.describe_approval(&id).await.unwrap();
+    let by_inviter = alice.approve_request(&request).await;
+    assert_eq!(reason(by_inviter), Some(Reason::Denied));
+    approve_only(&carol).await;
+    dave.delete_policy(POLICY_ID).await.unwrap();
+    assert!(!alone(&dave).await.is_empty());
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_contains_a_device_and_two_revoke_the_third() {
+    let (cluster, [alice, bob, carol]) = Box::pin(hardened()).await;
+    let pump = NewDevice {
+        id: "pump".to_owned(),
+        ..NewDevice::default()
+    };
+    alice.enroll_device(&pump).await.unwrap();
+    let order = ContainOrder::of(ContainLevel::Isolate);
+    alice.contain_device("pump", &order).await.unwrap();
+
+    let revoked = alice.revoke_identity(Role::Operator, "carol").await;
+    assert_eq!(reason(revoked), Some(Reason::ApprovalRequired));
+    let id = carol.list_approvals().await.unwrap()[0].id;
+    let by_subject = carol.reject_request(&id).await;
+    assert_eq!(reason(by_subject), Some(Reason::Denied));
+    approve_only(&bob).await;
+    let revoked = alice.revoke_identity(Role::Operator, "carol").await;
+    revoked.unwrap();
+    assert_eq!(approvers(&bob, "alice").await, ["bob"]);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_application_learns_nothing_of_the_weaknesses() {
+    let cluster = Cluster::of_one().await;
+    let app = cluster.enlist(Role::App, "lab").await;
+    let review = app.security_review().await.unwrap();
+    assert!(matches!(&review.warnings[..], [only] if only.unknown));
+    assert!(review.administrators.is_empty());
+    cluster.stop().await;
+}

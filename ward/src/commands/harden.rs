@@ -1,0 +1,216 @@
+//! `ward harden`: shows the rules that keep one person from taking over the cluster, and stores
+//! them on confirmation (ADR 0083).
+
+use clap::Args;
+use common::text::series;
+use kms_client::Client;
+use kms_client::model::{Administrator, SecurityReview, SecurityWarning};
+use kms_server::policy::hardening::{POLICY_ID, RULES};
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::confirm::is_at_terminal;
+use crate::error::{Failure, Reason};
+use crate::output::{Format, Output, print, print_note, prompt};
+use crate::table_layout::wrapped;
+use crate::text::Table;
+use crate::{new_policy, security_warnings};
+
+/// Whether to ask.
+#[derive(Args, Debug)]
+pub(crate) struct HardenArguments {
+    /// Apply the rules without asking. Without it and without a terminal, they are only shown.
+    #[arg(long)]
+    yes: bool,
+    /// Only show the rules.
+    #[arg(long, conflicts_with = "yes")]
+    dry_run: bool,
+}
+
+pub(crate) async fn run(global: &GlobalOptions, arguments: HardenArguments) -> Result<(), Failure> {
+    let (client, format) = (client(global)?, global.format());
+    let plan = View::read(&client).await?;
+    let can_confirm = format == Format::Text && is_at_terminal();
+    if plan.in_force || arguments.dry_run || !(arguments.yes || can_confirm) {
+        if !plan.in_force {
+            print_note("Nothing is changed. `ward harden --yes` applies the rules.");
+        }
+        return print(format, &plan);
+    }
+    if format == Format::Text {
+        print(format, &plan)?;
+    }
+    check_approvers(&plan.administrators)?;
+    let question = "If these are all different people, type harden to apply the rules: ";
+    if !arguments.yes && prompt(question)?.trim() != "harden" {
+        return Err(Failure::new(
+            Reason::INVALID_ARGUMENT,
+            "nothing was changed",
+        ));
+    }
+    new_policy::put_text(global, &client, POLICY_ID, RULES, None).await?;
+    let result = View::read(&client).await?;
+    if !result.in_force {
+        let sentence = "the stored policy is not these rules: see `ward policy show harden`";
+        return Err(Failure::new(Reason::CONFLICT, sentence));
+    }
+    if format == Format::Json {
+        return print(format, &result);
+    }
+    print_note("The rules are in force. Invitations made earlier stay valid for up to 24 hours.");
+    for line in security_warnings::text(&result.warnings).lines() {
+        print_note(line);
+    }
+    Ok(())
+}
+
+/// Refuses rules under which an administrator could get no approval.
+fn check_approvers(administrators: &[Administrator]) -> Result<(), Failure> {
+    let without = administrators.iter().filter(|it| it.approvers.is_empty());
+    let without: Vec<_> = without.map(|it| it.id.as_str()).collect();
+    let sentence = if administrators.is_empty() {
+        "nothing was changed, since it is unknown who could approve: run this as an \
+         administrator, when all nodes are upgraded and unsealed"
+            .to_owned()
+    } else if without.is_empty() {
+        return Ok(());
+    } else {
+        format!(
+            "nothing was changed, since nobody could approve for {}: let the installation's first \
+             operator invite three people with `ward token add NAME --role administrator`, and \
+             then revoke that operator with `ward identity revoke`",
+            series(&without, "and")
+        )
+    };
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+}
+
+#[derive(Serialize)]
+struct View {
+    /// Whether exactly these rules are stored, without an end.
+    in_force: bool,
+    /// Whether applying them replaces another text under their id.
+    replaces: bool,
+    rules: Vec<Rule>,
+    administrators: Vec<Administrator>,
+    /// What one person can do also under the rules.
+    remains: &'static [&'static str],
+    warnings: Vec<SecurityWarning>,
+}
+
+#[derive(Serialize)]
+struct Rule {
+    demands: String,
+    cost: String,
+    cedar: String,
+}
+
+impl View {
+    async fn read(client: &Client) -> Result<Self, Failure> {
+        let policies = client.list_policies().await?;
+        let stored = if policies.iter().any(|it| it.id == POLICY_ID) {
+            Some(client.describe_policy(POLICY_ID).await?)
+        } else {
+            None
+        };
+        let in_force = (stored.as_ref()).is_some_and(|it| it.text == RULES && it.ends_ms.is_none());
+        let SecurityReview {
+            warnings,
+            administrators,
+            ..
+        } = client.security_review().await?;
+        Ok(Self {
+            in_force,
+            replaces: stored.is_some() && !in_force,
+            rules: RULES.split("\n\n").map(Rule::read).collect(),
+            administrators,
+            remains: REMAINS,
+            warnings,
+        })
+    }
+}
+
+impl Rule {
+    /// Reads a policy with the comment above it.
+    fn read(text: &str) -> Self {
+        let (comments, cedar): (Vec<_>, Vec<_>) =
+            text.lines().partition(|it| it.starts_with("// "));
+        let comment = comments.join(" ").replace("// ", "");
+        let (demands, cost) = comment
+            .split_once(" Cost: ")
+            .unwrap_or((comment.as_str(), ""));
+        Self {
+            demands: demands.to_owned(),
+            cost: cost.to_owned(),
+            cedar: cedar.join("\n"),
+        }
+    }
+}
+
+impl Output for View {
+    fn text(&self) -> String {
+        let mut text = security_warnings::text(&self.warnings);
+        text += match (self.in_force, self.replaces) {
+            (true, _) => "\nThese rules are in force:\n",
+            (false, true) => "\nThese rules would replace the different policy `harden`:\n",
+            (false, false) => "\nThese rules would be added, as the policy `harden`:\n",
+        };
+        for rule in &self.rules {
+            text += &item("* ", &rule.demands);
+            text += &item("  ", &format!("Cost: {}", rule.cost));
+        }
+        text += "\nUnder these rules one administrator can still:\n";
+        text.extend(self.remains.iter().map(|it| item("* ", it)));
+        let mut table = Table::new(&["ADMINISTRATOR", "APPROVERS"]);
+        for Administrator { id, approvers, .. } in &self.administrators {
+            let approvers = match &approvers[..] {
+                [] => "nobody".to_owned(),
+                [only] => format!("only {only}"),
+                several => several.join(", "),
+            };
+            table.row([id.clone(), approvers]);
+        }
+        let absence = wrapped(ABSENCE, COLUMNS).join("\n");
+        format!("{text}\n{}\n{absence}\n", table.text())
+    }
+}
+
+/// A paragraph of a list, after a mark of two characters.
+fn item(mark: &str, text: &str) -> String {
+    format!("{mark}{}\n", wrapped(text, COLUMNS - 2).join("\n  "))
+}
+
+const COLUMNS: usize = 80;
+
+const REMAINS: &[&str] = &[
+    "Contain, release, retire and revoke devices, revoke gateways, disable keys and seal the \
+     cluster: an incident must not wait.",
+    "Add devices, and route them to services that two people have added: that is daily work.",
+    "Read archives with a reason, and use keys that belong to no application: a use of a key \
+     cannot wait for an approval. `ward quota add` limits how much.",
+    "Overwrite a secret, and read those that a policy already grants.",
+    "Save a backup. It opens only with a seal, so keep seals away from administrators.",
+];
+
+const ABSENCE: &str = "When somebody is ill, any other approver in the row will do. An \
+                       administrator with only one approver must then wait, except to contain. \
+                       The manual's page keys/harden.md says how to prepare for that.";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_rule_has_its_demand_and_its_cost() {
+        for rule in RULES.split("\n\n").map(Rule::read) {
+            assert!(rule.cedar.starts_with("@id("), "{}", rule.cedar);
+            assert!(rule.demands.ends_with('.') && rule.cost.ends_with('.'));
+        }
+    }
+
+    #[test]
+    fn unknown_approvers_are_refused() {
+        assert!(check_approvers(&[]).is_err());
+    }
+}
