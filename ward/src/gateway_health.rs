@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use common::status::Status;
 use common::text::first_of;
-use inventory::containment::firewall_note;
-use kms_client::Client;
-use kms_client::model::{ClusterReport, GatewayCondition, GatewayFault, GatewayHealth};
+use kms_client::model::{GatewayCondition, GatewayFault, GatewayHealth};
 use routes::FIREWALL_UNCONFIRMED;
 
 /// How many gateways or groups a status names.
@@ -94,23 +92,6 @@ pub(crate) fn summary<'a>(ids: impl Iterator<Item = &'a str>, all: &[GatewayHeal
     Status::worst(good).unwrap_or_else(|| Status::unknown("none has announced itself"))
 }
 
-/// The cluster's report, for a note that must neither fail a command nor delay it for long.
-pub(crate) async fn report_if_prompt(client: &Client) -> Option<ClusterReport> {
-    let report = tokio::time::timeout(NOTE_TIMEOUT, Box::pin(client.cluster_report()));
-    report.await.ok()?.ok()
-}
-
-/// A warning for each gateway whose firewall rules nothing checks.
-pub(crate) async fn firewall_warnings(client: &Client) -> Vec<String> {
-    let report = report_if_prompt(client).await;
-    let gateways = report.iter().flat_map(|report| &report.gateways);
-    gateways.filter_map(firewall_warning).collect()
-}
-
-fn firewall_warning(health: &GatewayHealth) -> Option<String> {
-    firewall_note(&health.gateway_id, health.condition.as_ref()?)
-}
-
 fn is_unconfirmed(fault: &GatewayFault) -> bool {
     fault.reason == FIREWALL_UNCONFIRMED
 }
@@ -135,10 +116,10 @@ fn write_condition(condition: &GatewayCondition, out: &mut fmt::Formatter<'_>) -
     Ok(())
 }
 
-const NOTE_TIMEOUT: Duration = Duration::from_secs(2);
-
 #[cfg(test)]
 mod tests {
+    use route_changes::firewall::firewall_warning;
+
     use super::*;
 
     #[test]

@@ -7,13 +7,13 @@ use common::error::Error;
 use kms_client::Client;
 use kms_client::model::RouteList;
 use route_changes::contained::{self, Stage};
+use route_changes::firewall::firewall_warnings;
 use route_changes::rollout::{Change, Rollout, RolloutError, Wait, has_profiles, listed, problem};
 use routes::values;
 use sys::terminal::visible_value;
 
 use crate::backup_wait;
 use crate::error::{Failure, Reason};
-use crate::gateway_health::firewall_warnings;
 use crate::output::{Output, print_note};
 
 /// How long to wait for the gateways, and what they do with open connections.

@@ -1,8 +1,10 @@
-//! Approvals: list, describe, approve, reject. All are operator verbs.
+//! Approvals: list, describe, approve, reject, complete. All are operator verbs.
 
 use bytes::Bytes;
 use common::error::Error;
 use envelope::id::ClusterId;
+use futures::future::BoxFuture;
+use ward_proto::Rpc;
 use ward_proto::admin::v1 as admin;
 
 use super::Client;
@@ -96,4 +98,62 @@ impl Client {
         };
         self.call(request).await.map(drop)
     }
+
+    /// Whether [`complete_request`](Self::complete_request) can repeat this request: this client
+    /// made it, and repeating it is all that is left to do. An invitation, for example, returns a
+    /// token, and only the command that requested it can hand that out.
+    #[must_use]
+    pub fn can_complete(&self, approval: &Approval) -> bool {
+        approval.proposer == self.inner.nodes.identity().id().id() && repetition(approval).is_some()
+    }
+
+    /// Repeats an approved request of this client, byte for byte.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` unless [`can_complete`](Self::can_complete); `APPROVAL_REQUIRED` when it
+    /// is not approved, or what it changes has changed since; those of the request itself.
+    pub async fn complete_request(&self, shown: &ApprovalRequest) -> Result<(), Error> {
+        shown.statement()?;
+        shown.fields()?;
+        match repetition(&shown.approval).filter(|_| self.can_complete(&shown.approval)) {
+            Some(repeat) => repeat(self, &shown.request).await,
+            None => Err(Error::invalid(
+                "only the operator who made this request can complete it, by repeating the command",
+            )),
+        }
+    }
+}
+
+type Repetition = for<'a> fn(&'a Client, &'a [u8]) -> BoxFuture<'a, Result<(), Error>>;
+
+/// Of the requests whose response nobody needs.
+fn repetition(approval: &Approval) -> Option<Repetition> {
+    let repetition: Repetition = match approval.request_name() {
+        // The command also writes or sends the bundle.
+        "PutDocument" if approval.resource.starts_with("document/share/") => return None,
+        "PutDocument" => repeat::<admin::PutDocumentRequest>,
+        "DeleteDocument" => repeat::<admin::DeleteDocumentRequest>,
+        "ChangeRoutes" => repeat::<admin::ChangeRoutesRequest>,
+        "ChangeReverseRoute" => repeat::<admin::ChangeReverseRouteRequest>,
+        "EnrollDevice" => repeat::<admin::EnrollDeviceRequest>,
+        "UpdateDevice" => repeat::<admin::UpdateDeviceRequest>,
+        "MoveDevice" => repeat::<admin::MoveDeviceRequest>,
+        "ContainDevice" => repeat::<admin::ContainDeviceRequest>,
+        "ReleaseDevice" => repeat::<admin::ReleaseDeviceRequest>,
+        "RotateKey" => repeat::<admin::RotateKeyRequest>,
+        "SetOperatorRoles" => repeat::<admin::SetOperatorRolesRequest>,
+        _ => return None,
+    };
+    Some(repetition)
+}
+
+fn repeat<'a, R>(client: &'a Client, request: &'a [u8]) -> BoxFuture<'a, Result<(), Error>>
+where
+    R: Rpc + Default,
+{
+    Box::pin(async move {
+        let request = R::decode(request).map_err(|_| malformed_answer("request"))?;
+        client.call(request).await.map(drop)
+    })
 }

@@ -9,7 +9,7 @@ use prost::Message;
 use ward_proto::admin::v1 as admin;
 
 use super::approval_fields::lines;
-use super::malformed_answer;
+use super::{RouteChanges, malformed_answer, route_from_wire};
 
 /// The id of one approval.
 pub type ApprovalId = [u8; APPROVAL_ID_BYTES];
@@ -96,6 +96,25 @@ impl ApprovalRequest {
         let request = admin::PutDocumentRequest::decode(self.request.as_slice()).ok()?;
         (self.approval.message == "PutDocumentRequest" && request.kind == kind.as_str())
             .then(|| (request.name.clone(), request.body.to_vec()))
+    }
+
+    /// What the request changes, if it is a change of routes and services; without the revisions
+    /// that it expects.
+    #[must_use]
+    pub fn route_changes(&self) -> Option<RouteChanges> {
+        if self.approval.message != "ChangeRoutesRequest" {
+            return None;
+        }
+        let request = admin::ChangeRoutesRequest::decode(self.request.as_slice()).ok()?;
+        let changes = request.changes?;
+        let routes = changes.routes.into_iter().map(route_from_wire);
+        Some(RouteChanges {
+            routes: routes.collect::<Result<_, _>>().ok()?,
+            services: changes.services.into_iter().map(Into::into).collect(),
+            remove: changes.remove.into_iter().map(Into::into).collect(),
+            expected: Vec::new(),
+            move_devices: changes.move_devices,
+        })
     }
 }
 

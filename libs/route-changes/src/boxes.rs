@@ -1,5 +1,7 @@
 //! Which edges are boxes, and the profile that their routes need.
 
+use std::net::SocketAddr;
+
 use kms_client::model::RouteList;
 use routes::{INLINE, Route, Service};
 
@@ -8,6 +10,12 @@ pub fn is_box(list: &RouteList, edge: &str) -> Option<bool> {
     let mut reported = list.gateways.iter().filter(|it| it.revision.is_some());
     let gateway = reported.find(|it| it.gateway_id == edge)?;
     Some(gateway.bounds.iter().any(|bound| bound == INLINE))
+}
+
+/// The server's own address, at an edge that is a box or may be one.
+pub fn default_listen(list: &RouteList, edge: &str, service: &Service) -> Option<SocketAddr> {
+    let server = service.upstream.parse().ok();
+    server.filter(|_| is_box(list, edge) != Some(false))
 }
 
 /// Names the profile of boxes, without which nodes and cores take the route for a loop, and removes

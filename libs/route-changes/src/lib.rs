@@ -3,6 +3,8 @@
 
 pub mod boxes;
 pub mod contained;
+pub mod edit;
+pub mod firewall;
 pub mod import;
 pub mod learned;
 pub mod lookup;

@@ -4,12 +4,9 @@ use std::io::IsTerminal;
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
-use common::document::DocumentKind;
 use common::error::Error;
-use findings::firmware;
 use kms_client::Client;
 use kms_client::model::{Approval, ApprovalRequest};
-use routes::flow_policy::PLAIN_ORDER_PREFIX;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -74,7 +71,7 @@ impl FromStr for ApprovalPrefix {
 pub(super) async fn run(global: &GlobalOptions, verb: ApprovalVerb) -> Result<(), Failure> {
     let client = client(global)?;
     match verb {
-        ApprovalVerb::List => print(global.format(), &client.list_approvals().await?),
+        ApprovalVerb::List => print(global.format(), &ListView::read(&client).await?),
         ApprovalVerb::Show(which) => {
             let (shown, effects) = find(&client, &which.id).await?;
             print(global.format(), &RequestView::of(shown, effects)?)
@@ -113,20 +110,7 @@ async fn find(
         .filter(|id| hex::encode(id).starts_with(&prefix.0))
         .collect();
     match &*found {
-        [id] => {
-            let (shown, mut effects) = client.describe_approval_with_effects(id).await?;
-            // The cluster does not interpret documents.
-            if let Some((name, body)) = shown.document(DocumentKind::Firmware) {
-                let approved = firmware::Approved::load(client).await?;
-                effects.extend(firmware::Change::effects_of_request(
-                    &approved, &name, &body,
-                ));
-            }
-            if let Some((name, body)) = shown.document(DocumentKind::Share) {
-                effects.extend(cases::share::Request::effects(&name, &body));
-            }
-            Ok((shown, effects))
-        }
+        [id] => Ok(::approvals::describe(client, id).await?),
         [] => {
             let sentence = "no request of this id waits: `ward approval list` shows what does";
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
@@ -194,18 +178,42 @@ impl RequestView {
     }
 }
 
-impl Output for Vec<Approval> {
+/// The requests, and what the column `REQUEST` has of each.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct ListView {
+    approvals: Vec<Approval>,
+    #[serde(skip)]
+    requests: Vec<String>,
+}
+
+impl ListView {
+    /// A terminal gets sentences, and a pipe the names of the requests.
+    async fn read(client: &Client) -> Result<Self, Error> {
+        let listed = if screen::get().is_some() {
+            ::approvals::list(client).await?
+        } else {
+            let all = client.list_approvals().await?.into_iter();
+            all.map(|it| (it.clone(), it.request_name().to_owned()))
+                .collect()
+        };
+        let (approvals, requests) = listed.into_iter().unzip();
+        Ok(Self {
+            approvals,
+            requests,
+        })
+    }
+}
+
+impl Output for ListView {
     fn text(&self) -> String {
         let mut table = Table::new(&["ID", "ASKED BY", "REQUEST", "ON", "APPROVED BY", "ENDS"]);
-        for approval in self {
+        for (approval, request) in self.approvals.iter().zip(&self.requests) {
             let id = hex::encode(approval.id);
             table.row([
                 id.get(..8).unwrap_or(&id).to_owned(),
                 approval.proposer.clone(),
-                screen::choose(
-                    request_text(approval.request_name(), &approval.resource),
-                    approval.request_name().to_owned(),
-                ),
+                sys::terminal::visible_value(request).to_string(),
                 approval.resource.clone(),
                 approval.approver.clone().unwrap_or_else(|| "-".to_owned()),
                 local(approval.expires_ms),
@@ -213,37 +221,6 @@ impl Output for Vec<Approval> {
         }
         table.text()
     }
-}
-
-/// What a request would do, for the person who is to approve it.
-fn request_text(request: &str, resource: &str) -> String {
-    let kind = resource
-        .strip_prefix("document/")
-        .and_then(|rest| rest.split('/').next());
-    let text = match (request, kind) {
-        ("PutDocument", Some("decision")) => "decide about a finding",
-        ("PutDocument", Some("firmware")) => "approve firmware, or a vendor's key",
-        ("PutDocument", Some("share")) => "share a case with others",
-        ("PutDocument", Some(kind)) => return format!("store a record of the kind {kind}"),
-        ("PutPolicy", _) if resource.starts_with(PLAIN_ORDER_PREFIX) => {
-            "allow plain text for a device"
-        }
-        ("PutPolicy", _) => "add or replace a policy",
-        ("ChangeRoutes", _) => "change routes or services",
-        ("ChangeReverseRoute", _) => "change a reverse route",
-        ("CreateJoinToken", _) => "invite into the cluster",
-        ("SetOperatorEnd", _) => "let keys of people be used for longer",
-        ("SetOperatorRoles", _) => "change the roles of a person",
-        ("ScheduleDestruction", _) => "destroy a key",
-        _ => {
-            let text = request.chars().flat_map(|letter| {
-                let blank = letter.is_uppercase().then_some(' ');
-                blank.into_iter().chain(letter.to_lowercase())
-            });
-            return text.collect::<String>().trim_start().to_owned();
-        }
-    };
-    text.to_owned()
 }
 
 impl Output for RequestView {
@@ -288,19 +265,5 @@ impl Output for Approved {
 impl Output for RejectedView {
     fn text(&self) -> String {
         format!("{} is rejected\n", self.id)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_request_is_named_for_people() {
-        assert_eq!(
-            request_text("PutDocument", "document/decision/95"),
-            "decide about a finding"
-        );
-        assert_eq!(request_text("RotateKeyRing", "cluster"), "rotate key ring");
     }
 }

@@ -6,11 +6,11 @@ use kms_client::Client;
 use kms_client::model::{
     ContainLevel, ContainOrder, ContainmentReport, PendingGateway, RouteList, StoredReverseRoute,
 };
+use route_changes::firewall::firewall_warnings;
 
 use super::order::CLUSTER_WAIT;
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
-use crate::gateway_health::firewall_warnings;
 use crate::known_services;
 use crate::output::print_note;
 

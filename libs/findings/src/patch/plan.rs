@@ -89,6 +89,30 @@ impl Plan {
         planner.plan
     }
 
+    /// The plan of one typed `answer` for all of these devices.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` if there is no device, or the answer is refused for one.
+    pub fn for_devices(list: &WorkList, devices: &[&str], answer: &Answer) -> Result<Self, Error> {
+        let advisory = &answer.advisory;
+        let affected = list.items.iter().filter(|it| it.is_named(advisory));
+        let versions: HashMap<_, _> = affected.map(|it| (&*it.device, &it.version)).collect();
+        let answers = devices.iter().map(|id| Answer {
+            device: (*id).to_owned(),
+            version: versions.get(id).copied().cloned(),
+            allows_any_version: true,
+            ..answer.clone()
+        });
+        let plan = Self::new(list, &answers.collect::<Vec<_>>(), None);
+        let none = || format!("{advisory} affects no device; see `ward patch list`");
+        let problem = plan.refused.first().map(|it| it.message.clone());
+        match problem.or_else(|| devices.is_empty().then(none)) {
+            Some(problem) => Err(Error::invalid(problem)),
+            None => Ok(plan),
+        }
+    }
+
     /// Stores the states, then the versions. After a failure the same answers can be given again.
     ///
     /// # Errors

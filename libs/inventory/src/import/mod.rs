@@ -2,6 +2,7 @@
 //! [`Plan`] what each row would change, and [`apply`] writes that.
 
 mod criticality;
+mod file;
 mod list;
 mod mapping;
 mod names;
@@ -11,6 +12,7 @@ mod replacement;
 mod status;
 mod write;
 
+pub use file::MappedFile;
 pub use list::{DeviceList, implied_field};
 pub use mapping::{Mapping, StoredMappings, Target};
 pub use names::is_known_column;

@@ -1,6 +1,7 @@
 //! Writes what a plan says. Each row is written by itself, so an import can be repeated.
 
 use std::collections::HashMap;
+use std::sync::OnceLock;
 
 use common::document::DocumentKind;
 use common::error::Error;
@@ -31,27 +32,39 @@ pub async fn apply(
     enroll: bool,
 ) -> Result<(), Error> {
     let devices: HashMap<_, _> = declared.devices.iter().map(|it| (&*it.id, it)).collect();
-    let stopped = std::sync::OnceLock::new();
-    let rows = plan.rows.iter_mut();
-    let rows = rows
-        .filter(|row| row.outcome == Outcome::Differs || (enroll && row.outcome == Outcome::New));
-    let writes = rows.map(async |row| {
-        let device = devices.get(&*row.device).copied();
-        let error = match stopped.get() {
-            Some(reason) => Error::new(*reason, "not tried after an earlier failure"),
-            None => Box::pin(write(client, declared, device, row)).await.err()?,
-        };
-        if !OF_ONE_ROW.contains(&error.reason()) {
-            stopped.get_or_init(|| error.reason());
+    let stopped = OnceLock::new();
+    // Collected first: with a closure in the stream, the compiler cannot prove that this is `Send`.
+    let mut writes = Vec::new();
+    for row in &mut plan.rows {
+        if row.outcome == Outcome::Differs || (enroll && row.outcome == Outcome::New) {
+            let device = devices.get(&*row.device).copied();
+            writes.push(attempt(client, declared, &stopped, device, row));
         }
-        (row.outcome, row.problem) = (Outcome::Failed, error.message().to_owned());
-        Some(error)
-    });
+    }
     let errors: Vec<_> = stream::iter(writes)
         .buffered(IMPORT_WRITES_MAX)
         .collect()
         .await;
     errors.into_iter().flatten().next().map_or(Ok(()), Err)
+}
+
+/// Writes a row unless the import has `stopped`, and marks it if it fails.
+async fn attempt(
+    client: &Client,
+    declared: &Declared,
+    stopped: &OnceLock<Reason>,
+    device: Option<&Device>,
+    row: &mut PlannedRow,
+) -> Option<Error> {
+    let error = match stopped.get() {
+        Some(reason) => Error::new(*reason, "not tried after an earlier failure"),
+        None => Box::pin(write(client, declared, device, row)).await.err()?,
+    };
+    if !OF_ONE_ROW.contains(&error.reason()) {
+        stopped.get_or_init(|| error.reason());
+    }
+    (row.outcome, row.problem) = (Outcome::Failed, error.message().to_owned());
+    Some(error)
 }
 
 async fn write(

@@ -142,7 +142,7 @@ async fn make(
     let (mut against, mut account) = (None, None);
     if let Some(path) = &arguments.against {
         let file = DeviceFile::read(client, path, &arguments.map, &arguments.read).await?;
-        file.check_readable(&declared)?;
+        file.mapped.check_readable(&declared)?;
         let name = path
             .file_name()
             .unwrap_or(path.as_os_str())

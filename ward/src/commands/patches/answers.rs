@@ -1,6 +1,6 @@
 //! `ward patch edit` and `import`.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
@@ -89,30 +89,23 @@ pub(super) async fn set(
 ) -> Result<(), Failure> {
     let advisory = &arguments.advisory;
     let affected = list.items.iter().filter(|it| it.is_named(advisory));
-    let versions: BTreeMap<_, _> = affected.map(|it| (&*it.device, &it.version)).collect();
+    let affected: BTreeSet<_> = affected.map(|it| &*it.device).collect();
     let devices: Vec<_> = if arguments.all {
-        versions.keys().copied().collect()
+        affected.into_iter().collect()
     } else {
         arguments.device.iter().map(DeviceName::as_str).collect()
     };
-    let answers = devices.iter().map(|id| Answer {
-        device: (*id).to_owned(),
+    let answer = Answer {
         advisory: advisory.clone(),
-        version: versions.get(id).copied().cloned(),
         state: Some(arguments.state.clone()),
         due: arguments.due.clone(),
         work_order: arguments.work_order.clone(),
         note: arguments.note.clone(),
         new_version: arguments.new_version.clone(),
-        allows_any_version: true,
         ..Answer::default()
-    });
-    let plan = &Plan::new(list, &answers.collect::<Vec<_>>(), None);
-    let none = || format!("{advisory} affects no device; see `ward patch list`");
-    let problem = plan.refused.first().map(|it| it.message.clone());
-    if let Some(problem) = problem.or_else(|| devices.is_empty().then(none)) {
-        return Err(Failure::new(Reason::INVALID_ARGUMENT, problem).and("nothing was changed"));
-    }
+    };
+    let plan = Plan::for_devices(list, &devices, &answer);
+    let plan = &plan.map_err(|error| Failure::from(error).and("nothing was changed"))?;
     Box::pin(plan.store(client)).await?;
     print(
         format,

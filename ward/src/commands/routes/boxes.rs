@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use kms_client::model::RouteList;
-use route_changes::boxes::is_box;
+use route_changes::boxes::{default_listen, is_box};
 use routes::Service;
 
 use crate::error::{Failure, Reason};
@@ -16,8 +16,7 @@ pub(super) fn listen(
     service: &Service,
     given: Option<SocketAddr>,
 ) -> Result<SocketAddr, Failure> {
-    let server = || service.upstream.parse::<SocketAddr>().ok();
-    let listen = given.or_else(|| server().filter(|_| is_box(list, edge) != Some(false)));
+    let listen = given.or_else(|| default_listen(list, edge, service));
     if let (None, None, Some(listen)) = (given, is_box(list, edge), listen) {
         print_note(format_args!(
             "warning: {edge} has not reported yet, and is taken for a box: the route listens at \

@@ -7,13 +7,14 @@ use clap::{ArgGroup, Args};
 use common::error::Error;
 use kms_client::model::{EntryStatus, RouteList, StoredReverseRoute};
 use route_changes::boxes::set_profile;
+use route_changes::edit::{Edit, Entry, set_service};
 use route_changes::lookup;
 use route_changes::outdated::Progress;
 use route_changes::reverse::find as find_reverse;
 use routes::fields::Field;
 use routes::{AllowMode, EntryName, Route, values};
 
-use super::outcome::{Edit, Editor, Entry};
+use super::outcome::Editor;
 use super::reverse::{self, Listener};
 use super::{boxes, enforce};
 use crate::error::{Failure, Reason};
@@ -218,15 +219,8 @@ pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Resul
     for option in arguments.unset {
         option.set(&mut route, "")?;
     }
-    if let Some(name) = arguments.new_service.filter(|it| *it != before.service) {
-        if lookup::route(&list, device, Some(&name)).is_ok() {
-            return Err(Failure::new(
-                Reason::INVALID_ARGUMENT,
-                format!("{device} has a route to {name} already: remove one of the two"),
-            ));
-        }
-        let (service, _) = lookup::service(&list, &name)?;
-        (route.service, route.protocol) = (name, service.protocol.clone());
+    if let Some(name) = &arguments.new_service {
+        set_service(&list, &mut route, name)?;
     }
     if !arguments.listen.is_empty() {
         route.listen = edge_listener(&arguments.listen)?;

@@ -2,13 +2,14 @@
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use kms_client::model::{EntryStatus, RouteList};
+use route_changes::edit::{Edit, Entry};
 use route_changes::lookup;
 use route_changes::outdated::has_connections_to;
 use routes::{EntryName, Service, fields, values};
 use serde::Serialize;
 
 use super::edit::check_revision;
-use super::outcome::{Edit, Editor, Entry};
+use super::outcome::Editor;
 use super::status::{Shown, explain_pending, pending_at};
 use crate::arguments::GlobalOptions;
 use crate::client::client;

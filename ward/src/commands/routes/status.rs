@@ -95,7 +95,7 @@ pub(super) fn pending_at<T>(entries: &[(T, EntryStatus)]) -> BTreeSet<&str> {
 /// Prints what the nodes know of these gateways.
 pub(super) async fn explain_pending(client: &Client, pending: BTreeSet<&str>) {
     if !pending.is_empty()
-        && let Some(report) = gateway_health::report_if_prompt(client).await
+        && let Some(report) = route_changes::firewall::report_if_prompt(client).await
     {
         let status = gateway_health::summary(pending.into_iter(), &report.gateways);
         if !status.is_good() {

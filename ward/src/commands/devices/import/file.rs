@@ -4,12 +4,9 @@ use std::path::Path;
 
 use clap::Args;
 use common::error::Error;
-use inventory::import::{
-    DeviceList, Mapping, StoredMappings, Target, implied_field, is_known_column,
-};
-use inventory::{Declared, Field};
+use inventory::Field;
+use inventory::import::{DeviceList, MappedFile, StoredMappings, Target, implied_field};
 use kms_client::Client;
-use spreadsheet::{Origin, Sheet};
 
 use crate::error::{Failure, Reason};
 use crate::notices::print_plain;
@@ -28,11 +25,7 @@ pub(crate) struct MapArguments {
 /// A table with its mapping.
 pub(crate) struct DeviceFile {
     name: String,
-    sheet: Sheet,
-    stored: StoredMappings,
-    pub(super) mapping: Mapping,
-    /// Whether a person has stated the mapping, or there is nothing to decide.
-    pub(super) is_confirmed: bool,
+    pub(crate) mapped: MappedFile,
 }
 
 impl DeviceFile {
@@ -48,35 +41,10 @@ impl DeviceFile {
             print_plain(format!("kept mappings are not read: {error}"));
             StoredMappings::default()
         });
-        let is_column = |cell: &str| {
-            let is_given = |(column, _): &(String, _)| Mapping::is_same_column(column, cell);
-            is_known_column(cell) || stored.knows(cell) || map.iter().any(is_given)
-        };
-        let invalid = |problem: &str| Failure::new(Reason::INVALID_ARGUMENT, problem).of(&name);
-        let sheet = Sheet::read(&bytes, &read.options(), Origin::Foreign, &is_column);
-        let sheet = sheet.map_err(|error| invalid(&error.to_string()))?;
-        let sheet = sheet.ok_or_else(|| invalid("no line names two or more columns"))?;
-        sheet
-            .check_not_empty()
-            .map_err(|error| invalid(&error.to_string()))?;
-        let mut mapping =
-            Mapping::propose(&sheet.header.cells).map_err(|it| invalid(it.message()))?;
-        let is_settled = stored.restore(&mut mapping) || mapping.is_literal();
-        let before = mapping.clone();
-        for (column, target) in map {
-            mapping
-                .set(column, *target)
-                .map_err(|it| invalid(it.message()))?;
-        }
-        let is_news = !is_settled || mapping != before;
-        let file = Self {
-            is_confirmed: is_settled || !map.is_empty(),
-            name,
-            sheet,
-            stored,
-            mapping,
-        };
-        if is_news {
+        let mapped = MappedFile::read(&bytes, &read.options(), stored, map);
+        let mapped = mapped.map_err(|error| Failure::from(error).of(&name))?;
+        let file = Self { name, mapped };
+        if file.mapped.has_new_mapping {
             file.print_mapping();
         }
         Ok(file)
@@ -84,17 +52,10 @@ impl DeviceFile {
 
     fn print_mapping(&self) {
         let mut table = Table::new(&["COLUMN", "IS READ AS", "FOR EXAMPLE"]);
-        for (index, (name, target)) in self.mapping.columns().iter().enumerate() {
-            let mut cells = self
-                .sheet
-                .rows
-                .iter()
-                .filter_map(|row| row.cells.get(index));
-            let example = cells.find(|cell| !cell.is_empty()).map_or("", |cell| cell);
-            let example = example.chars().take(EXAMPLE_LETTERS_MAX).collect();
+        for (index, (name, target)) in self.mapped.mapping.columns().iter().enumerate() {
             let implied = implied_field(name).filter(|_| *target == Target::Ignored);
             let field = implied.map_or_else(|| target.to_string(), str::to_owned);
-            table.row([name.clone(), field, example]);
+            table.row([name.clone(), field, self.mapped.example(index)]);
         }
         print_note(table.text());
     }
@@ -109,7 +70,7 @@ impl DeviceFile {
                     return Err(Failure::new(Reason::INTERRUPTED, "nothing was changed"));
                 }
                 _ => assignment(answer.trim()).and_then(|(column, target)| {
-                    let set = self.mapping.set(&column, target);
+                    let set = self.mapped.mapping.set(&column, target);
                     set.map_err(|error| Error::invalid(error.to_string()))
                 }),
             };
@@ -121,29 +82,8 @@ impl DeviceFile {
     }
 
     pub(crate) fn list(&self) -> Result<DeviceList<'_>, Failure> {
-        let checked = self
-            .mapping
-            .check()
-            .and_then(|()| self.mapping.check_doubles(&self.sheet));
-        checked.map_err(|error| Failure::from(error).of(&self.name))?;
-        Ok(DeviceList::read(&self.sheet, &self.mapping))
-    }
-
-    /// Refuses to match rows by asset numbers that are not known: all would seem new.
-    pub(crate) fn check_readable(&self, declared: &Declared) -> Result<(), Failure> {
-        let has = |field| self.mapping.has(Target::Field(field));
-        let mut in_document = Field::ALL.into_iter().filter(|it| it.is_in_document());
-        if declared.lacks_documents && in_document.any(has) {
-            let sentence = "nothing was changed: the devices' asset numbers and contacts could not \
-                            be read; leave those columns out with --map 'COLUMN=ignore'";
-            return Err(Failure::new(Reason::UNAVAILABLE, sentence));
-        }
-        Ok(())
-    }
-
-    /// Keeps the mapping for the next file with this header.
-    pub(super) async fn store(&self, client: &Client) -> Result<(), common::error::Error> {
-        self.stored.store(client, &self.mapping).await
+        let list = self.mapped.list();
+        list.map_err(|error| Failure::from(error).of(&self.name))
     }
 }
 
@@ -167,5 +107,3 @@ fn assignment(text: &str) -> Result<(String, Target), Error> {
 
 const JOINED_HELP: &str = "Several columns for location or contact are joined. Two columns of one \
                            name with different values need this option.";
-
-const EXAMPLE_LETTERS_MAX: usize = 40;

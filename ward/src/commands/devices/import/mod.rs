@@ -60,7 +60,7 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     let mut file =
         DeviceFile::read(client, &arguments.file, &arguments.map, &arguments.read).await?;
-    if !file.is_confirmed && !arguments.dry_run && !arguments.yes {
+    if !file.mapped.is_confirmed && !arguments.dry_run && !arguments.yes {
         if !confirm::is_at_terminal() {
             let sentence = "nothing was changed: the mapping above is only a proposal; take it \
                             with --yes, or correct it with --map 'COLUMN=FIELD'";
@@ -72,7 +72,7 @@ pub(super) async fn run(
     let (declared, observed) = Snapshot::load_halves(client).await?;
     let snapshot = Snapshot::join(&declared, &observed);
     print_notices(&snapshot.notices, Format::Json);
-    file.check_readable(&declared)?;
+    file.mapped.check_readable(&declared)?;
     let overwrite = Overwrite {
         version: arguments.any_version,
         identity: arguments.overwrite,
@@ -80,7 +80,7 @@ pub(super) async fn run(
     let mut plan = Plan::new(&snapshot, &list.records, overwrite);
     let mut written = Ok(());
     if !arguments.dry_run {
-        if let Err(error) = file.store(client).await {
+        if let Err(error) = file.mapped.store_mapping(client).await {
             print_plain(format!("the mapping is not kept: {error}"));
         }
         written = import::apply(client, &declared, &mut plan, !arguments.no_enroll).await;
@@ -90,7 +90,7 @@ pub(super) async fn run(
     }
     let view = ImportView::new(
         &plan,
-        &file.mapping,
+        &file.mapped.mapping,
         list.account(&plan, !arguments.no_enroll),
         arguments.dry_run,
         !arguments.no_enroll,

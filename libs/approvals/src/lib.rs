@@ -1,0 +1,57 @@
+//! Requests that need a second operator, as people read them in the tool and in the console.
+//!
+//! The sentences only introduce a request. What an approver signs are its fields, and whoever asks
+//! for the signature shows those too. The sentences quote what people typed: escape them.
+
+mod sentence;
+
+use common::document::DocumentKind;
+use common::error::Error;
+use findings::firmware;
+use kms_client::Client;
+use kms_client::model::{Approval, ApprovalId, ApprovalRequest};
+
+pub use self::sentence::sentence;
+
+/// A request, and what it would do that its fields do not show.
+///
+/// # Errors
+///
+/// `APPROVAL_NOT_FOUND`; `DENIED`.
+pub async fn describe(
+    client: &Client,
+    id: &ApprovalId,
+) -> Result<(ApprovalRequest, Vec<String>), Error> {
+    let (shown, mut effects) = client.describe_approval_with_effects(id).await?;
+    // The cluster does not interpret documents.
+    if let Some((name, body)) = shown.document(DocumentKind::Firmware) {
+        let approved = firmware::Approved::load(client).await?;
+        effects.extend(firmware::Change::effects_of_request(
+            &approved, &name, &body,
+        ));
+    }
+    if let Some((name, body)) = shown.document(DocumentKind::Share) {
+        effects.extend(cases::share::Request::effects(&name, &body));
+    }
+    Ok((shown, effects))
+}
+
+/// The requests that wait or are approved, each with its [`sentence()`].
+///
+/// # Errors
+///
+/// As [`Client::list_approvals`].
+pub async fn list(client: &Client) -> Result<Vec<(Approval, String)>, Error> {
+    let mut all = Vec::new();
+    for approval in client.list_approvals().await? {
+        let mut text = sentence::title(approval.request_name(), &approval.resource);
+        // Each description is audited. One that fails leaves the title, which is true as well.
+        if sentence::needs_request(&approval)
+            && let Ok(request) = client.describe_approval(&approval.id).await
+        {
+            text = sentence(&request);
+        }
+        all.push((approval, text));
+    }
+    Ok(all)
+}

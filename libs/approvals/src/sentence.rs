@@ -1,0 +1,147 @@
+//! What a request would do, in one sentence without a subject: "destroy a key".
+
+use common::document::DocumentKind;
+use common::local_time::local;
+use common::text::first_of;
+use findings::{Decision, Outcome, Target, Who};
+use kms_client::model::{Approval, ApprovalRequest, RouteChanges};
+use routes::fields;
+use routes::flow_policy::PLAIN_ORDER_PREFIX;
+
+/// What a request would do, for the person who is to approve it.
+#[must_use]
+pub fn sentence(request: &ApprovalRequest) -> String {
+    let document = request.document(DocumentKind::Decision);
+    if let Some(decision) = document.and_then(|(_, body)| serde_json::from_slice(&body).ok()) {
+        return of_decision(&decision);
+    }
+    match request.route_changes() {
+        Some(changes) => of_routes(&changes),
+        None => title(request.approval.request_name(), &request.approval.resource),
+    }
+}
+
+/// Whether its [`sentence`] has more than its [`title`].
+pub(crate) fn needs_request(approval: &Approval) -> bool {
+    approval.request_name() == "ChangeRoutes" || approval.resource.starts_with("document/decision/")
+}
+
+/// What a request would do, by its name and resource alone.
+pub(crate) fn title(request: &str, resource: &str) -> String {
+    let kind = resource
+        .strip_prefix("document/")
+        .and_then(|rest| rest.split('/').next());
+    let text = match (request, kind) {
+        ("PutDocument", Some("decision")) => "decide about a finding",
+        ("PutDocument", Some("firmware")) => "approve firmware, or a vendor's key",
+        ("PutDocument", Some("share")) => "share a case with others",
+        ("PutDocument", Some("absence")) => "plan or end the absence of a device",
+        ("PutDocument", Some("patch")) => "record the state of a patch",
+        ("PutDocument", Some("device")) | ("UpdateDevice", _) => "change the data of a device",
+        ("PutDocument", Some(kind)) => return format!("store a record of the kind {kind}"),
+        ("PutPolicy", _) if resource.starts_with(PLAIN_ORDER_PREFIX) => {
+            "allow plain text for a device"
+        }
+        ("PutPolicy", _) => "add or replace a policy",
+        ("ChangeRoutes", _) => "change routes or services",
+        ("ChangeReverseRoute", _) => "change a reverse route",
+        ("CreateJoinToken", _) => "invite into the cluster",
+        ("SetOperatorEnd", _) => "change when keys of people end",
+        ("SetLoginProvider", _) => "set the provider for single sign-on",
+        ("SetOperatorRoles", _) => "change the roles of a person",
+        ("ReleaseDevice", _) => "release a contained device",
+        ("ScheduleDestruction", _) => "destroy a key",
+        _ => {
+            let text = request.chars().flat_map(|letter| {
+                let blank = letter.is_uppercase().then_some(' ');
+                blank.into_iter().chain(letter.to_lowercase())
+            });
+            return text.collect::<String>().trim_start().to_owned();
+        }
+    };
+    text.to_owned()
+}
+
+fn of_decision(decision: &Decision) -> String {
+    let title = &decision.title;
+    let targets: Vec<_> = decision.targets.iter().map(of_target).collect();
+    let devices = first_of(&targets, PARTS_SHOWN);
+    match decision.outcome {
+        Outcome::Accepted => {
+            let until = local(decision.until_ms());
+            format!("accept the risk of {title:?} on {devices} until {until}")
+        }
+        Outcome::Affected => format!("record that {title:?} affects {devices}"),
+        Outcome::NotAffected => format!("record that {title:?} does not affect {devices}"),
+        Outcome::Withdrawn => format!("withdraw the decision about {title:?} on {devices}"),
+    }
+}
+
+fn of_target(target: &Target) -> String {
+    let devices = match &target.who {
+        Who::Devices(ids) => first_of(ids, PARTS_SHOWN),
+        Who::Class(_) => "all present and later devices of one class".to_owned(),
+        Who::Model { vendor, model } => format!("all present and later {vendor} {model}"),
+    };
+    match &*target.version {
+        "" => devices,
+        version => format!("{devices} (version {version})"),
+    }
+}
+
+/// Services come first: a changed server concerns every device that has a route to it.
+fn of_routes(changes: &RouteChanges) -> String {
+    let mut parts = Vec::new();
+    for service in &changes.services {
+        let (name, server) = (&service.name, &service.upstream);
+        parts.push(format!("send everything for the service {name} to {server}"));
+    }
+    for route in &changes.routes {
+        let (device, service, summary) = (&route.device, &route.service, fields::summary(route));
+        parts.push(format!("let {device} reach {service} ({summary})"));
+    }
+    parts.extend(changes.remove.iter().map(|name| format!("remove {name}")));
+    first_of(&parts, PARTS_SHOWN)
+}
+
+/// Of a list in a sentence; the others are counted.
+const PARTS_SHOWN: usize = 3;
+
+#[cfg(test)]
+mod tests {
+    use routes::Service;
+
+    use super::*;
+
+    #[test]
+    fn a_request_is_named_for_people() {
+        assert_eq!(
+            title("PutDocument", "document/decision/95"),
+            "decide about a finding"
+        );
+        assert_eq!(title("RotateKeyRing", "cluster"), "rotate key ring");
+    }
+
+    #[test]
+    fn a_decision_names_its_finding_and_that_it_covers_later_devices() {
+        let body = r#"{"outcome": "not_affected", "title": "CVE-1", "owner": "", "reason": "",
+            "rule": "advisory", "subject": "A-1",
+            "targets": [{"version": "2.1", "model": {"vendor": "Acme", "model": "P3"}}]}"#;
+        assert_eq!(
+            of_decision(&serde_json::from_str(body).unwrap()),
+            "record that \"CVE-1\" does not affect all present and later Acme P3 (version 2.1)"
+        );
+    }
+
+    #[test]
+    fn a_redirected_service_names_its_new_server() {
+        let changes = RouteChanges {
+            services: vec![Service::new("lab", "hl7", "lis:2575")],
+            ..RouteChanges::default()
+        };
+        assert_eq!(
+            of_routes(&changes),
+            "send everything for the service lab to lis:2575"
+        );
+    }
+}
