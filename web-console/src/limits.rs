@@ -25,6 +25,9 @@ pub(crate) const HEAD_BYTES_MAX: usize = 64 << 10;
 /// The body of a request.
 pub(crate) const BODY_BYTES_MAX: usize = 64 << 10;
 
+/// That of an import: a file of 4 MiB in Base64, and its options.
+pub(crate) const IMPORT_BODY_BYTES_MAX: usize = 6 << 20;
+
 /// Sessions; one more ends the one that was used least recently.
 pub(crate) const SESSIONS_MAX: usize = 2048;
 
@@ -121,6 +124,12 @@ pub(crate) const HISTORY_CHANGES_MAX: u32 = 500;
 
 /// Devices that are named of one step of a history.
 pub(crate) const NAMED_DEVICES_MAX: usize = 3;
+
+/// Findings that one request decides about.
+pub(crate) const DECIDED_FINDINGS_MAX: usize = 50;
+
+/// How long the gateways may take to apply a route before they are shown as pending.
+pub(crate) const ROUTE_WAIT: Duration = Duration::from_secs(10);
 
 /// Findings that are named of one advisory.
 pub(crate) const ADVISORY_FINDINGS_MAX: usize = 4;

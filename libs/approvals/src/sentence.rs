@@ -94,7 +94,9 @@ fn of_routes(changes: &RouteChanges) -> String {
     let mut parts = Vec::new();
     for service in &changes.services {
         let (name, server) = (&service.name, &service.upstream);
-        parts.push(format!("send everything for the service {name} to {server}"));
+        parts.push(format!(
+            "send everything for the service {name} to {server}"
+        ));
     }
     for route in &changes.routes {
         let (device, service, summary) = (&route.device, &route.service, fields::summary(route));

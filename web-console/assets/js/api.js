@@ -4,6 +4,10 @@ import { load } from "./storage.js";
 
 const REQUEST_MS_MAX = 30_000;
 
+/** For the requests that make many changes, or wait for gateways. */
+const LONG_REQUEST_MS_MAX = 600_000;
+const LONG_REQUESTS = ["import", "decide-several", "routes"];
+
 /** The reason with which the console answers a request without a valid session. */
 export const NO_SESSION = "TOKEN_INVALID";
 
@@ -38,7 +42,9 @@ async function request(method, path, read, body) {
       method,
       headers: { "X-Ward-Key": load("key"), "Content-Type": "application/json" },
       body: body ? JSON.stringify(body) : null,
-      signal: AbortSignal.timeout(REQUEST_MS_MAX),
+      signal: AbortSignal.timeout(
+        LONG_REQUESTS.includes(path) ? LONG_REQUEST_MS_MAX : REQUEST_MS_MAX,
+      ),
     });
     if (response.ok) return await read(response);
     failure = await response.json();

@@ -3,7 +3,7 @@
 
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
-import { choice, textField } from "./fields.js";
+import { choice, setShown, textField } from "./fields.js";
 import { DAY_MS, count, date, number } from "./format.js";
 import { PATCH_STATES, QUESTION, modelOf } from "./ratings.js";
 
@@ -130,7 +130,7 @@ function scopeField({ action, data, selected, values }) {
  * @param {Draft} draft
  * @param {FormDataEntryValue | null} scope
  */
-function productLines({ action, data, selected }, scope) {
+export function productLines({ action, data, selected }, scope) {
   const all =
     scope === "devices"
       ? selected.map((it) => ({ ...it, count: 1 }))
@@ -153,7 +153,7 @@ function productLines({ action, data, selected }, scope) {
  * @param {string} action
  * @param {Record<string, string>} values
  */
-function decisionFields(action, { reason = "", owner = "", until }) {
+export function decisionFields(action, { reason = "", owner = "", until }) {
   const why = textField("reason", "Reason", reason, { required: true, maxlength: 2000 });
   if (action !== "accepted") return [why];
   const last = until ?? date(Date.now() + ACCEPTANCE_DAYS * DAY_MS);
@@ -163,12 +163,15 @@ function decisionFields(action, { reason = "", owner = "", until }) {
 }
 
 /** @param {Record<string, string>} values */
-function patchFields({ state = "planned", due = "", work_order: order = "", note = "" }) {
-  const radios = Object.entries(PATCH_STATES).map(([value, text]) =>
+function patchFields({ state = "planned", due = "", work_order: order = "", note = "", version }) {
+  const radios = Object.entries({ ...PATCH_STATES, installed: "Installed" }).map(([value, text]) =>
     choice({ type: "radio", name: "state", value, checked: value === state }, text),
   );
-  return [
-    h("fieldset", {}, h("legend", {}, "The patch is"), radios),
+  const states = h("fieldset", {}, h("legend", {}, "The patch is"), radios);
+  const installed = textField("version", "Version that the devices show now", version ?? "", {
+    required: true,
+  });
+  const others = [
     h(
       "div",
       { class: "fields two" },
@@ -177,6 +180,14 @@ function patchFields({ state = "planned", due = "", work_order: order = "", note
     ),
     textField("note", "Note (optional)", note, { maxlength: 2000 }),
   ];
+  const show = () => {
+    const isInstalled = !!states.querySelector("[value=installed]:checked");
+    setShown(installed, isInstalled);
+    for (const field of others) field.hidden = isInstalled;
+  };
+  states.addEventListener("change", show);
+  show();
+  return [states, installed, ...others];
 }
 
 /**
@@ -192,7 +203,9 @@ function scopeOf({ data, selected }, scope) {
  * @param {string} action
  * @param {Record<string, string>} values
  */
-function actionOf(action, { reason, owner = "", until, state, due, work_order, note }) {
+export function actionOf(action, values) {
+  const { reason, owner = "", until, state, due, work_order, note, version } = values;
+  if (action === "patch" && state === "installed") return { install: version };
   if (action === "patch") {
     return { patch: { state, due: state === "planned" ? due : "", work_order, note } };
   }

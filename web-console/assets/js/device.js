@@ -4,6 +4,7 @@ import { get } from "./api.js";
 import { contain, edit, nameModel, release } from "./changes.js";
 import { what } from "./columns.js";
 import { alarms, firmware, rules, segments } from "./controls.js";
+import { adviceForBrowser, taskButtons, taskHandlers } from "./device-tasks.js";
 import { h, onAction, update } from "./dom.js";
 import { DAY_MS, count, date, dateTime, sentence } from "./format.js";
 import {
@@ -78,6 +79,7 @@ export function devicePage(id, refresh) {
     release: () => shown && release(shown.row, done),
     edit: () => edit(id, done),
     name: () => shown && nameModel(shown, done),
+    ...taskHandlers(() => shown, done),
   });
   return {
     title: id,
@@ -163,7 +165,8 @@ function heading({ row, buttons, now_ms: nowMs }) {
 /** @param {DeviceData} data */
 function diagnosis(data) {
   const { row, pending, statement, warnings, controls } = data;
-  const { status, why, advice } = data.diagnosis;
+  const { status, why } = data.diagnosis;
+  const advice = adviceForBrowser(data);
   const isFine = status.state === "good";
   const tone = isFine ? "good" : STATES[row.state][2] === "bad" ? "bad" : "warn";
   const twins = row.observed?.same_hardware_as ?? [];
@@ -196,6 +199,7 @@ function diagnosis(data) {
         "It states the same hardware number as ",
         twins.slice(0, 10).map((id) => [deviceLink(id), " "]),
       ),
+    taskButtons(data),
   );
 }
 

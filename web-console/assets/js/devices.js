@@ -2,6 +2,7 @@
 
 import { ApiError, download, get } from "./api.js";
 import { COLUMNS, chooseColumn, chosenColumns } from "./columns.js";
+import { deviceListButtons } from "./device-tasks.js";
 import { h, onAction, update } from "./dom.js";
 import { date, number, sentence } from "./format.js";
 import { ATTENTION, PROTECTIONS, STATES, entries, reason } from "./labels.js";
@@ -50,6 +51,7 @@ export function devicesPage(parameters, refresh) {
     search,
     columnChooser(refresh),
     csv,
+    deviceListButtons(refresh),
   );
   const element = h("div", { class: "devices" }, toolbar, filters, problem, results);
   const change = changer("devices", parameters, refresh);

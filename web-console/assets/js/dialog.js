@@ -1,9 +1,9 @@
 // The dialog in which a change is confirmed. Live updates do not touch it.
 
-import { ApiError, post } from "./api.js";
+import { ApiError, get, post } from "./api.js";
 import { byId, h, update } from "./dom.js";
 import { sentence } from "./format.js";
-import { icon } from "./labels.js";
+import { icon, withCode } from "./labels.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -13,8 +13,10 @@ export class ChangeDialog {
   #id;
   #path;
   #waiting;
+  #conflict;
   #message = h("div", { role: "alert" });
   #dialog = h("dialog", { "aria-labelledby": "dialog-title" });
+  #cancel = h("button", { type: "button" }, "Cancel");
   #isBusy = false;
   #previews = 0;
 
@@ -28,13 +30,16 @@ export class ChangeDialog {
    * @param {(values: FormData) => object} options.change What to send.
    * @param {(answer: any) => Promise<void>} options.done
    * @param {(message: string) => void} [options.waiting] When it needs a second operator.
+   * @param {() => Promise<string>} [options.conflict] When somebody else was first. Reads what is
+   *   stored now, and returns what to say about it.
    */
-  constructor({ id, path = "change", title, verb, change, done, waiting }) {
+  constructor({ id, path = "change", title, verb, change, done, waiting, conflict }) {
     this.#id = id;
     this.#path = path;
     this.#waiting = waiting;
+    this.#conflict = conflict;
     this.submit.textContent = verb;
-    const cancel = h("button", { type: "button" }, "Cancel");
+    const cancel = this.#cancel;
     const form = h(
       "form",
       {},
@@ -88,6 +93,44 @@ export class ChangeDialog {
   }
 
   /**
+   * Waits for what the dialog must show before its button can be pressed.
+   * @template T
+   * @param {Promise<T>} request
+   * @returns {Promise<T | null>} Nothing after an error, which is shown, or a later call.
+   */
+  async load(request) {
+    const call = (this.#previews += 1);
+    this.submit.disabled = true;
+    try {
+      const answer = await request;
+      if (call !== this.#previews) return null;
+      this.submit.disabled = false;
+      update(this.#message);
+      return answer;
+    } catch (error) {
+      if (call === this.#previews) this.#say("bad", sentence(ApiError.from(error).message));
+      return null;
+    }
+  }
+
+  /**
+   * Shows what became of the change in place of the fields. The dialog then stays open.
+   * @param {Child[]} result
+   */
+  finish(...result) {
+    const shown = h("div", { class: this.fields.className, tabindex: -1 }, ...result);
+    this.fields.replaceWith(shown);
+    update(this.#message);
+    this.submit.hidden = true;
+    this.submit.disabled = true;
+    this.#cancel.textContent = "Close";
+    shown.focus();
+    for (const link of shown.querySelectorAll("a")) {
+      link.addEventListener("click", () => this.#dialog.close());
+    }
+  }
+
+  /**
    * @param {object} change
    * @param {(answer: any) => Promise<void>} done
    */
@@ -96,21 +139,25 @@ export class ChangeDialog {
     this.submit.setAttribute("aria-disabled", "true");
     try {
       await done(await post(this.#path, { id: this.#id, change }));
-      this.#dialog.close();
+      if (!this.submit.hidden) this.#dialog.close();
       // The button that opened the dialog may be gone.
       if (document.activeElement === document.body) byId("main").focus();
     } catch (error) {
-      this.#refused(ApiError.from(error));
+      await this.#refused(ApiError.from(error));
     }
     this.#isBusy = false;
     this.submit.removeAttribute("aria-disabled");
   }
 
   /** @param {ApiError} error */
-  #refused({ reason, message }) {
+  async #refused({ reason, message }) {
     if (reason === "APPROVAL_REQUIRED") {
-      this.#say("info", h("b", {}, "Waiting for a second operator. "), sentence(message));
-      this.#waiting?.(message);
+      const text = howToApprove(message);
+      this.#say("info", h("b", {}, "Waiting for a second operator. "), withCode(text));
+      this.#waiting?.(text);
+    } else if (reason === "CONFLICT" && this.#conflict) {
+      const stored = await this.#conflict().catch(() => "");
+      this.#say("bad", `${sentence(message)} ${stored}`);
     } else if (reason === "UNAVAILABLE" || reason === "DEADLINE") {
       this.#say("bad", sentence(message), " The change may have been made; look at the page.");
     } else {
@@ -126,6 +173,37 @@ export class ChangeDialog {
     const shape = icon(tone === "bad" ? "alert" : "info");
     update(this.#message, h("p", { class: `note ${tone}` }, shape, h("span", {}, ...text)));
   }
+}
+
+/**
+ * A button that opens a dialog. It appears once it is known that this identity may use it.
+ * @param {keyof Buttons} privilege
+ * @param {string} label
+ * @param {() => unknown} open
+ */
+export function dialogButton(privilege, label, open) {
+  const [holder, button] = [h("span", { hidden: true }), h("button", {}, label)];
+  button.addEventListener("click", open);
+  const show = (/** @type {Buttons} */ buttons) => {
+    holder.hidden = !buttons[privilege];
+    if (!holder.hidden) holder.append(button);
+  };
+  // The page reports why the console does not answer.
+  get("buttons").then(show, () => {});
+  return holder;
+}
+
+/**
+ * The cluster's message is written for the tool.
+ * @param {string} message
+ */
+function howToApprove(message) {
+  const command = /`ward approve \w+`/.exec(message)?.[0];
+  if (!command) return sentence(message);
+  return (
+    `Somebody whom you have not invited approves it on the page System, or with ${command}. ` +
+    "Then complete it there, or repeat it here."
+  );
 }
 
 const NEEDS_APPROVAL =

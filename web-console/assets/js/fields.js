@@ -32,6 +32,21 @@ export function textField(name, label, value, more = {}) {
 }
 
 /**
+ * @param {string} name
+ * @param {string} label
+ * @param {[value: string, text: string][]} choices
+ * @param {string} chosen With several choices and none chosen, the person must choose.
+ */
+export function selectField(name, label, choices, chosen = "") {
+  const options = choices.map(([value, text]) =>
+    h("option", { value, selected: value === chosen }, text),
+  );
+  const empty = choices.length !== 1 && !chosen && h("option", { value: "" }, "Choose…");
+  const select = h("select", { name, required: true }, empty, options);
+  return h("label", { class: "text" }, h("span", {}, label), select);
+}
+
+/**
  * A hidden input is disabled too, so that it is not required.
  * @param {HTMLElement} label
  * @param {boolean} isShown

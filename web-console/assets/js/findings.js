@@ -1,6 +1,7 @@
 // The list of findings, the worst first, with reminders of acceptances that end.
 
 import { get } from "./api.js";
+import { decideSeveralButton } from "./decide-several.js";
 import { h, onAction, update } from "./dom.js";
 import { count, date, dateTime, number, sentence } from "./format.js";
 import { marked, note, simpleTable, withCode } from "./labels.js";
@@ -29,6 +30,7 @@ export function findingsPage(parameters, refresh) {
   const [filters, notes] = [h("div", { class: "filters" }), h("div", { class: "notes" })];
   const results = h("div", { class: "card listed" });
   const toolbar = h("div", { class: "toolbar" }, h("h1", {}, "Findings"), summary, search);
+  toolbar.append(decideSeveralButton(parameters, refresh));
   const element = h("div", {}, toolbar, filters, notes, results);
   const change = changer("findings", parameters, refresh);
   let isPrinting = false;

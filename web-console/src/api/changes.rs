@@ -1,4 +1,4 @@
-//! Contain, release and edit: each is a call to the cluster under the session's identity.
+//! Contain, release, edit and absences: each is a call to the cluster under the session's identity.
 
 use common::decision::DecisionOutcome;
 use common::error::Error;
@@ -6,7 +6,7 @@ use common::reason::Reason;
 use inventory::edit::{self, Changes};
 use inventory::{Class, Declared, Impact, Revisions, Row, Snapshot};
 use kms_client::Client;
-use kms_client::model::{ContainLevel, ContainOrder};
+use kms_client::model::{Absence, ContainLevel, ContainOrder};
 use serde::{Deserialize, Serialize};
 
 use crate::exchange::{self, Request, Response};
@@ -40,6 +40,8 @@ enum Change {
         class: Class,
         revision: u64,
     },
+    PlanAbsence(Absence),
+    EndAbsences {},
 }
 
 /// What a person is shown before confirming.
@@ -92,10 +94,7 @@ pub(super) async fn apply(
     let ChangeRequest { id, change } = request.json()?;
     let actor = state.actor(session)?;
     let applied = Box::pin(change.apply(&actor.client, &id)).await;
-    // The next page shows the change. A refused edit may have changed some fields.
-    if applied.is_err() || state.cache.read_declared().await.is_err() {
-        state.cache.invalidate();
-    }
+    state.cache.read_after_change(applied.is_ok()).await;
     exchange::json(&applied?)
 }
 
@@ -124,6 +123,8 @@ impl Change {
                 let named = edit::set_class(client, fingerprint, class, *revision);
                 named.await.map(drop)
             }
+            Self::PlanAbsence(absence) => edit::add_absence(client, id, absence).await.map(drop),
+            Self::EndAbsences {} => edit::end_absences(client, id).await.map(drop),
         }
     }
 
@@ -151,7 +152,7 @@ impl Change {
             Self::Contain { .. } => Some("ContainDevice"),
             Self::Release {} => Some("ReleaseDevice"),
             Self::Edit { .. } => Some("UpdateDevice"),
-            Self::Name { .. } => None,
+            Self::Name { .. } | Self::PlanAbsence(_) | Self::EndAbsences {} => None,
         }
     }
 }

@@ -1,17 +1,18 @@
-//! Decides about a finding, or records the state of its patch, under the session's identity.
+//! Decides about findings, or records the state of a patch, under the session's identity.
 
 use collector_api::finding::{ADVISORY, FindingState, parse_number};
 use collector_api::v1::{Finding, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
-use findings::patch::{self, PatchEntry, PatchState};
+use findings::patch::{self, Answer, PatchEntry, PatchState, Plan, WorkList};
 use findings::{Choice, Findings, Outcome, Scope, decide};
 use inventory::limits::COLLECTOR_WAIT;
 use kms_client::Client;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::seen;
 use crate::exchange::{self, Request, Response};
+use crate::limits::DECIDED_FINDINGS_MAX;
 use crate::session::Session;
 use crate::state::State;
 
@@ -38,7 +39,7 @@ enum SeenScope {
     Devices(Vec<(String, String)>),
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Action {
     Decide {
@@ -48,14 +49,36 @@ enum Action {
         reason: String,
     },
     Patch(Patch),
+    /// The version that the devices have now.
+    Install(String),
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 struct Patch {
     state: PatchState,
     due: String,
     work_order: String,
     note: String,
+}
+
+#[derive(Deserialize)]
+struct SeveralRequest {
+    change: Several,
+}
+
+#[derive(Deserialize)]
+struct Several {
+    /// The number of each, and the digest of what the person saw of it.
+    findings: Vec<(u64, String)>,
+    action: Action,
+}
+
+/// A finding of several about which nothing, or not everything, was recorded.
+#[derive(Serialize)]
+struct Refused {
+    number: u64,
+    reason: &'static str,
+    message: String,
 }
 
 pub(super) async fn apply(
@@ -70,11 +93,51 @@ pub(super) async fn apply(
     let findings = Findings { collector };
     let finding = Box::pin(findings.get(number)).await?;
     let scope = change.scope.check(&finding)?;
-    Box::pin(change.action.apply(&actor.client, &finding, scope)).await?;
+    let changes_devices = matches!(change.action, Action::Install(_));
+    let applied = Box::pin(change.action.apply(&actor.client, &finding, scope)).await;
+    if changes_devices {
+        state.cache.read_after_change(applied.is_ok()).await;
+    }
+    applied?;
     // The next page shows the change.
     let cache = &state.cache.findings;
     cache.read(&findings.collector, true, COLLECTOR_WAIT).await;
     exchange::json(&())
+}
+
+/// Each finding gets a decision of its own. Answers with those that did not.
+pub(super) async fn apply_to_several(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    let SeveralRequest { change } = request.json()?;
+    let client = state.actor(session)?.client;
+    if !(1..=DECIDED_FINDINGS_MAX).contains(&change.findings.len()) {
+        let message = format!("select from 1 to {DECIDED_FINDINGS_MAX} findings");
+        return Err(Error::invalid(message));
+    }
+    let collector = state.cache.get()?.required_collector()?.clone();
+    let findings = Findings { collector };
+    let mut refused = Vec::new();
+    for (number, digest) in change.findings {
+        let action = change.action.clone();
+        let decided = async {
+            let finding = Box::pin(findings.get(number)).await?;
+            let scope = SeenScope::Finding(digest).check(&finding)?;
+            Box::pin(action.apply(&client, &finding, scope)).await
+        };
+        if let Err(error) = Box::pin(decided).await {
+            refused.push(Refused {
+                number,
+                reason: error.reason().as_str(),
+                message: error.to_string(),
+            });
+        }
+    }
+    let cache = &state.cache.findings;
+    cache.read(&findings.collector, true, COLLECTOR_WAIT).await;
+    exchange::json(&refused)
 }
 
 impl SeenScope {
@@ -122,6 +185,19 @@ impl Action {
                 let entries = patch.entries(finding, &scope)?;
                 patch::record(client, &entries).await.map(drop)
             }
+            Self::Install(version) => {
+                let affected = affected(finding, &scope)?;
+                let devices: Vec<_> = affected.iter().map(|it| &*it.device_id).collect();
+                let answer = Answer {
+                    advisory: finding.id(),
+                    state: Some("installed".to_owned()),
+                    new_version: Some(version),
+                    ..Answer::default()
+                };
+                let list = Box::pin(WorkList::load(client)).await?;
+                let plan = Plan::for_devices(&list, &devices, &answer)?;
+                Box::pin(plan.store(client)).await
+            }
         }
     }
 }
@@ -132,14 +208,6 @@ impl Patch {
         if day.map(|it| it.to_string()).unwrap_or_default() != self.due {
             return Err(invalid("write the day as YYYY-MM-DD"));
         }
-        let is_chosen = |occurrence: &&Occurrence| {
-            let is_in_scope = match scope {
-                Scope::Devices(ids) => ids.contains(&occurrence.device_id),
-                Scope::Finding | Scope::Class => true,
-            };
-            is_in_scope
-                && (occurrence.is(FindingState::Open) || occurrence.is(FindingState::Accepted))
-        };
         let entry = |occurrence: &Occurrence| PatchEntry {
             advisory: finding.decision_subject().to_owned(),
             device: occurrence.device_id.clone(),
@@ -149,15 +217,26 @@ impl Patch {
             work_order: self.work_order.trim().to_owned(),
             note: self.note.trim().to_owned(),
         };
-        let chosen = finding.occurrences.iter().filter(is_chosen);
-        let entries: Vec<_> = chosen.map(entry).collect();
-        if finding.rule == ADVISORY && !entries.is_empty() {
-            Ok(entries)
-        } else {
-            Err(invalid(
-                "only a device that an advisory affects has a patch",
-            ))
-        }
+        Ok(affected(finding, scope)?.into_iter().map(entry).collect())
+    }
+}
+
+/// The devices of the scope that can have a patch; at least one.
+fn affected<'a>(finding: &'a Finding, scope: &Scope) -> Result<Vec<&'a Occurrence>, Error> {
+    let is_chosen = |occurrence: &&Occurrence| {
+        let is_in_scope = match scope {
+            Scope::Devices(ids) => ids.contains(&occurrence.device_id),
+            Scope::Finding | Scope::Class => true,
+        };
+        is_in_scope && (occurrence.is(FindingState::Open) || occurrence.is(FindingState::Accepted))
+    };
+    let chosen: Vec<_> = finding.occurrences.iter().filter(is_chosen).collect();
+    if finding.rule == ADVISORY && !chosen.is_empty() {
+        Ok(chosen)
+    } else {
+        Err(invalid(
+            "only a device that an advisory affects has a patch",
+        ))
     }
 }
 

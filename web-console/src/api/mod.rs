@@ -1,14 +1,17 @@
 //! The requests of the page. Each needs a session, except those that start one.
 
 mod advisory_list;
+mod approval;
 mod case;
 mod changes;
 mod decisions;
 mod finding;
 mod finding_list;
+mod import;
 mod login;
 mod page;
 mod report;
+mod route;
 mod seen;
 mod segments;
 mod views;
@@ -18,7 +21,9 @@ use std::sync::Arc;
 use common::error::Error;
 use common::reason::Reason;
 
-use crate::exchange::{Request, Response};
+use crate::exchange::{self, Request, Response};
+use crate::limits::{BODY_BYTES_MAX, IMPORT_BODY_BYTES_MAX};
+use crate::session::Session;
 use crate::site::Cookie;
 use crate::state::State;
 
@@ -30,10 +35,7 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         ("POST", "/api/callback") => return Box::pin(login::complete(state, request)).await,
         _ => {}
     }
-    let headers = &request.head.headers;
-    let key = headers.get(KEY_HEADER).and_then(|it| it.to_str().ok());
-    let cookies = state.site.cookies(Cookie::Session, headers);
-    let session = key.and_then(|key| state.sessions.find(key, cookies));
+    let session = find_session(state, &request.head.headers);
     let session = session.ok_or_else(|| login::no_session(state))?;
     if state.oidc.is_none() && state.privileges.is_read_only() {
         // A screen on a wall stays on.
@@ -56,6 +58,10 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         ("GET", "/api/cases") => Box::pin(case::list(state, &session)).await,
         ("GET", "/api/case") => Box::pin(case::describe(state, &session, request)).await,
         ("GET", "/api/timeline") => Box::pin(case::timeline(state, &session, request)).await,
+        ("GET", "/api/buttons") => exchange::json(&state.actor(&session)?.privileges.buttons()),
+        ("GET", "/api/routes") => Box::pin(route::choices(state, &session, request)).await,
+        ("GET", "/api/approvals") => Box::pin(approval::list(state, &session)).await,
+        ("GET", "/api/approval") => Box::pin(approval::describe(state, &session, request)).await,
         ("GET", "/api/status") => page::page(state, &state.cache.get()?, ()),
         ("POST", _) if state.oidc.is_some() && session.login.is_none() => {
             let message = "this console only reads; make changes with the tool";
@@ -65,8 +71,29 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         ("POST", "/api/change") => Box::pin(changes::apply(state, &session, request)).await,
         ("POST", "/api/decide") => Box::pin(decisions::apply(state, &session, request)).await,
         ("POST", "/api/case") => Box::pin(case::apply(state, &session, request)).await,
+        ("POST", "/api/decide-several") => {
+            Box::pin(decisions::apply_to_several(state, &session, request)).await
+        }
+        ("POST", "/api/routes") => Box::pin(route::apply(state, &session, request)).await,
+        ("POST", "/api/import") => Box::pin(import::respond(state, &session, request)).await,
+        ("POST", "/api/approval") => Box::pin(approval::apply(state, &session, request)).await,
         _ => Err(Error::new(Reason::InvalidArgument, "no such request")),
     }
+}
+
+/// How much of a request's body is read. Only a session can make the console hold a file.
+pub(crate) fn body_bytes_max(state: &State, head: &http::request::Parts) -> usize {
+    if head.uri.path() == "/api/import" && find_session(state, &head.headers).is_some() {
+        IMPORT_BODY_BYTES_MAX
+    } else {
+        BODY_BYTES_MAX
+    }
+}
+
+fn find_session(state: &State, headers: &http::HeaderMap) -> Option<Arc<Session>> {
+    let key = headers.get(KEY_HEADER).and_then(|it| it.to_str().ok());
+    let cookies = state.site.cookies(Cookie::Session, headers);
+    key.and_then(|key| state.sessions.find(key, cookies))
 }
 
 const KEY_HEADER: &str = "x-ward-key";

@@ -26,7 +26,7 @@ pub(super) fn of_finding(finding: &Finding) -> String {
     encode(&digests.concat())
 }
 
-fn encode(text: &str) -> String {
+pub(super) fn encode(text: &str) -> String {
     URL_SAFE_NO_PAD.encode(&digest(&SHA256, text.as_bytes()).as_ref()[..DIGEST_BYTES])
 }
 

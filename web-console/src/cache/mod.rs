@@ -111,6 +111,13 @@ impl Cache {
         self.changed.notify_one();
     }
 
+    /// Lets the next page show a change. One that has failed may have been made in part.
+    pub(crate) async fn read_after_change(&self, has_succeeded: bool) {
+        if !has_succeeded || self.read_declared().await.is_err() {
+            self.invalidate();
+        }
+    }
+
     /// Reads the cluster's half now.
     pub(crate) async fn read_declared(&self) -> Result<(), Error> {
         let _reading = self.reading.lock().await;

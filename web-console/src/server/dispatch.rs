@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::assets;
 use crate::api;
 use crate::exchange::{self, Request, Response};
-use crate::limits::{BODY_BYTES_MAX, REQUEST_READ_MAX};
+use crate::limits::REQUEST_READ_MAX;
 use crate::state::State;
 
 pub(super) async fn respond(
@@ -57,7 +57,7 @@ async fn dispatch(
     }
     let body = timeout(
         REQUEST_READ_MAX,
-        Limited::new(body, BODY_BYTES_MAX).collect(),
+        Limited::new(body, api::body_bytes_max(state, &head)).collect(),
     )
     .await;
     let body = body.ok().and_then(Result::ok).ok_or_else(|| {

@@ -336,6 +336,58 @@ async function aViewerSeesOnlyTheSummaryOfTheCase({ browser, caseId: id }) {
   }
 }
 
+async function anInstalledPatchResolvesTheFindingOfItsDevice({ page, id }) {
+  await open(page, "ACME-2");
+  await page.getByRole("checkbox", { name: "Select pump-3" }).check();
+  await page.getByRole("button", { name: "Set patch state…" }).click();
+  await page.getByRole("radio", { name: "Installed" }).check();
+  await page.getByLabel("Version that the devices show now").fill("3.1");
+  await submit(page, "Save");
+  assert.equal(await states(id), "accepted accepted resolved");
+}
+
+async function severalFindingsAreAcceptedExceptOneThatHasChanged({ page }) {
+  await ward("policy delete second");
+  const [monitors, scanner] = [await open(page, "ACME-1"), await open(page, "CVE-2024-1003")];
+  const dialog = page.getByRole("dialog");
+  await page.getByRole("link", { name: "Findings", exact: true }).click();
+  await page.getByRole("button", { name: "Decide about several…" }).click();
+  for (const id of [monitors, scanner]) await dialog.getByLabel(`${id}:`).check();
+  await dialog.getByText("1 × Acme Sonoline").waitFor();
+  await dialog.getByText("60 × Acme Cardiovista").waitFor();
+  await dialog.getByLabel("Reason").fill("behind the gateway");
+  await checkAccessibility(page);
+  await ward("device update mon-10 --software-version 2.2");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await dialog.getByText("Recorded for 1 of 2 findings").waitFor();
+  await dialog.getByText(new RegExp(`^${monitors}: .*changed meanwhile`)).waitFor();
+  assert.equal(await states(scanner), "accepted");
+  assert.doesNotMatch(await states(monitors), /accepted/);
+  await dialog.getByRole("button", { name: "Close" }).click();
+}
+
+async function aListIsImportedOnlyAsItsPreviewShowedIt({ page }) {
+  const dialog = page.getByRole("dialog");
+  const lines = ["device;model;Zzz", "us-1;Sonoline;Ward 4", "us-2;P3;Ward 5", "us-3;P3;Ward 6;x"];
+  const file = { name: "list.csv", mimeType: "text/csv", buffer: Buffer.from(lines.join("\n")) };
+  await page.getByRole("link", { name: "Devices", exact: true }).click();
+  await page.getByRole("button", { name: "Import a list…" }).click();
+  await dialog.getByLabel("CSV file or Excel workbook").setInputFiles(file);
+  await dialog.getByLabel("Read Zzz as").selectOption("location");
+  await dialog.getByText("Location: Ward 4").waitFor();
+  await dialog.getByText("3 rows read: 2 taken, 0 skipped, 1 refused").waitFor();
+  await checkAccessibility(page);
+  await ward("device update us-1 --location", "Ward 9");
+  await dialog.getByRole("button", { name: "Import" }).click();
+  await dialog.getByText("devices have changed since the preview").waitFor();
+  await assert.rejects(ward("device show us-2"));
+  await dialog.getByText("Location: Ward 9 → Ward 4").waitFor();
+  await dialog.getByRole("button", { name: "Import" }).click();
+  await dialog.getByText("Enrolled: 1").waitFor();
+  assert.match(await ward("device show us-2"), /Ward 5/);
+  assert.deepEqual(page.problems, []);
+}
+
 support.run(
   enrolDevices,
   theListHasTheExploitedFindingFirstAndFilters,
@@ -350,4 +402,7 @@ support.run(
   theReportIsTheSameOnThePageInItsFilesAndFromTheTool,
   aCaseIsOpenedAnsweredAndContained,
   aViewerSeesOnlyTheSummaryOfTheCase,
+  anInstalledPatchResolvesTheFindingOfItsDevice,
+  severalFindingsAreAcceptedExceptOneThatHasChanged,
+  aListIsImportedOnlyAsItsPreviewShowedIt,
 );

@@ -26,7 +26,7 @@ fn run(script: &str) {
     }
     let stack = Stack::up(&["--nodes", "1"]);
     stack.wait_for_collector();
-    let addresses = [(); 4].map(|()| free_address().to_string());
+    let addresses = [(); 5].map(|()| free_address().to_string());
     let output = Command::new("node")
         .arg(format!("{SCRIPTS}/{script}"))
         .env("WARD", WARD)

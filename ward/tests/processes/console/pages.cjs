@@ -14,10 +14,10 @@ const MARKUP = "<img src=x onerror=alert(1)><b id=planted>";
 const mllp = (segments) => `\x0b${segments.join("\r")}\r\x1c\r`;
 
 /** Connects as a device, sends a result, and waits for the acknowledgement. */
-async function send({ host, port }, application) {
+async function send({ host, port }, application, ...segments) {
   const socket = net.connect(port, host).on("error", () => {});
   const header = `MSH|^~\\&|${application}|ICU|LIS|LAB|20260101||ORU^R01|1|P|2.5`;
-  socket.write(mllp([header, `PID|1||4711||${PATIENT}^Ann`, "OBX|1|NM|HR||72"]));
+  socket.write(mllp([header, ...segments, `PID|1||4711||${PATIENT}^Ann`, "OBX|1|NM|HR||72"]));
   await new Promise((resolve, reject) => socket.on("data", resolve).on("close", reject));
   return socket;
 }
@@ -248,6 +248,70 @@ async function aDeviceShowsItsSegmentFirmwareAlarmsAndRules({ page, listeners, r
   await checkAccessibility(page);
 }
 
+async function anUnknownHostIsIdentifiedAndGetsThrough({ page, listeners, running }) {
+  const dialog = page.getByRole("dialog");
+  await page.goto(`${running.origin}/#/device?id=${encodeURIComponent("?127.0.0.1")}`);
+  await page.getByRole("button", { name: "This is a known device…" }).click();
+  await dialog.getByLabel("Find the device").fill("ct-2");
+  await dialog.getByText("1 of 1 device").waitFor();
+  await dialog.getByRole("radio", { name: /^ct-2/ }).check();
+  await dialog.getByLabel("accepts 127.0.0.1 in place of 10.3.0.80/29").check();
+  await checkAccessibility(page);
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await dialog.getByText("Stored, and in force at").waitFor();
+  await send(listeners["ct-2"], "CT", "SFT|Acme|5.2|Scanner|1");
+  await dialog.getByRole("link", { name: "ct-2" }).click();
+}
+
+async function theObservedVersionIsTakenOverAndAnAbsencePlannedAndEnded({ page }) {
+  const press = (name) => page.getByRole("button", { name }).click();
+  await press("Take over observed version…");
+  await press("Save");
+  await page.getByRole("row", { name: /5\.2 5\.2/ }).waitFor();
+  await press("Plan absence…");
+  await page.getByLabel("Reason").fill("workshop");
+  await checkAccessibility(page);
+  await press("Save");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.match(await ward("device absence ct-2"), /is absent .*workshop/);
+  await press("End absence…");
+  await press("End it");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.match(await ward("device absence ct-2"), /no planned absence/);
+}
+
+async function theSecondToChangeARouteIsWarnedAndLosesNothing({ page, listeners }) {
+  const dialog = page.getByRole("dialog");
+  const save = () => dialog.getByRole("button", { name: "Save" }).click();
+  const [from, listen] = ["Its own address", "It connects to"].map((it) => dialog.getByLabel(it));
+  await page.getByRole("link", { name: "Devices", exact: true }).click();
+  await page.getByRole("button", { name: "Connect a device…" }).click();
+  await dialog.getByLabel("Id, such as").fill("us-9");
+  await listen.fill(listeners["ct-2"].host);
+  await from.fill("10.3.0.9");
+  await save();
+  await dialog.getByText("It connects to: it has no port").waitFor();
+  await listen.fill(listeners["ct-2"].address);
+  await checkAccessibility(page);
+  await save();
+  await dialog.getByText("us-9 is enrolled").waitFor();
+  await dialog.getByRole("link", { name: "us-9" }).click();
+
+  const { address } = freeAddress();
+  await page.getByRole("button", { name: "Correct route to lab…" }).click();
+  await from.fill("10.3.0.10");
+  await ward(`route edit us-9 --listen ${address} --wait=60`);
+  await save();
+  await dialog.getByText(/changed the route of us-9 to lab .* still here/).waitFor();
+  assert.deepEqual([await from.inputValue(), await listen.inputValue()], ["10.3.0.10", address]);
+  assert.match(await ward("route show us-9"), /10\.3\.0\.9/);
+  await save();
+  await dialog.getByText("Stored, and in force at").waitFor();
+  const stored = await ward("route show us-9");
+  assert(stored.includes("10.3.0.10") && stored.includes(address), stored);
+  await dialog.getByRole("button", { name: "Close" }).click();
+}
+
 async function pollsAreNotAudited({ page }) {
   const count = async () =>
     (await auditRecords()).filter((it) => /Device|Documents/.test(it.action)).length;
@@ -313,6 +377,9 @@ support.run(
   containByClickEndsTheConnection,
   aSegmentShowsWhatItWouldBlock,
   aDeviceShowsItsSegmentFirmwareAlarmsAndRules,
+  anUnknownHostIsIdentifiedAndGetsThrough,
+  theObservedVersionIsTakenOverAndAnAbsencePlannedAndEnded,
+  theSecondToChangeARouteIsWarnedAndLosesNothing,
   pollsAreNotAudited,
   pageNamesANodeWithAProblem,
   pageSaysWhenItIsOutOfDateAndRecovers,

@@ -150,7 +150,7 @@ async function anOldSessionGetsNothing({ browser, running, page, own }) {
 async function eachRoleHasItsButtons(shared) {
   for (const [role, expected] of [
     ["viewer", []],
-    ["clinical-engineer", ["Edit…"]],
+    ["clinical-engineer", ["Edit…", "Add route…", "Plan absence…"]],
     ["security", ["Contain…"]],
   ]) {
     shared[role] = await open(shared.browser, "--data-dir", await operator(role, role));
@@ -184,6 +184,43 @@ async function aChangeThatNeedsASecondOperatorWaitsForOne({ security: { page } }
   assert.equal(await level(), "none");
 }
 
+async function aRequestIsApprovedAndCompletedInTheBrowser({ browser, security }) {
+  const approver = await open(browser);
+  const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
+  await ward("device contain mon-1 --level isolate --yes");
+  await press(security.page, "Release…");
+  await press(security.page, "Release mon-1");
+  const id = /approve (\w+)/.exec(await security.page.getByText("ward approve").innerText())[1];
+  await press(security.page, "Cancel");
+
+  const url = `${approver.running.origin}/api/approval`;
+  const unseen = { id, change: { approve: "the digest of another request" } };
+  const headers = await support.credentialsOf(approver.page);
+  assert.equal((await support.request(url, headers, unseen)).status, 409);
+  await approver.page.goto(`${approver.running.origin}/#/system`);
+  await press(approver.page, "Approve…");
+  await approver.page.getByText("security wants to release a contained device").waitFor();
+  await approver.page.getByText("device_id: mon-1").waitFor();
+  await support.checkAccessibility(approver.page);
+  await press(approver.page, "Approve");
+  await approver.page.getByText("The request is approved").waitFor();
+  assert.equal(await level(), "isolate");
+
+  await security.page.goto(`${security.running.origin}/#/system`);
+  await press(security.page, "Complete…");
+  await press(security.page, "Complete");
+  await security.page.getByText("No request waits").waitFor();
+  assert.equal(await level(), "none");
+
+  await ward("device contain mon-1 --level isolate --yes");
+  await assert.rejects(ward("device release mon-1"), /APPROVAL_REQUIRED/);
+  await press(security.page, "Read again");
+  await press(security.page, "Reject…");
+  await press(security.page, "Reject");
+  await security.page.getByText("The request is rejected").waitFor();
+  assert.deepEqual(await support.wardJson("approval list"), []);
+}
+
 support.run(
   browserGetsAPrivateFileAndNotTheToken,
   aUsedTokenGetsNothingAndEnterPrintsANewOne,
@@ -193,4 +230,5 @@ support.run(
   eachRoleHasItsButtons,
   theClusterRefusesAViewerAndRevokingEndsItsConsole,
   aChangeThatNeedsASecondOperatorWaitsForOne,
+  aRequestIsApprovedAndCompletedInTheBrowser,
 );

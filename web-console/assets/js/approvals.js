@@ -1,0 +1,105 @@
+// The requests that need a second operator, and the dialog that approves, rejects or completes one.
+
+import { ApiError, get } from "./api.js";
+import { ChangeDialog } from "./dialog.js";
+import { h, onAction, update } from "./dom.js";
+import { dateTime, sentence } from "./format.js";
+import { card, none, note, simpleTable } from "./labels.js";
+
+/** The label of each action, and its effect. */
+const ACTIONS = {
+  approve: ["Approve", "You sign exactly this request. Its author can then complete it, once."],
+  reject: ["Reject", "The request ends, and changes nothing."],
+  complete: ["Complete", "This makes the change now."],
+};
+
+/**
+ * A section that loads and updates itself: append it once, outside of what `update` patches. Each
+ * read is audited, so it is read when it is opened, after a change, and on request.
+ */
+export function approvalsSection() {
+  const content = h("div");
+  const status = h("p", { class: "foot", role: "status" });
+  const again = h("p", { class: "foot" }, h("button", { "data-action": "read" }, "Read again"));
+  const section = card("Requests for approval", "listed approvals", content, status, again);
+  async function read(message = "") {
+    try {
+      update(content, table(await get("approvals")));
+      update(status, `${message} Read at ${dateTime(Date.now())}.`);
+    } catch (error) {
+      const { reason, message: why } = ApiError.from(error);
+      update(content, none(reason === "DENIED" ? "Your roles do not show these." : sentence(why)));
+      update(status, message);
+    }
+  }
+  onAction(section, {
+    read: () => read(),
+    approve: (id) => review(id, "approve", read),
+    reject: (id) => review(id, "reject", read),
+    complete: (id) => review(id, "complete", read),
+  });
+  read();
+  return section;
+}
+
+/** @param {{rows: ListedApproval[], buttons: Buttons}} data */
+function table({ rows, buttons }) {
+  if (rows.length === 0) return none("No request waits.");
+  const cells = rows.map((it) => {
+    // The roles that contain devices are those that approve.
+    const actions = /** @type {const} */ ([
+      ["approve", buttons.contain && !it.is_own && !it.approver],
+      ["complete", it.can_complete],
+      ["reject", buttons.contain],
+    ]);
+    const offered = actions.flatMap(([action, isOffered]) => {
+      const attributes = { "data-action": action, "data-value": it.id, "data-key": action };
+      return isOffered ? [h("button", attributes, `${ACTIONS[action][0]}…`)] : [];
+    });
+    const request = [sentence(it.sentence), h("small", {}, it.resource)];
+    const tasks = h("div", { class: "tasks" }, offered);
+    return [request, it.proposer, stateOf(it), dateTime(it.expires_ms), tasks];
+  });
+  const headings = ["Request", "By", "State", "Ends", "Actions"];
+  return simpleTable("Requests for approval", headings, cells, (index) => rows[index]?.id);
+}
+
+/** @param {ListedApproval} approval */
+function stateOf({ approver, is_own: isOwn, can_complete: canComplete }) {
+  if (!approver) return "Waits for a second operator";
+  return `Approved by ${approver}${isOwn && !canComplete ? "; repeat your command" : ""}`;
+}
+
+/**
+ * @param {string} id
+ * @param {keyof typeof ACTIONS} action
+ * @param {(message: string) => Promise<void>} done
+ */
+async function review(id, action, done) {
+  const [label = "", effect] = ACTIONS[action];
+  let digest = "";
+  const result = { approve: "approved", reject: "rejected", complete: "completed" }[action];
+  const dialog = new ChangeDialog({
+    id,
+    path: "approval",
+    title: `${label} a request`,
+    verb: label,
+    change: () => ({ [action]: action === "reject" ? {} : digest }),
+    done: () => done(`The request is ${result}.`),
+  });
+  /** @type {ShownApproval | null} */
+  const shown = await dialog.load(get("approval", { id }));
+  // What cannot be shown can still be rejected.
+  if (action === "reject") dialog.submit.disabled = false;
+  if (!shown) return;
+  digest = shown.digest;
+  const about = `${shown.request_name} ${shown.resource}, revision ${shown.target_revision}`;
+  dialog.fields.classList.add("wide");
+  dialog.fields.append(
+    h("p", {}, h("b", {}, `${shown.proposer} wants to ${shown.sentence}.`)),
+    ...shown.effects.map((it) => note("warn", sentence(it))),
+    h("p", {}, `${stateOf(shown)}, until ${dateTime(shown.expires_ms)}. The whole request:`),
+    h("pre", { class: "request" }, [about, ...shown.fields].join("\n")),
+    h("p", {}, effect),
+  );
+}

@@ -1,0 +1,197 @@
+// The dialog that imports a list of devices: its columns, a preview, and what became of each row.
+
+import { ApiError, post } from "./api.js";
+import { ChangeDialog } from "./dialog.js";
+import { h, update } from "./dom.js";
+import { choice, textField } from "./fields.js";
+import { count, number, sentence } from "./format.js";
+import { FIELDS, entries, note, simpleTable } from "./labels.js";
+
+/** As `IMPORT_BODY_BYTES_MAX` allows. */
+const FILE_BYTES_MAX = 4 << 20;
+
+/** The label of each option, and how the sentences of the import name it for the tool. */
+const OPTIONS = {
+  enroll: ["Enrol new devices", "--no-enroll"],
+  any_version: ["Take older or doubtful versions", "--any-version"],
+  overwrite: ["Take contradicting serials and criticalities", "--overwrite"],
+  sheet: ["Sheet of the workbook", "--sheet"],
+  encoding: ["Character set of the CSV file", "--encoding"],
+};
+
+/** The heading of the rows of each outcome, in the preview and afterwards. */
+const OUTCOMES = {
+  failed: ["Failed", "Failed"],
+  unreadable: ["Unreadable", "Unreadable, left out"],
+  differs: ["To update", "Updated"],
+  new: ["To enrol", "Enrolled"],
+  skipped: ["Skipped", "Skipped"],
+  match: ["Unchanged", "Unchanged"],
+};
+
+/** @param {() => Promise<void>} refresh */
+export function importDevices(refresh) {
+  /** @type {Map<string, string>} */
+  const corrections = new Map();
+  let content = Promise.resolve("");
+  /** What the preview on the screen was made of. */
+  let previewed = { enroll: true, digest: "" };
+  const file = h("input", { type: "file", accept: ".csv,.tsv,.txt,.xlsx", required: true });
+  const [columns, rows] = [h("div"), h("div", { class: "fields" })];
+  /** @type {ChangeDialog} */
+  const dialog = new ChangeDialog({
+    id: "",
+    path: "import",
+    title: "Import a list of devices",
+    verb: "Import",
+    change: () => previewed,
+    async done(answer) {
+      await refresh();
+      dialog.finish(account(answer, previewed.enroll, true));
+    },
+    conflict: () => preview().then(() => "The preview is now current; check it, and import again."),
+  });
+  async function request() {
+    const values = dialog.values();
+    const { sheet, encoding } = Object.fromEntries(values);
+    const change = {
+      file: { base64: await content, sheet, encoding, corrections: [...corrections] },
+      enroll: values.has("enroll"),
+      any_version: values.has("any_version"),
+      overwrite: values.has("overwrite"),
+    };
+    /** @type {ImportAnswer} */
+    const answer = await post("import", { change }).catch(rethrowForBrowser);
+    return { change, answer };
+  }
+  async function preview() {
+    rows.replaceChildren();
+    const loaded = file.files?.length ? await dialog.load(request()) : null;
+    if (!loaded) return;
+    const { change, answer } = loaded;
+    previewed = { ...change, digest: answer.digest };
+    dialog.submit.disabled = answer.failure !== null;
+    showColumns(columns, answer);
+    update(rows, account(answer, change.enroll, false));
+  }
+  file.addEventListener("change", () => {
+    corrections.clear();
+    columns.replaceChildren();
+    const chosen = file.files?.[0];
+    if (chosen) content = readBase64(chosen);
+  });
+  columns.addEventListener("change", ({ target }) => {
+    if (!(target instanceof HTMLSelectElement)) return;
+    // The last correction wins where two columns were given one field.
+    corrections.delete(target.dataset.column ?? "");
+    corrections.set(target.dataset.column ?? "", target.value);
+  });
+  dialog.fields.addEventListener("change", preview);
+  dialog.fields.classList.add("wide");
+  const label = h("label", { class: "text" }, h("span", {}, "CSV file or Excel workbook"), file);
+  dialog.fields.append(label, optionFields(), columns, rows);
+  dialog.submit.disabled = true;
+  file.focus();
+}
+
+function optionFields() {
+  const fields = entries(OPTIONS).map(([name, [label = ""]]) =>
+    name === "sheet" || name === "encoding"
+      ? textField(name, `${label} (optional)`, "")
+      : choice({ type: "checkbox", name, checked: name === "enroll" }, label),
+  );
+  return h("details", {}, h("summary", {}, "Options"), h("div", { class: "fields" }, fields));
+}
+
+/**
+ * @param {File} file
+ * @returns {Promise<string>}
+ */
+function readBase64(file) {
+  return new Promise((resolve, reject) => {
+    const fail = (/** @type {string} */ text) => reject(new ApiError("INVALID_ARGUMENT", text));
+    if (file.size > FILE_BYTES_MAX) return fail("the file has more than 4 MiB: split it");
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result).split(",")[1] ?? "");
+    reader.onerror = () => fail("the file cannot be read: choose it again");
+    reader.readAsDataURL(file);
+  });
+}
+
+/**
+ * @param {HTMLElement} target
+ * @param {ImportAnswer} answer
+ */
+function showColumns(target, { columns }) {
+  const rows = columns.map(({ name, implied, example }) => {
+    const targets = [["ignore", implied ? `(${implied})` : "(ignored)"], ["device", "Device id"]];
+    const options = [...targets, ...entries(FIELDS)].map(([value, text]) =>
+      h("option", { value }, text),
+    );
+    const select = h("select", { "data-column": name, "aria-label": `Read ${name} as` }, options);
+    return [name, select, example];
+  });
+  update(target, simpleTable("Columns", ["Column", "Is read as", "For example"], rows));
+  target.querySelectorAll("select").forEach((select, index) => {
+    select.value = columns[index]?.target ?? "ignore";
+  });
+}
+
+/**
+ * Names every row of the file.
+ * @param {ImportAnswer} answer
+ * @param {boolean} enroll
+ * @param {boolean} isImported
+ */
+function account(answer, enroll, isImported) {
+  const groups = entries(OUTCOMES).map(([outcome, headings]) => {
+    const rows = answer.rows.filter((it) => it.outcome === outcome);
+    const isLeftOut = outcome === "new" && !enroll;
+    const heading = isLeftOut ? "New, left out" : (headings[Number(isImported)] ?? "");
+    const cells = rows.map((it) => [it.line, it.device, detail(it)]);
+    const table = simpleTable(heading, ["Line", "Device", "Details"], cells);
+    const summary = h("summary", {}, `${heading}: ${number(rows.length)}`);
+    const open = ["failed", "unreadable", "differs"].includes(outcome);
+    return rows.length > 0 && h("details", { open }, summary, table);
+  });
+  const others = answer.not_in_file;
+  const missing = h("summary", {}, `Not in the file: ${count(others.length, "device")}`);
+  const lines = answer.account.map((it) => h("span", { class: "advice" }, forBrowser(it)));
+  return [
+    answer.failure && note("bad", sentence(forBrowser(answer.failure))),
+    ...answer.warnings.map((it) => note("warn", sentence(it))),
+    h("p", { role: "status" }, lines),
+    ...groups,
+    others.length > 0 && h("details", {}, missing, h("p", {}, others.join(", "))),
+  ];
+}
+
+/** @param {ImportedRow} row */
+function detail(row) {
+  const parts = [
+    forBrowser(row.problem || row.note),
+    row.matched_by === "observed_mac" && "Matched by its observed MAC address",
+    ...row.changes.map((it) => `${FIELDS[it.field]}: ${it.before && `${it.before} → `}${it.after}`),
+    ...row.not_as_observed.map((it) => `${FIELDS[it.field]} was observed as ${it.before}`),
+  ];
+  return parts.filter(Boolean).join("; ");
+}
+
+/**
+ * A sentence of the import, with the dialog's fields in place of the tool's options.
+ * @param {string} text
+ */
+function forBrowser(text) {
+  return text
+    .replace(/--map '([^']*)=(\w+)'/g, "“Is read as” ($1: $2)")
+    .replace(/--[a-z-]+( NAME)?/g, (found) => {
+      const option = Object.values(OPTIONS).find(([, it]) => it === found.split(" ")[0]);
+      return option ? `the option “${option[0]}”` : found;
+    });
+}
+
+/** @param {unknown} error */
+function rethrowForBrowser(error) {
+  const { reason, message } = ApiError.from(error);
+  throw new ApiError(reason, forBrowser(message));
+}

@@ -1,0 +1,186 @@
+//! Imports a list of devices. The page sends the file for each preview, and again to import it.
+
+use std::collections::HashSet;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use common::error::Error;
+use common::reason::Reason;
+use inventory::import::{self, MappedFile, Overwrite, Plan, StoredMappings, implied_field};
+use inventory::{Declared, Snapshot};
+use kms_client::Client;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use spreadsheet::{Charset, Options};
+use tokio::sync::Mutex;
+
+use super::seen;
+use crate::exchange::{self, Request, Response};
+use crate::session::Session;
+use crate::state::State;
+
+#[derive(Deserialize)]
+struct ImportRequest {
+    change: Import,
+}
+
+#[derive(Deserialize)]
+struct Import {
+    file: File,
+    enroll: bool,
+    any_version: bool,
+    overwrite: bool,
+    /// That of the preview which the person confirms; `None` to get a preview.
+    digest: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+struct File {
+    base64: String,
+    /// Empty unless the person has stated it, as is `sheet`.
+    encoding: String,
+    sheet: String,
+    /// The columns to which the person gave another field.
+    corrections: Vec<(String, String)>,
+}
+
+#[derive(Default, Serialize)]
+struct Answer {
+    columns: Vec<Column>,
+    #[serde(flatten)]
+    plan: Plan,
+    /// How the file was read, the rows that `plan` lacks, and the sum of all rows.
+    account: Vec<String>,
+    digest: String,
+    warnings: Vec<String>,
+    /// Why this mapping cannot be used, or the import is incomplete.
+    failure: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Column {
+    name: String,
+    target: String,
+    /// What it is read for if it is no field, such as `status`.
+    implied: Option<&'static str>,
+    example: String,
+}
+
+pub(super) async fn respond(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    let client = state.actor(session)?.client;
+    let ImportRequest { mut change } = request.json()?;
+    let mut answer = Answer::default();
+    let stored = StoredMappings::load(&client).await.unwrap_or_else(|error| {
+        let warning = format!("the columns of earlier imports are not known: {error}");
+        answer.warnings.push(warning);
+        StoredMappings::default()
+    });
+    let file = std::mem::take(&mut change.file).read(stored).await?;
+    answer.columns = columns(&file);
+    let imported = Box::pin(change.run(state, &client, &file, &mut answer)).await;
+    if change.digest.is_some() {
+        state.cache.read_after_change(imported.is_ok()).await;
+        imported?;
+    } else if let Err(error) = imported {
+        // The person needs the columns to correct it.
+        answer.failure = Some(error.to_string());
+    }
+    exchange::json(&answer)
+}
+
+impl Import {
+    async fn run(
+        &self,
+        state: &State,
+        client: &Client,
+        file: &MappedFile,
+        answer: &mut Answer,
+    ) -> Result<(), Error> {
+        let list = file.list()?;
+        let declared = Box::pin(Declared::load(client)).await?;
+        file.check_readable(&declared)?;
+        let snapshot = Snapshot::join(&declared, &state.cache.get()?.observed);
+        answer.warnings.extend_from_slice(&snapshot.notices);
+        let overwrite = Overwrite {
+            version: self.any_version,
+            identity: self.overwrite,
+        };
+        let mut plan = Plan::new(&snapshot, &list.records, overwrite);
+        answer.digest = self.digest_of(&plan);
+        if let Some(confirmed) = &self.digest {
+            if *confirmed != answer.digest {
+                let message = "nothing was imported: devices have changed since the preview";
+                return Err(Error::new(Reason::Conflict, message));
+            }
+            if let Err(error) = file.store_mapping(client).await {
+                let warning = format!("the columns are not stored for the next import: {error}");
+                answer.warnings.push(warning);
+            }
+            let written = Box::pin(import::apply(client, &declared, &mut plan, self.enroll)).await;
+            let incomplete = |it| format!("the import is incomplete, and can be repeated: {it}");
+            answer.failure = written.err().map(incomplete);
+        }
+        let planned: HashSet<_> = plan.rows.iter().map(|row| row.line).collect();
+        let account = list.account(&plan, self.enroll);
+        answer.account = account.lines(|line| planned.contains(&line));
+        answer.plan = plan;
+        Ok(())
+    }
+
+    /// Of all that would be written.
+    fn digest_of(&self, plan: &Plan) -> String {
+        let rows = plan.rows.iter();
+        let rows: Vec<_> = rows
+            .map(|it| (&it.device, it.outcome, &it.changes))
+            .collect();
+        seen::encode(&json!([self.enroll, rows]).to_string())
+    }
+}
+
+impl File {
+    async fn read(self, stored: StoredMappings) -> Result<MappedFile, Error> {
+        let turn = UNPACKING.lock().await;
+        let read = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            self.parse(stored)
+        });
+        read.await.map_err(|error| {
+            Error::new(Reason::Internal, "the file could not be read").with_source(error)
+        })?
+    }
+
+    fn parse(&self, stored: StoredMappings) -> Result<MappedFile, Error> {
+        let bytes = STANDARD.decode(&self.base64);
+        let bytes = bytes.map_err(|_| Error::invalid("the file is damaged; choose it again"))?;
+        let stated = |text: &str| Some(text.trim().to_owned()).filter(|it| !it.is_empty());
+        let charset = stated(&self.encoding).map(|it| it.parse::<Charset>());
+        let charset = charset.transpose();
+        let options = Options {
+            charset: charset.map_err(|error| Error::invalid(error.to_string()))?,
+            sheet: stated(&self.sheet),
+        };
+        let mut corrections = Vec::new();
+        for (column, target) in &self.corrections {
+            corrections.push((column.clone(), target.parse()?));
+        }
+        MappedFile::read(&bytes, &options, stored, &corrections)
+    }
+}
+
+fn columns(file: &MappedFile) -> Vec<Column> {
+    let all = file.mapping.columns().iter().enumerate();
+    let all = all.map(|(index, (name, target))| Column {
+        name: name.clone(),
+        target: target.to_string(),
+        implied: implied_field(name),
+        example: file.example(index),
+    });
+    all.collect()
+}
+
+/// A small workbook can unpack to hundreds of megabytes, so files are read one after the other.
+static UNPACKING: Mutex<()> = Mutex::const_new(());
