@@ -14,6 +14,7 @@ pub mod host;
 mod in_force;
 pub mod limits;
 pub mod patch;
+pub mod plain;
 mod severity;
 pub mod vex;
 pub mod volume;

@@ -16,6 +16,7 @@ pub mod edit;
 pub mod export;
 mod field;
 mod gateway_row;
+pub mod health;
 mod impact;
 pub mod import;
 mod join;

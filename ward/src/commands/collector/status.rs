@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
-use common::status::Status;
 use common::text::{grouped, size};
-use common::time::age_of;
+use inventory::health::of_siem;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -134,12 +133,11 @@ fn siem_table(status: &v1::GetCollectorStatusResponse) -> String {
     format!("\n{}", table.text())
 }
 
-/// A destination that was sent nothing lately may have failed unnoticed.
 fn siem_state(siem: &v1::SiemDestination, now_ms: u64) -> &'static str {
-    let age = age_of(siem.last_delivery_ms, now_ms);
-    if !siem.error.is_empty() {
+    let status = of_siem(siem, now_ms);
+    if status.is_bad() {
         "failing"
-    } else if Status::observed("records were delivered", age, DELIVERY_AGE_MAX).is_good() {
+    } else if status.is_good() {
         "ok"
     } else if siem.backlog > 0 {
         "waiting"
@@ -147,8 +145,6 @@ fn siem_state(siem: &v1::SiemDestination, now_ms: u64) -> &'static str {
         "idle"
     }
 }
-
-const DELIVERY_AGE_MAX: Duration = Duration::from_mins(1);
 
 #[cfg(test)]
 mod tests {

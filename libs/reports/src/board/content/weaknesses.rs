@@ -1,7 +1,7 @@
 //! The worst open findings in plain language, and the state of patches.
 
 use common::text::series;
-use findings::{Rating, Severity};
+use findings::{Rating, Severity, plain};
 
 use super::phrases::{
     EXPLOITED, LESSER, SERIOUS, UNRATED, count, devices, excerpt, number, sentence, short_day,
@@ -99,18 +99,15 @@ fn describe(it: &Weakness) -> String {
     let what = if it.advisory.is_empty() {
         plain_title(it)
     } else {
-        consequence(&it.cvss_vector)
+        plain::consequence(&it.cvss_vector)
     };
     format!("{what} {}", reference(it))
 }
 
 /// Of a finding that has no advisory.
 pub(super) fn plain_title(it: &Weakness) -> String {
-    let known = PLAIN_TITLES.iter().find(|(rule, _)| *rule == it.rule);
-    sentence(&excerpt(
-        known.map_or(&*it.title, |(_, title)| *title),
-        TEXT_CHARS_MAX,
-    ))
+    let text = plain::of_rule(&it.rule).unwrap_or(&*it.title);
+    sentence(&excerpt(text, TEXT_CHARS_MAX))
 }
 
 pub(super) fn reference(it: &Weakness) -> String {
@@ -122,39 +119,6 @@ pub(super) fn reference(it: &Weakness) -> String {
     } else {
         format!("(Ref.\u{a0}{})", names.join(", "))
     }
-}
-
-/// Who could do what, by the base metrics of CVSS 2, 3 or 4.
-fn consequence(vector: &str) -> String {
-    let metric = |names: &[&str]| {
-        let mut pairs = vector.split('/').filter_map(|it| it.split_once(':'));
-        let found = pairs.find(|(name, _)| names.contains(name));
-        found.map_or("", |(_, value)| value)
-    };
-    let who = match metric(&["AV"]) {
-        "N" => "Someone who reaches the device over the network",
-        "A" => "Someone on the same local network or in radio range",
-        "L" => "Someone with access to the device's own system",
-        "P" => "Someone who stands at the device",
-        _ => "",
-    };
-    let effects = [
-        (["C", "VC"], "read its data"),
-        (["I", "VI"], "alter it"),
-        (["A", "VA"], "disrupt it"),
-    ];
-    let effects = effects
-        .iter()
-        .filter(|(names, _)| !["", "N"].contains(&metric(names)));
-    let effects: Vec<_> = effects.map(|(_, effect)| *effect).collect();
-    if who.is_empty() || effects.is_empty() {
-        return "A weakness in the device's software has been published.".to_owned();
-    }
-    let login = match metric(&["PR", "Au"]) {
-        "N" => ", without logging in",
-        _ => "",
-    };
-    format!("{who} could {}{login}.", series(&effects, "or"))
 }
 
 fn patch_parts(it: &PatchCounts) -> Vec<String> {
@@ -170,36 +134,3 @@ fn patch_parts(it: &PatchCounts) -> Vec<String> {
     let part = |(value, state): (u64, &str)| format!("{state} for {}", number(value));
     parts.map(part).collect()
 }
-
-/// By rule. Findings of any other rule are printed with their own title.
-#[rustfmt::skip]
-const PLAIN_TITLES: &[(&str, &str)] = &[
-    ("archive-gap", "the record of what the device has sent is incomplete"),
-    ("certificate", "a digital certificate that secures its connections ends or has ended"),
-    ("changed-identity", "its name or hardware address has changed, so it may have been replaced"),
-    ("clear-password", "it sends a password unencrypted, so others on its cable could read it"),
-    ("clear-text-service", "it uses a network service that has no encryption"),
-    ("default-name", "it still has its factory name, so it can be confused with others"),
-    ("duplicate-name", "it shares its name with another device, so their data can be mixed up"),
-    ("indicator", "its traffic or software matches what others have seen in attacks"),
-    ("mds2", "its maker declares that it lacks a basic protection"),
-    ("not-enrolled", "equipment that nobody has registered is on the devices' network"),
-    ("old-password", "its password was not changed in time"),
-    ("old-scan", "its network was not scanned for weaknesses in time"),
-    ("past-ward", "it also communicates outside the protected connections"),
-    ("plaintext", "its encryption was switched off, so its data can be read on the network"),
-    ("refused-identity", "somebody tries to use access that was withdrawn, and is refused"),
-    ("risky-port", "it offers a kind of remote access that attackers often use"),
-    ("scan-vulnerability", "a security scan has found a weakness in it"),
-    ("segment-violation", "it has traffic that the rules of its network forbid"),
-    ("silent", "it has stopped sending data, and no reason is recorded"),
-    ("suricata-alert", "network monitoring has raised an alert about its traffic"),
-    ("unapproved-firmware", "it runs software that the hospital has not approved"),
-    ("unexpected-message", "it has sent a kind of message that such devices do not send"),
-    ("unused-port", "it offers a network service that nobody uses"),
-    ("unused-route", "it is permitted a connection that it does not use"),
-    ("unusual-volume", "it has sent or received far more data than usual"),
-    ("weak-tls", "it uses outdated encryption"),
-    ("wrong-segment", "it is connected to a network that is not meant for it"),
-    ("zeek-notice", "network monitoring has noticed unusual traffic"),
-];
