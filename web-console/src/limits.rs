@@ -131,6 +131,24 @@ pub(crate) const DECIDED_FINDINGS_MAX: usize = 50;
 /// How long the gateways may take to apply a route before they are shown as pending.
 pub(crate) const ROUTE_WAIT: Duration = Duration::from_secs(10);
 
+/// Locations that are named of one finding.
+pub(crate) const FINDING_AREAS_MAX: usize = 4;
+
+/// Results of each kind that the search shows.
+pub(crate) const SEARCH_ROWS_MAX: usize = 10;
+
+/// Gateways that the page System lists.
+pub(crate) const SYSTEM_ITEMS_MAX: usize = 20;
+
+/// How far back a device's history goes.
+pub(crate) const DEVICE_HISTORY_DAYS_MAX: u64 = 90;
+
+/// How long the audit logs are searched for it. After 15 s a page counts as out of date.
+pub(crate) const DEVICE_HISTORY_WAIT: Duration = Duration::from_secs(12);
+
+/// Such searches at a time.
+pub(crate) const DEVICE_HISTORY_READS_MAX: usize = 2;
+
 /// Findings that are named of one advisory.
 pub(crate) const ADVISORY_FINDINGS_MAX: usize = 4;
 

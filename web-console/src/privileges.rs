@@ -103,6 +103,11 @@ impl Privileges {
         }
     }
 
+    /// The roles that may contain devices may also rotate keys.
+    pub(crate) fn may_rotate(&self) -> bool {
+        self.buttons().contain
+    }
+
     /// How the cluster would decide an action on a device; `None` if the identity may not ask.
     pub(crate) async fn decision(&self, action: &str, device_id: &str) -> Option<DecisionOutcome> {
         if !self.has_any(&READING_POLICIES) {

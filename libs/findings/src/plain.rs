@@ -148,7 +148,10 @@ mod tests {
             assert_eq!(title(&finding("advisory", titles)), expected);
         };
         check(&["Fixed password"], "Acme P3: Fixed password");
-        check(&["Fixed password", ""], "Acme P3: Fixed password, and 1 more");
+        check(
+            &["Fixed password", ""],
+            "Acme P3: Fixed password, and 1 more",
+        );
         check(&["CVE-2024-1"], "Acme P3: a published weakness");
         check(&["Acme P3", ""], "Acme P3: 2 published weaknesses");
     }

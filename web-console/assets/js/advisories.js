@@ -3,9 +3,10 @@
 import { get } from "./api.js";
 import { h, onAction, update } from "./dom.js";
 import { count, date, number, sentence } from "./format.js";
-import { age, badge, card, marked, none, note, simpleTable, withCode } from "./labels.js";
+import { age, badge, card, marked, none, simpleTable } from "./labels.js";
 import { changer, filter, onFilter, pageQuery, pager, searchField } from "./lists.js";
 import { QUESTION, externalLink } from "./ratings.js";
+import { warningNotes } from "./warnings.js";
 
 const CISA_FEEDS = [
   "https://www.cisa.gov/sites/default/files/csaf/provider-metadata.json",
@@ -45,10 +46,7 @@ export function advisoriesPage(parameters, refresh) {
     show(data) {
       update(summary, `${number(data.matching)} listed`);
       update(filters, filter(parameters, "show", "Show", SHOWN));
-      update(
-        notes,
-        data.warnings.map((it) => note("warn", withCode(sentence(it)))),
-      );
+      update(notes, warningNotes(data.warnings));
       update(lists, feeds(data), h("div", { class: "card listed" }, table(data), pager(data)));
     },
   };
@@ -56,13 +54,14 @@ export function advisoriesPage(parameters, refresh) {
 
 /** @param {AdvisoriesData} data */
 function table({ rows, has_findings: hasFindings }) {
-  if (rows.length === 0) return h("p", { class: "empty" }, "No advisory is listed.");
+  const empty = "No advisory is listed. Add a feed, type less, or show all.";
+  if (rows.length === 0) return h("p", { class: "empty" }, empty);
   const cells = rows.map((it) => [
     h("b", { class: "nowrap" }, externalLink(it.id, it.url)),
     [it.title, it.withdrawn && badge(["Withdrawn", "dash", "plain"])],
     [
       it.cvss?.toFixed(1) ?? "Unrated",
-      it.known_exploited && [" ", badge(["Exploited", "stop", "bad"])],
+      it.known_exploited && [" ", badge(["Exploited elsewhere", "stop", "bad"])],
     ].flat(),
     h("span", { class: "nowrap" }, it.updated_ms ? date(it.updated_ms) : "–"),
     it.findings.matching > 0 ? concerned(it.id, it.findings) : hasFindings ? "None" : "Not known",

@@ -7,18 +7,20 @@ import {
   FIELDS,
   PROTECTIONS,
   age,
+  badge,
   criticality,
   deviceLink,
   icon,
   marked,
   stateBadge,
 } from "./labels.js";
+import { RATINGS } from "./ratings.js";
 import { load, store } from "./storage.js";
 
 /**
  * @typedef {object} Column
  * @property {string} title
- * @property {(row: Row, nowMs: number) => import("./dom.js").Child} cell
+ * @property {(row: RatedRow, nowMs: number, hasFindings: boolean) => import("./dom.js").Child} cell
  * @property {boolean} [sorts] Whether the console sorts by its name.
  */
 
@@ -26,21 +28,18 @@ import { load, store } from "./storage.js";
 export const COLUMNS = {
   id: { title: "Device", sorts: true, cell: (row) => deviceLink(row.id) },
   state: { title: "State", sorts: true, cell: stateBadge },
+  finding: { title: "Worst finding", sorts: true, cell: (row, _, isKnown) => worst(row, isKnown) },
   what: { title: "What it is", sorts: true, cell: what },
   kind: { title: FIELDS.kind, sorts: true, cell: (row) => row.kind },
   place: { title: "Location", sorts: true, cell: (row) => row.place },
   criticality: { title: "Criticality", sorts: true, cell: criticality },
-  seen_by: { title: "Seen by", sorts: true, cell: (row) => row.seen_by },
+  seen_by: { title: "Known from", sorts: true, cell: (row) => row.seen_by },
   gateway: { title: "Gateway", sorts: true, cell: (row) => row.gateway },
   first_seen: { title: "First seen", sorts: true, cell: (row, now) => age(row.first_seen_ms, now) },
   last_seen: { title: "Last seen", sorts: true, cell: (row, now) => age(row.last_seen_ms, now) },
   talks_to: { title: "Talks to", sorts: true, cell: (row) => row.talks_to },
   volume: { title: "24 hours", cell: volume },
-  protection: {
-    title: "Protected",
-    sorts: true,
-    cell: (row) => marked(row.last_metre === "cable" ? CABLE : PROTECTIONS[row.protection]),
-  },
+  protection: { title: "Protected", sorts: true, cell: protection },
   address: { title: "IP address", cell: (row) => row.address },
   contact: { title: FIELDS.contact, sorts: true, cell: (row) => row.contact },
   owner: declared("owner"),
@@ -52,7 +51,7 @@ export const COLUMNS = {
   observed_mac: { title: "MAC, observed", cell: (row) => row.observed?.mac || row.hosts[0]?.mac },
 };
 
-const DEFAULT = "id state what kind place criticality seen_by last_seen talks_to protection";
+const DEFAULT = "id state finding what kind place criticality last_seen talks_to protection";
 
 /** The columns that this browser shows, in order. The first is always the device. */
 export function chosenColumns() {
@@ -93,6 +92,28 @@ function declared(field) {
 export function what(row) {
   if (row.what_source !== "observed") return row.what;
   return h("i", { title: "Observed; nobody has confirmed it" }, row.what);
+}
+
+/**
+ * @param {RatedRow} row
+ * @param {boolean} isKnown Whether nothing was found on a row without a finding.
+ */
+function worst({ worst: it }, isKnown) {
+  if (!it) return h("small", {}, isKnown ? "None found" : "Not known");
+  const [text, shape, tone] = RATINGS[it.rating] ?? [it.rating, "info", "plain"];
+  const href = `#/finding?id=F-${it.number}`;
+  const accepted = marked([`${text}, accepted`, shape, "plain"]);
+  return h("a", { class: "rated", href }, it.is_open ? badge([text, shape, tone]) : accepted);
+}
+
+/**
+ * The usual case is short, so that the others stand out.
+ * @param {Row} row
+ */
+function protection(row) {
+  const label = row.last_metre === "cable" ? CABLE : PROTECTIONS[row.protection];
+  if (row.protection !== "all_but_last_metre") return marked(label);
+  return h("span", { title: label[0] }, marked(["In the tunnel", label[1], label[2]]));
 }
 
 /** @param {Row} row */

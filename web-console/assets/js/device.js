@@ -6,7 +6,7 @@ import { what } from "./columns.js";
 import { alarms, firmware, rules, segments } from "./controls.js";
 import { adviceForBrowser, taskButtons, taskHandlers } from "./device-tasks.js";
 import { h, onAction, update } from "./dom.js";
-import { DAY_MS, count, date, dateTime, sentence } from "./format.js";
+import { DAY_MS, count, date, dateTime, plain, sentence } from "./format.js";
 import {
   FIELDS,
   PROTECTIONS,
@@ -25,7 +25,7 @@ import {
   withCode,
 } from "./labels.js";
 import { DAY, YEAR, plot } from "./plot.js";
-import { findingLink, rating, stateOf } from "./ratings.js";
+import { findingLink, rating, stateOf, weakness } from "./ratings.js";
 
 /** Longer lists of events show so many, and the rest on request. */
 const EVENTS_SHOWN = 5;
@@ -123,6 +123,7 @@ function heading({ row, buttons, now_ms: nowMs }) {
   const level = row.containment?.level ?? "none";
   const button = (/** @type {string} */ action, /** @type {string} */ label, className = "") =>
     h("button", { "data-action": action, "data-key": action, class: className }, label);
+  const history = `#/history?${new URLSearchParams({ id: row.id })}`;
   const parts = [
     what(row),
     row.kind,
@@ -154,6 +155,7 @@ function heading({ row, buttons, now_ms: nowMs }) {
     h(
       "div",
       { class: "buttons" },
+      row.state !== "unknown" && h("a", { href: history }, "History"),
       isInService && buttons.edit && row.observed?.fingerprint && button("name", "Name model…"),
       isInService && buttons.edit && button("edit", "Edit…"),
       isInService && buttons.release && level !== "none" && button("release", "Release…"),
@@ -219,7 +221,7 @@ function identity({ row, comparison }) {
     ["IP address", row.address],
     ["Host name", host?.hostname],
     ["Open ports", host?.open_ports.join(", ")],
-    ["Seen by", row.seen_by],
+    ["Known from", row.seen_by],
   ].flatMap(([label, it]) => (it ? [[h("span", { class: "label" }, label), "", it]] : []));
   const model = row.class && [h("span", { class: "label" }, "Model's name"), row.class.name, ""];
   const all = [...(model ? [model] : []), ...lines, ...observed];
@@ -247,7 +249,12 @@ function facts({ facts: all }) {
 function findings({ findings: all }) {
   const empty = all ? "None in what Ward has seen of it." : "Not known.";
   if (!all?.length) return card("Findings", "brief", none(empty));
-  const rows = all.map((it) => [rating(it), findingLink(it), it.why, stateOf(it)]);
+  const rows = all.map((it) => [
+    rating(it),
+    [findingLink(it), h("small", {}, weakness(it))],
+    plain(it.why),
+    stateOf(it),
+  ]);
   const table = simpleTable("Findings", ["Worst", "Finding", "Why", "State"], rows);
   return card("Findings", "listed", table);
 }
@@ -395,7 +402,7 @@ function eventCard(title, all) {
           "li",
           { "data-key": it.id },
           h("time", {}, dateTime(it.time_ms)),
-          h("span", {}, it.message),
+          h("span", {}, plain(it.message)),
           h("small", {}, it.gateway),
         ),
       ),
@@ -409,8 +416,11 @@ function eventCard(title, all) {
 function certificates({ certificates: all, now_ms: nowMs }) {
   if (all.length === 0) return card("Certificates", "brief", none("None."));
   const rows = all.map(({ certificate: it }) => {
-    const left = it.usage === "tunnel" ? Infinity : it.not_after_ms - nowMs;
-    const warning = left < 30 * DAY_MS && badge([left < 0 ? "ended" : "soon", "alert", "warn"]);
+    const left = it.not_after_ms - nowMs;
+    const warning =
+      it.usage === "tunnel"
+        ? left < 0 && badge(["ended", "dash", "plain"])
+        : left < 30 * DAY_MS && badge([left < 0 ? "ended" : "soon", "alert", "warn"]);
     const end = h("span", { class: "nowrap" }, dateTime(it.not_after_ms));
     const hash = h("code", { title: it.sha256 }, it.sha256.slice(0, 12));
     return [USAGES[it.usage] ?? it.usage, it.subject, [end, warning], hash];

@@ -7,10 +7,12 @@ import { h, onAction, update } from "./dom.js";
 import { date, number, sentence } from "./format.js";
 import { ATTENTION, PROTECTIONS, STATES, entries, reason } from "./labels.js";
 import { PAGE_ROWS, PRINTED_ROWS, changer, noDevices, pager, searchField } from "./lists.js";
+import { RATINGS } from "./ratings.js";
 
 /** Each filter by its parameter. */
 const FILTERS = {
   state: "State",
+  finding: "Worst finding",
   area: "Location",
   kind: "Kind",
   criticality: "Criticality",
@@ -21,9 +23,17 @@ const FILTERS = {
   attention: "Attention",
 };
 
+/** @type {Record<string, import("./labels.js").Label>} */
+const FINDINGS = {
+  open: ["Any open one", "alert", "warn"],
+  ...RATINGS,
+  accepted: ["Only accepted ones", "pause", "info"],
+  none: ["None found", "dash", "plain"],
+};
+
 /** The labels of the filters whose values are fixed. */
 /** @type {Record<string, Record<string, import("./labels.js").Label>>} */
-const FIXED = { state: STATES, protection: PROTECTIONS, attention: ATTENTION };
+const FIXED = { state: STATES, finding: FINDINGS, protection: PROTECTIONS, attention: ATTENTION };
 
 /** The value of the option that does not filter; the empty text selects devices without a value. */
 const ANY = "\n";
@@ -37,7 +47,7 @@ export function devicesPage(parameters, refresh) {
   const search = searchField(
     parameters,
     "devices",
-    "name, model, location, address, serial number, AE title",
+    "name, model, location, address, serial or asset number, AE title",
   );
   const [filters, results] = [h("div", { class: "filters" }), h("div", { class: "card results" })];
   const summary = h("p", { class: "summary", role: "status" });
@@ -107,16 +117,18 @@ function sortOf(parameters) {
  * @param {number} limit
  */
 function selection(parameters, limit) {
-  const { area, state, offset, search = "", ...others } = Object.fromEntries(parameters);
+  const { area, finding, state, offset, search = "", ...others } = Object.fromEntries(parameters);
+  const sortsByFinding = sortOf(parameters) === "finding";
   const query = {
     ...others,
     search,
     states: state ? [state] : [],
-    sort: sortOf(parameters),
+    sort: sortsByFinding ? "state" : sortOf(parameters),
     reverse: parameters.has("reverse"),
   };
   const first = limit === PAGE_ROWS ? Math.max(0, Math.floor(Number(offset)) || 0) : 0;
-  return new URLSearchParams({ selection: JSON.stringify({ query, area, offset: first, limit }) });
+  const all = { query, area, finding, sorts_by_finding: sortsByFinding, offset: first, limit };
+  return new URLSearchParams({ selection: JSON.stringify(all) });
 }
 
 /**
@@ -163,9 +175,10 @@ function columnChooser(refresh) {
  * @param {URLSearchParams} parameters
  * @param {TableData} data
  */
-function table(parameters, { rows, total, status }) {
+function table(parameters, { rows, total, status, has_findings: hasFindings }) {
   if (rows.length === 0) {
-    return total ? h("p", { class: "empty" }, "No device matches.") : noDevices();
+    const text = "No device matches. Type less, or clear the filters.";
+    return total ? h("p", { class: "empty" }, text) : noDevices();
   }
   const columns = chosenColumns();
   const headings = columns.map(([name, { title, sorts }]) => {
@@ -176,7 +189,7 @@ function table(parameters, { rows, total, status }) {
   });
   const bodies = rows.map((row) => {
     const cells = columns.map(([name, { cell }]) => {
-      const content = cell(row, status.now_ms);
+      const content = cell(row, status.now_ms, hasFindings);
       const title = typeof content === "string" && content.length > 20 && content;
       const isId = name === "id";
       return h(isId ? "th" : "td", { scope: isId && "row", title }, content);

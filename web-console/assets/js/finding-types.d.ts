@@ -4,9 +4,18 @@ type FindingState = "open" | "accepted" | "not_affected" | "resolved";
 
 interface Finding extends collector.Finding {
   state: FindingState;
+  plain_title?: string;
+  weakness?: string;
 }
 
-interface FindingsData extends Rows<Finding> {
+interface LocatedFinding extends Finding {
+  device_ids: string[];
+  areas: Rows<[string, number]>;
+}
+
+interface FindingsData extends Rows<LocatedFinding> {
+  has_devices: boolean;
+  areas: string[];
   status: Status;
   totals: collector.FindingTotals | null;
   rules: string[];

@@ -5,7 +5,7 @@ import { openCase } from "./case-changes.js";
 import { casesOf } from "./cases.js";
 import { offeredActions, openDecision, waitingDecisions } from "./decisions.js";
 import { h, onAction, update } from "./dom.js";
-import { count, date, dateTime, number, sentence } from "./format.js";
+import { count, date, dateTime, number, plain, sentence } from "./format.js";
 import { badge, card, deviceLink, marked, note, simpleTable, withCode } from "./labels.js";
 import { changer, pageQuery, pager } from "./lists.js";
 import {
@@ -13,12 +13,15 @@ import {
   PATCH_STATES,
   QUESTION,
   externalLink,
+  findingTitle,
   modelOf,
   rating,
   someDevices,
   stateOf,
   until,
+  weakness,
 } from "./ratings.js";
+import { warningNotes } from "./warnings.js";
 
 /** Longer lists show so many vulnerabilities, and the rest on request. */
 const VULNERABILITIES_SHOWN = 5;
@@ -62,7 +65,10 @@ export function findingPage(parameters, refresh) {
       if (it.state === "resolved") selected.delete(it.device_id);
       if (selected.has(it.device_id)) selected.set(it.device_id, it);
     }
-    const about = [h("div", { class: "stack" }, evidence(data), remedy(data)), scores(data)];
+    const about = [
+      h("div", { class: "stack" }, problem(data), remedy(data)),
+      h("div", { class: "stack" }, evidence(data), scores(data)),
+    ];
     update(
       content,
       heading(data),
@@ -101,12 +107,13 @@ export function findingPage(parameters, refresh) {
 /** @param {FindingData} data */
 function heading(data) {
   const { finding } = data;
-  const parts = [stateOf(finding), `found ${date(finding.since_ms)}`, `rule ${finding.rule}`];
+  const parts = [stateOf(finding), `found ${date(finding.since_ms)}`];
+  if (finding.advisory) parts.push(finding.title);
   const buttons = offeredActions(data).map(([action, label]) =>
     h("button", { "data-action": "decide", "data-value": action, "data-key": action }, `${label}…`),
   );
   const open = data.buttons.decide && h("button", { "data-action": "case" }, "Open a case…");
-  const title = h("h1", {}, `F-${finding.number}: ${finding.title}`);
+  const title = h("h1", {}, findingTitle(finding));
   return h(
     "header",
     { class: "heading" },
@@ -131,9 +138,16 @@ function notes({ finding, warnings }) {
   const title = h("b", {}, "Your request needs a second operator. ");
   const all = [
     waiting && note("info", title, withCode(sentence(waiting.message)), " ", repeat),
-    ...warnings.map((it) => note("warn", withCode(sentence(it)))),
+    ...warningNotes(warnings),
   ];
   return h("div", { class: "notes" }, all);
+}
+
+/** @param {FindingData} data */
+function problem({ finding }) {
+  const elsewhere = "Attackers have used it elsewhere. That does not say that they did here.";
+  const texts = [weakness(finding) || sentence(finding.why), finding.worst === "KEV" && elsewhere];
+  return card("What is wrong", "", h("p", { class: "prose" }, texts.filter(Boolean).join(" ")));
 }
 
 /** @param {FindingData} data */
@@ -148,7 +162,7 @@ function evidence({ finding: { why, advisory, rule }, devices: { rows } }) {
   const list = h(
     "dl",
     {},
-    line("Why", why),
+    line("Why", plain(why)),
     quotes.length > 0 && line(rule === QUESTION ? "Entry in question" : "Deciding entry", quotes),
     source && line("Advisory", source),
     advisory?.publisher && line("Published by", advisory.publisher),
@@ -172,7 +186,7 @@ function scores({ finding }) {
     it.cvss === null ? "Unrated" : h("span", { title: it.cvss_vector }, it.cvss.toFixed(1)),
   ]);
   if (rows.length === 0) return null;
-  const headings = ["Vulnerability", "Exploited (KEV)", "Chance in 30 days (EPSS)", "CVSS"];
+  const headings = ["Vulnerability", "Exploited elsewhere", "Chance in 30 days (EPSS)", "CVSS"];
   const others = rows.splice(VULNERABILITIES_SHOWN);
   const summary = h("summary", {}, `${number(others.length)} more`);
   return card(
@@ -253,7 +267,7 @@ function steps({ history, older }, parameters) {
       "li",
       {},
       h("time", {}, dateTime(it.time_ms)),
-      h("span", {}, it.message),
+      h("span", {}, plain(it.message)),
       h("small", {}, someDevices(it.device_ids, it.count)),
     ),
   );

@@ -6,7 +6,8 @@ import { h, onAction, update } from "./dom.js";
 import { count, date, dateTime, number, sentence } from "./format.js";
 import { marked, note, simpleTable, withCode } from "./labels.js";
 import { changer, filter, onFilter, pageQuery, pager, searchField } from "./lists.js";
-import { RATINGS, findingLink, rating, stateOf, until } from "./ratings.js";
+import { RATINGS, findingLink, rating, someDevices, stateOf, until, weakness } from "./ratings.js";
+import { warningNotes } from "./warnings.js";
 
 /** @type {[string, string][]} */
 const STATE_FILTERS = [
@@ -25,7 +26,7 @@ const STATE_FILTERS = [
  * @returns {Page<FindingsData>}
  */
 export function findingsPage(parameters, refresh) {
-  const search = searchField(parameters, "findings", "F-31, CVE, advisory, product");
+  const search = searchField(parameters, "findings", "F-31, CVE, product, device, ward");
   const summary = h("p", { class: "summary", role: "status" });
   const [filters, notes] = [h("div", { class: "filters" }), h("div", { class: "notes" })];
   const results = h("div", { class: "card listed" });
@@ -42,19 +43,30 @@ export function findingsPage(parameters, refresh) {
     load: () => get("findings", pageQuery(parameters, isPrinting)),
     setPrinting: (value) => void (isPrinting = value),
     show(data) {
-      /** @type {[string, string][]} */
-      const rules = data.rules.map((it) => [it, it]);
+      const rules = options(data.rules, (it) => it.replaceAll("-", " "));
+      const ratings = options(Object.keys(RATINGS), (it) => RATINGS[it]?.[0] ?? it);
       update(summary, data.totals && count(data.matching, "finding"));
       update(
         filters,
         filter(parameters, "state", "State", STATE_FILTERS),
-        filter(parameters, "rule", "Rule", [["", "All"], ...rules]),
+        filter(parameters, "worst", "Severity", ratings),
+        filter(parameters, "area", "Location", options(data.areas, String)),
+        filter(parameters, "rule", "Rule", rules),
         data.totals && openCounts(data.totals),
       );
       update(notes, warnings(data), reminders(data.ending), coverage(data.totals), sources(data));
       update(results, table(data), pager(data));
     },
   };
+}
+
+/**
+ * @param {string[]} values
+ * @param {(value: string) => string} label
+ * @returns {[string, string][]}
+ */
+function options(values, label) {
+  return [["", "All"], ...values.map((it) => /** @type {[string, string]} */ ([it, label(it)]))];
 }
 
 /** @param {collector.FindingTotals} totals */
@@ -68,10 +80,14 @@ function openCounts({ open_findings: open }) {
 }
 
 /** @param {FindingsData} data */
-function warnings({ failure, read_ms: readMs, warnings: all }) {
+function warnings({ failure, read_ms: readMs, warnings: all, totals, has_devices: hasDevices }) {
   const asOf = readMs ? `Out of date: these findings are as of ${dateTime(readMs)}. ` : "";
-  const texts = [...(failure ? [asOf + sentence(failure)] : []), ...all.map(sentence)];
-  return texts.map((text) => note("warn", withCode(text)));
+  const lacking = "Their devices cannot be read now, so no device or location finds a finding.";
+  return [
+    failure && note("warn", withCode(asOf + sentence(failure))),
+    totals && !hasDevices && note("warn", lacking),
+    ...warningNotes([...all, ...(totals?.stale_sources ?? [])]),
+  ];
 }
 
 /** @param {Rows<Finding>} ending */
@@ -93,33 +109,44 @@ function coverage(totals) {
   }
   if (!totals?.unmatched_devices) return null;
   const devices = `${number(totals.unmatched_devices)} of ${count(totals.devices, "device")}`;
-  const link = h("a", { href: "#/devices?attention=unnamed" }, devices);
-  return h("p", { class: "aside" }, "Advisories can be missed where no model is named: ", link);
+  const link = h("a", { href: "#/devices?sort=what&reverse=1" }, "Name their models");
+  const text = `Advisories can be missed on ${devices}, whose vendor or model is not known. `;
+  return h("p", { class: "aside" }, text, link);
 }
 
 /** @param {FindingsData} data */
 function sources({ totals }) {
-  const stale = (totals?.stale_sources ?? []).map((text) => note("warn", withCode(text)));
   const missing = totals?.missing_sources ?? [];
-  return [...stale, ...missing.map((text) => h("p", { class: "aside" }, withCode(text)))];
+  return missing.map((text) => h("p", { class: "aside" }, withCode(text)));
 }
 
 /** @param {FindingsData} data */
 function table({ rows, totals, rules }) {
   if (!totals) return h("p", { class: "empty" }, "Not known without the collector.");
   if (rows.length === 0) {
-    return h("p", { class: "empty" }, rules.length ? "No finding matches." : "None was found.");
+    const link = h("a", { href: "#/advisories" }, "check the feeds of advisories");
+    const none = ["None was found in what Ward knows. Name the devices' models, and ", link, "."];
+    const filtered = "No finding matches. Type less, or set the filters to All.";
+    return h("p", { class: "empty" }, rules.length ? filtered : none);
   }
   const cells = rows.map((it) => [
     rating(it),
-    [findingLink(it), it.advisory && h("small", { class: "advice" }, it.advisory.title)],
+    [findingLink(it), h("small", { class: "advice" }, weakness(it) || it.why)],
     devices(it),
-    it.why,
+    locations(it),
     h("span", { class: "nowrap" }, date(it.since_ms)),
     stateOf(it),
   ]);
-  const headings = ["Worst", "Finding", "Devices", "Why", "Since", "State"];
+  const headings = ["Worst", "Finding", "Devices", "Where", "Since", "State"];
   return simpleTable("Findings", headings, cells, (index) => rows[index]?.number);
+}
+
+/** @param {LocatedFinding} it */
+function locations({ areas: { rows, matching }, device_ids: ids, ...it }) {
+  const names = rows.map(([area, size]) => `${area || "No location"} (${number(size)})`);
+  const others = matching > rows.length && ` and ${number(matching - rows.length)} more`;
+  const links = ids.length > 0 && someDevices(ids, it.open_devices + it.accepted_devices);
+  return [names.join(", "), others, h("small", { class: "named" }, links)];
 }
 
 /** @param {Finding} it */

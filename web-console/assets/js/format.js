@@ -61,11 +61,50 @@ export function dateTime(ms) {
   return `${date(ms)} ${clock(ms)}`;
 }
 
+/** The reasons of gateways that have only a code in messages. */
+/** @type {Record<string, string>} */
+const REASONS = {
+  ARCHIVE_STALLED: "the archive cannot be written",
+  CERTIFICATE_EXPIRED: "a certificate has expired",
+  CORE_UNREACHABLE: "no core gateway is reached",
+  DEVICE_CONTAINED: "the device is contained",
+  DEVICE_TLS: "encryption with the device failed",
+  DEVICE_UNREACHABLE: "the device does not answer",
+  EDGE_UNREACHABLE: "no edge gateway is reached",
+  FIREWALL_UNCONFIRMED: "nothing confirms the firewall's rules",
+  MESSAGE_REFUSED: "the route does not allow the message",
+  NO_FIREWALL_RULES: "the firewall's rules are missing",
+  NO_LEASE: "the gateway has no permission from the cluster",
+  NO_PROXY_HEADER: "the load balancer did not name the sender",
+  ROUTE_LOOP: "the route leads back to itself",
+  SERVER_SOURCE_DENIED: "the server's address is not permitted",
+  SERVICE_SOURCE_DENIED: "the service does not permit this address",
+  SERVICE_UNKNOWN: "the core gateway does not know the service",
+  SOURCE_DENIED: "this address is not permitted",
+  TUNNEL_TLS: "encryption between the gateways failed",
+  UPSTREAM_REFUSED: "the server refuses connections",
+  UPSTREAM_TLS: "encryption with the server failed",
+  UPSTREAM_UNREACHABLE: "the server does not answer",
+};
+
+/**
+ * A message of Ward without its codes, error numbers and times for programs. Other words in
+ * capitals are names, and stay.
+ * @param {string} text
+ */
+export function plain(text) {
+  const local = (/** @type {string} */ time) => Date.parse(time) && dateTime(Date.parse(time));
+  return text
+    .replace(/ \(os error \d+\)/g, "")
+    .replace(/\b[A-Z]+(_[A-Z]+)+\b/g, (code) => REASONS[code] ?? code)
+    .replace(/\d{4}-\d\d-\d\dT[\d:.]{8,}Z/g, (time) => local(time) || time);
+}
+
 /**
  * A message of Ward, which begins in lower case, as a sentence.
  * @param {string} text
  */
 export function sentence(text) {
-  const capital = text.replace(/^[a-z](?=[a-z]*[ ,:])/, (letter) => letter.toUpperCase());
+  const capital = plain(text).replace(/^[a-z](?=[a-z]*[ ,:])/, (letter) => letter.toUpperCase());
   return /[.?!]$/.test(capital) || capital === "" ? capital : `${capital}.`;
 }

@@ -8,9 +8,9 @@ import { COLUMNS, WIDTH, layOut } from "./layout.js";
 /** @type {Record<Security, string>} */
 const SECURITY = {
   encrypted: "Encrypted",
-  last_metre: "Last metre, not encrypted",
+  last_metre: "Local link, not encrypted",
   unprotected: "Not protected",
-  refused: "Refused",
+  refused: "Does not get through",
 };
 
 /** @typedef {import("./layout.js").Placed} Placed */
@@ -18,14 +18,14 @@ const SECURITY = {
 
 /** @param {Graph} graph */
 export function drawGraph(graph) {
-  if (graph.nodes.length === 0) return [h("p", { class: "empty" }, "Nothing is connected yet.")];
+  const empty = "Nothing is connected yet. Start the gateways, then add a route for a device.";
+  if (graph.nodes.length === 0) return [h("p", { class: "empty" }, empty)];
   const { nodes, buses, lines, unbundled, height } = layOut(graph);
   const titles = COLUMNS.map(({ x, title }) => svg("text", { class: "column", x, y: 12 }, title));
   const drawing = svg(
     "svg",
     { class: "drawing", viewBox: `-1 0 ${WIDTH + 2} ${height}`, role: "group" },
     svg("title", {}, "Devices, gateways and servers. The table below has the same connections."),
-    svg("defs", {}, hatching()),
     titles,
     svg("g", {}, lines.map(drawLine)),
     buses.map(({ x, y, width, height }) => svg("rect", { class: "bus", x, y, width, height })),
@@ -68,8 +68,7 @@ function drawLine({ a, b, y1, y2, width, security, conversations, bytes_24h: vol
   const middle = (x1 + x2) / 2;
   const [top, end] = [y1.toFixed(1), y2.toFixed(1)];
   const attributes = {
-    // Stripes are too fine for a thin line, which is dashed instead.
-    class: `line ${security}${width < 5 ? " thin" : ""}`,
+    class: `line ${security}`,
     d: `M${x1} ${top}C${middle} ${top} ${middle} ${end} ${x2} ${end}`,
     "stroke-width": width.toFixed(1),
     "data-from": keyOf(a),
@@ -136,7 +135,7 @@ function detailOf({ kind, name, counts, detail, area }) {
   if (kind === "device") return [area, detail].filter(Boolean).join(" · ");
   if (kind === "unknown") return count(counts.unknown, "host");
   if (kind === "outside") return "not through Ward";
-  const protocol = kind === "service" && name !== null ? `${detail.toUpperCase()} · ` : "";
+  const protocol = kind === "service" && name && detail ? `${detail.toUpperCase()} · ` : "";
   return protocol + count(counts.devices, "device");
 }
 
@@ -150,21 +149,6 @@ function urlOf({ kind, name }) {
   if (kind === "no_tunnel") return devicesUrl({ protection: "plaintext" });
   if (kind === "bypassing") return devicesUrl({ protection: "past_ward" });
   return devicesUrl(kind === "outside" ? { sort: "protection" } : { gateway: name });
-}
-
-function hatching() {
-  const attributes = {
-    id: "stripes",
-    width: 5,
-    height: 5,
-    patternUnits: "userSpaceOnUse",
-    patternTransform: "rotate(30)",
-  };
-  const [ground, stripe] = [
-    { width: 5, height: 5 },
-    { class: "stripe", width: 2, height: 5 },
-  ];
-  return svg("pattern", attributes, svg("rect", ground), svg("rect", stripe));
 }
 
 function legend() {

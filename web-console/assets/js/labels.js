@@ -3,7 +3,7 @@
 
 import { DEVICE_FIELDS } from "./device-fields.js";
 import { h, svg } from "./dom.js";
-import { dateTime, duration, sentence } from "./format.js";
+import { dateTime, duration, plain, sentence } from "./format.js";
 
 /** Outlines in a square of 16. */
 const ICONS = {
@@ -126,7 +126,7 @@ export function marked([text, name, tone]) {
 export function stateBadge(row) {
   if (row.is_order_unconfirmed) return badge(["Contained, unconfirmed", "alert", "bad"]);
   const label = STATES[row.state];
-  return row.state === "active" ? marked(label) : badge(label);
+  return row.state === "active" || row.state === "new" ? marked(label) : badge(label);
 }
 
 /** @param {Row} row */
@@ -209,7 +209,7 @@ export function simpleTable(name, headings, rows, key) {
     h(
       "tr",
       { "data-key": key?.(index) },
-      cells.map((cell) => h("td", {}, cell)),
+      cells.map((cell, column) => h("td", { "data-label": headings[column] }, cell)),
     ),
   );
   return h("table", { "aria-label": name }, h("thead", {}, head), h("tbody", {}, body));
@@ -242,12 +242,13 @@ export function note(tone, ...text) {
  */
 export function withCode(text) {
   const parts = text.split(/(`[^`]+`|(?<=\()ward [^),]+)/);
-  return parts.map((part, index) => (index % 2 ? h("code", {}, part.replaceAll("`", "")) : part));
+  const code = (/** @type {string} */ part) => h("code", {}, part.replaceAll("`", ""));
+  return parts.map((part, index) => (index % 2 ? code(part) : plain(part)));
 }
 
 /**
  * What a card shows instead of a list.
- * @param {string} text
+ * @param {import("./dom.js").Child} text
  */
 export function none(text) {
   return h("p", { class: "foot" }, text);

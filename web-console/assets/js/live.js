@@ -3,7 +3,7 @@
 import { ApiError, NO_SESSION } from "./api.js";
 import { byId, h, update } from "./dom.js";
 import { dateTime, sentence } from "./format.js";
-import { icon, marked } from "./labels.js";
+import { marked, note, withCode } from "./labels.js";
 
 const POLL_MS = 3000;
 
@@ -128,7 +128,7 @@ export class Live {
   #warn(warnings, isLive) {
     update(
       byId("stale"),
-      warnings.map((it) => h("p", { class: "note warn" }, icon("alert"), it)),
+      warnings.map((it) => note("warn", withCode(it))),
     );
     const label = isLive
       ? marked(["Live", "check", "good"])

@@ -10,12 +10,16 @@ import { devicesPage } from "./devices.js";
 import { byId, h, update } from "./dom.js";
 import { findingPage } from "./finding.js";
 import { findingsPage } from "./findings.js";
+import { historyPage } from "./history.js";
 import { Live } from "./live.js";
 import { overviewPage } from "./overview.js";
 import { reportPage } from "./report.js";
+import { searchPage } from "./search.js";
 import { segmentPage, segmentsPage } from "./segments.js";
 import { entrance, establish } from "./session.js";
 import { load, store } from "./storage.js";
+import { systemPage } from "./system.js";
+import { onWarnings } from "./warnings.js";
 
 /** Whose session this is; empty without one. */
 let name = "";
@@ -42,10 +46,9 @@ async function route() {
   const [, path, query] = /^#?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
   const parameters = new URLSearchParams(query);
   const refresh = () => live.refresh();
+  const list = path?.replace("history", "device").replace(/(case|device|finding|segment)$/, "$&s");
   for (const link of byId("pages").querySelectorAll("a")) {
-    const isCurrent =
-      link.hash === `#${path?.replace(/^\/(case|device|finding|segment)$/, "$&s") || "/"}`;
-    link.setAttribute("aria-current", isCurrent ? "page" : "false");
+    link.setAttribute("aria-current", link.hash === `#${list || "/"}` ? "page" : "false");
   }
   document.querySelector("dialog")?.remove();
   if (path === "/devices") await live.open(devicesPage(parameters, refresh));
@@ -58,6 +61,9 @@ async function route() {
   else if (path === "/case") await live.open(casePage(parameters.get("id") ?? "", refresh));
   else if (path === "/advisories") await live.open(advisoriesPage(parameters, refresh));
   else if (path === "/report") await live.open(reportPage(parameters, refresh));
+  else if (path === "/history") await live.open(historyPage(parameters, refresh));
+  else if (path === "/search") await live.open(searchPage(parameters, refresh));
+  else if (path === "/system") await live.open(systemPage(parameters, refresh));
   else await live.open(overviewPage());
 }
 
@@ -101,11 +107,14 @@ byId("skip").addEventListener("click", (event) => {
   byId("main").focus();
 });
 document.addEventListener("keydown", (event) => {
-  if (event.key !== "/" || event.target instanceof HTMLInputElement) return;
+  const isTyping = event.target instanceof Element && event.target.closest("input, dialog");
+  if (event.key !== "/" || isTyping || !name) return;
+  event.preventDefault();
   const search = document.getElementById("search");
-  search?.focus();
-  if (search) event.preventDefault();
+  if (search) search.focus();
+  else location.hash = "#/search";
 });
+onWarnings(byId("main"), () => live.refresh());
 window.addEventListener("hashchange", () => {
   window.scrollTo(0, 0);
   byId("main").focus({ preventScroll: true });

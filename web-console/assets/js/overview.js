@@ -2,7 +2,7 @@
 
 import { get } from "./api.js";
 import { h, svg, update } from "./dom.js";
-import { count, date, number, sentence } from "./format.js";
+import { count, date, number, plain, sentence } from "./format.js";
 import { drawGraph, highlightOnHover } from "./graph.js";
 import {
   ATTENTION,
@@ -111,11 +111,13 @@ function attention({ attention: items, status, totals: counts, findings }) {
   // What is new comes directly after what is urgent; the rest can wait.
   const rank = (/** @type {Attention} */ it) => (it.urgent ? 0 : it.kind === "new" ? 1 : 2);
   const sorted = items.toSorted((a, b) => rank(a) - rank(b));
-  const always = items.filter((item) => ALWAYS_EXPLAINED.includes(item.kind));
+  // In a hospital's first week all devices are new.
+  const isMany = (/** @type {Attention} */ it) => it.kind === "new" && it.count > it.rows.length;
+  const always = items.filter((item) => ALWAYS_EXPLAINED.includes(item.kind) && !isMany(item));
   let explained = always.flatMap((item) => item.rows).length;
   const groups = sorted.map((item) => {
     if (!always.includes(item)) explained += item.rows.length;
-    const fits = explained <= EXPLAINED_ROWS_MAX && item.kind !== "unnamed";
+    const fits = explained <= EXPLAINED_ROWS_MAX && item.kind !== "unnamed" && !isMany(item);
     const isBrief = !always.includes(item) && !fits;
     return attentionGroup(item, isBrief, status.now_ms);
   });
@@ -128,7 +130,7 @@ function openFindings({ open_findings: open, ending_findings: ending }) {
   if (all + ending === 0) return null;
   const parts = [
     `Open findings: ${number(all)}`,
-    open.KEV && `${number(open.KEV)} exploited`,
+    open.KEV && `${number(open.KEV)} exploited elsewhere`,
     ending && `${count(ending, "acceptance")} ending`,
   ];
   const heading = h("h3", {}, icon("alert"), parts.filter(Boolean).join(", "));
@@ -163,7 +165,7 @@ function attentionGroup(item, isBrief, nowMs) {
     sort: item.kind === "new" ? "first_seen" : "state",
   });
   const more = item.count > rows.length && h("a", { href }, `Show all ${number(item.count)}`);
-  const message = item.message.replace(/\d{4,}(?= \w+$)/, (it) => number(Number(it)));
+  const message = plain(item.message).replace(/\d{4,}(?= \w+$)/, (it) => number(Number(it)));
   const line = (/** @type {DiagnosedRow} */ row) => {
     if (isBrief) return h("li", { "data-key": row.id }, deviceLink(row.id));
     const known = [row.what, row.place].filter(Boolean).join(" · ");

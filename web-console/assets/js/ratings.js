@@ -1,7 +1,7 @@
 // The words and links for findings that several pages share.
 
 import { h } from "./dom.js";
-import { date, number } from "./format.js";
+import { date, number, sentence } from "./format.js";
 import { badge, deviceLink, marked } from "./labels.js";
 
 /** @typedef {import("./labels.js").Label} Label */
@@ -11,7 +11,7 @@ export const QUESTION = "advisory-question";
 /** By `Finding.worst`, the worst first. */
 /** @type {Record<string, Label>} */
 export const RATINGS = {
-  KEV: ["Exploited", "stop", "bad"],
+  KEV: ["Exploited elsewhere", "stop", "bad"],
   critical: ["Critical", "alert", "bad"],
   high: ["High", "alert", "warn"],
   unrated: ["Unrated", "question", "warn"],
@@ -53,9 +53,36 @@ export function until(ms) {
   return h("small", { class: "nowrap" }, ` until ${date(ms)}`);
 }
 
-/** @param {Finding} finding */
-export function findingLink({ number: id, title }) {
-  return h("a", { class: "finding-link", href: `#/finding?id=F-${id}` }, `F-${id}: ${title}`);
+/**
+ * Its number and its plain title. Those of a case have only the released title.
+ * @param {Finding} finding
+ */
+export function findingTitle({ number: id, title, plain_title: plainTitle }) {
+  return `F-${id}: ${plainTitle ?? title}`;
+}
+
+/**
+ * The identifiers follow the plain title.
+ * @param {Finding} finding
+ */
+export function findingLink(finding) {
+  const { number: id, title, plain_title: plainTitle } = finding;
+  const reference = plainTitle && plainTitle !== title && [" ", h("small", {}, title)];
+  const attributes = { class: "finding-link", href: `#/finding?id=F-${id}` };
+  return h("a", attributes, findingTitle(finding), reference);
+}
+
+/**
+ * What is wrong, in whole sentences.
+ * @param {Finding} finding
+ */
+export function weakness({ weakness: text }) {
+  return sentence(text ?? "");
+}
+
+/** @param {Record<string, string>} filters */
+export function findingsUrl(filters) {
+  return `#/findings?${new URLSearchParams(filters)}`;
 }
 
 /**

@@ -1,6 +1,6 @@
 // What the page stores in the browser. Where storage is forbidden, it lasts until the next load.
 
-/** @typedef {"key" | "theme" | "columns" | "return-to" | "organization"} Name */
+/** @typedef {"key" | "theme" | "columns" | "return-to" | "organization" | "dismissed"} Name */
 
 /** @type {Map<Name, string>} */
 const fallback = new Map();

@@ -193,7 +193,12 @@ interface Rows<T> {
 
 type Buttons = Record<"contain" | "release" | "edit" | "decide", boolean>;
 
-interface TableData extends Rows<DiagnosedRow> {
+interface RatedRow extends DiagnosedRow {
+  worst: { rating: string; is_open: boolean; number: number } | null;
+}
+
+interface TableData extends Rows<RatedRow> {
+  has_findings: boolean;
   status: Status;
   total: number;
   filter_values: Record<string, string[]>;

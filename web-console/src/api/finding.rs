@@ -8,6 +8,7 @@ use common::error::Error;
 use common::reason::Reason;
 use serde::Serialize;
 
+use super::finding_list::Readable;
 use super::page::{Rows, from_collector, page, record_view};
 use super::seen;
 use crate::exchange::{Request, Response};
@@ -18,8 +19,7 @@ use crate::state::State;
 
 #[derive(Serialize)]
 struct Described<'a> {
-    /// Without its occurrences.
-    finding: Finding,
+    finding: Readable,
     seen: String,
     devices: Rows<Device<'a>>,
     /// Of all devices on which it is detected.
@@ -76,10 +76,7 @@ pub(super) async fn describe(
     let (offset, limit) = (request.number("offset"), request.number("limit"));
     let last = history.changes.last();
     let described = Described {
-        finding: Finding {
-            occurrences: Vec::new(),
-            ..finding.clone()
-        },
+        finding: Readable::new(finding),
         seen: seen::of_finding(finding),
         devices: Rows::of(&occurrences, offset, limit, |&occurrence| Device {
             occurrence,

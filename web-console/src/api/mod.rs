@@ -7,13 +7,17 @@ mod changes;
 mod decisions;
 mod finding;
 mod finding_list;
+mod history;
 mod import;
+mod keys;
 mod login;
 mod page;
 mod report;
 mod route;
+mod search;
 mod seen;
 mod segments;
+mod system;
 mod views;
 
 use std::sync::Arc;
@@ -54,6 +58,11 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
             Box::pin(advisory_list::table(state, &session, request)).await
         }
         ("GET", "/api/report") => Box::pin(report::respond(state, &session, request)).await,
+        ("GET", "/api/search") => search::respond(state, &session, request).await,
+        ("GET", "/api/history") => Box::pin(history::respond(state, &session, request)).await,
+        ("GET", "/api/system") => Box::pin(system::respond(state, &session)).await,
+        ("GET", "/api/keys") => Box::pin(keys::list(state, &session, request)).await,
+        ("GET", "/api/seals") => Box::pin(keys::seals(state, &session)).await,
         ("GET", "/api/segments") => Box::pin(segments::respond(state, &session, request)).await,
         ("GET", "/api/cases") => Box::pin(case::list(state, &session)).await,
         ("GET", "/api/case") => Box::pin(case::describe(state, &session, request)).await,
@@ -69,6 +78,7 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         }
         ("POST", "/api/prepare") => Box::pin(changes::prepare(state, &session, request)).await,
         ("POST", "/api/change") => Box::pin(changes::apply(state, &session, request)).await,
+        ("POST", "/api/rotate") => Box::pin(keys::rotate(state, &session, request)).await,
         ("POST", "/api/decide") => Box::pin(decisions::apply(state, &session, request)).await,
         ("POST", "/api/case") => Box::pin(case::apply(state, &session, request)).await,
         ("POST", "/api/decide-several") => {

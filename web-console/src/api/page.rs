@@ -5,6 +5,7 @@ use common::reason::Reason;
 use inventory::limits::COLLECTOR_WAIT;
 use serde::Serialize;
 
+use crate::actor::Actor;
 use crate::cache::Current;
 use crate::exchange::{self, Response};
 use crate::limits::TABLE_ROWS_MAX;
@@ -50,6 +51,16 @@ impl<T> Rows<T> {
             rows: all.iter().skip(offset).take(limit).map(row).collect(),
         }
     }
+}
+
+/// The actor for what only some roles may read. Whoever shares the console's identity is refused,
+/// since that may be an auditor's.
+pub(super) fn own_actor(state: &State, session: &Session) -> Result<Actor, Error> {
+    if session.person.is_some() && session.actor.is_none() {
+        let message = "this console only reads what every role may read";
+        return Err(Error::new(Reason::Denied, message));
+    }
+    state.actor(session)
 }
 
 /// Writes the audit record of a person's view, unless the session has a recent one.

@@ -1,5 +1,7 @@
 //! The data of the overview, the table of devices, and the page of one device.
 
+use std::cmp::Reverse;
+
 use collector_api::event::EventKind;
 use collector_api::finding::FindingState;
 use collector_api::{CollectorClient, v1};
@@ -9,11 +11,14 @@ use common::time::DAY_MS;
 use inventory::limits::COLLECTOR_WAIT;
 use inventory::{Detail, Query, Row};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use tokio::time::timeout;
 
+use super::finding_list::Readable;
 use super::page::{Rows, page, record_download, record_view};
 use super::segments::controls_of;
 use crate::cache::Current;
+use crate::cache::findings::{Devices, Listed, Worst};
 use crate::cache::progress::Orders;
 use crate::exchange::{self, Request, Response};
 use crate::limits::GAPS_MAX;
@@ -28,6 +33,10 @@ use crate::state::State;
 struct Selection {
     query: Query,
     area: Option<String>,
+    /// The rating of the worst open finding; or `open` for any, `accepted`, or `none`.
+    finding: Option<String>,
+    /// Whether the worst finding sorts before the query's column.
+    sorts_by_finding: bool,
     offset: usize,
     limit: usize,
 }
@@ -44,8 +53,17 @@ struct OverviewData<'a> {
 struct Table<'a> {
     total: usize,
     #[serde(flatten)]
-    rows: Rows<DiagnosedRow>,
+    rows: Rows<RatedRow>,
     filter_values: &'a FilterValues,
+    /// Whether nothing was found on a row without `worst`; otherwise that is not known.
+    has_findings: bool,
+}
+
+#[derive(Serialize)]
+struct RatedRow {
+    #[serde(flatten)]
+    row: DiagnosedRow,
+    worst: Option<serde_json::Value>,
 }
 
 #[derive(Serialize)]
@@ -57,7 +75,7 @@ struct Device {
     #[serde(flatten)]
     orders: Orders,
     /// Those that are not resolved; `None` if the collector did not answer.
-    findings: Option<Vec<v1::Finding>>,
+    findings: Option<Vec<Readable>>,
     controls: serde_json::Value,
     buttons: Buttons,
     /// How many devices have its fingerprint.
@@ -88,11 +106,18 @@ pub(super) async fn table(
 ) -> Result<Response, Error> {
     record_view(state, session, None).await?;
     let (current, selection) = (state.cache.get()?, Selection::of(request)?);
-    let rows = selection.rows(&current);
-    let diagnosed = |row: &&Row| DiagnosedRow::of(&current.snapshot, row);
+    let listed = state.cache.findings.get();
+    let rows = selection.rows(&current, &listed)?;
+    let rated = |row: &&Row| RatedRow {
+        row: DiagnosedRow::of(&current.snapshot, row),
+        worst: worst_of(listed.devices.as_deref(), row).map(
+            |it| json!({"rating": it.rating.as_str(), "is_open": it.is_open, "number": it.number}),
+        ),
+    };
     let table = Table {
         total: current.snapshot.rows.len(),
-        rows: Rows::of(&rows, selection.offset, selection.limit, diagnosed),
+        rows: Rows::of(&rows, selection.offset, selection.limit, rated),
+        has_findings: listed.current_devices().is_some(),
         filter_values: &current.overview.filter_values,
     };
     page(state, &current, table)
@@ -105,7 +130,8 @@ pub(super) async fn csv(
 ) -> Result<Response, Error> {
     record_download(state, session).await?;
     let current = state.cache.get()?;
-    let csv = inventory::export::csv(&Selection::of(request)?.rows(&current));
+    let rows = Selection::of(request)?.rows(&current, &state.cache.findings.get())?;
+    let csv = inventory::export::csv(&rows);
     // Without the byte order mark Excel does not read it as UTF-8.
     let csv = format!("\u{feff}{csv}");
     Ok(exchange::content("text/csv; charset=utf-8", csv))
@@ -152,7 +178,7 @@ pub(super) async fn device(
     page(state, &current, device)
 }
 
-async fn findings_of(collector: Option<&CollectorClient>, row: &Row) -> Option<Vec<v1::Finding>> {
+async fn findings_of(collector: Option<&CollectorClient>, row: &Row) -> Option<Vec<Readable>> {
     let states = [
         FindingState::Open,
         FindingState::Accepted,
@@ -163,7 +189,12 @@ async fn findings_of(collector: Option<&CollectorClient>, row: &Row) -> Option<V
         states: states.map(|it| it.to_string()).to_vec(),
         ..v1::ListFindingsRequest::default()
     });
-    Some(timeout(COLLECTOR_WAIT, listed).await.ok()?.ok()?.findings)
+    let listed = timeout(COLLECTOR_WAIT, listed).await.ok()?.ok()?;
+    Some(listed.findings.iter().map(Readable::new).collect())
+}
+
+fn worst_of(devices: Option<&Devices>, row: &Row) -> Option<Worst> {
+    devices?.worst.get(&row.id).copied()
 }
 
 /// What the last snapshot has of a row.
@@ -189,12 +220,32 @@ impl Selection {
         })
     }
 
-    fn rows<'a>(&self, current: &'a Current) -> Vec<&'a Row> {
+    fn rows<'a>(&self, current: &'a Current, listed: &Listed) -> Result<Vec<&'a Row>, Error> {
         let mut rows = current.snapshot.select(&self.query);
         if let Some(name) = &self.area {
             rows.retain(|row| row.is_enrolled() && area(row) == name);
         }
-        rows
+        if let Some(requested) = self.finding.as_deref() {
+            let devices = listed.current_devices().ok_or_else(|| {
+                let message = "the findings are not known now, so they cannot filter the devices";
+                Error::new(Reason::Unavailable, message)
+            })?;
+            rows.retain(|row| match worst_of(Some(devices), row) {
+                Some(it) if it.is_open => [it.rating.as_str(), "open"].contains(&requested),
+                Some(_) => requested == "accepted",
+                None => requested == "none",
+            });
+        }
+        if self.sorts_by_finding {
+            let worst = |row: &Row| worst_of(listed.devices.as_deref(), row);
+            let key = |row: &Row| worst(row).map(|it| (it.is_open, it.rating));
+            if self.query.reverse {
+                rows.sort_by_cached_key(|row| key(row));
+            } else {
+                rows.sort_by_cached_key(|row| Reverse(key(row)));
+            }
+        }
+        Ok(rows)
     }
 }
 

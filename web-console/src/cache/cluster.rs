@@ -79,7 +79,7 @@ impl GatewayState {
     }
 }
 
-fn nodes(report: &ClusterReport) -> Status {
+pub(crate) fn nodes(report: &ClusterReport) -> Status {
     let Some(health) = report.status.health else {
         return Status::unknown("the nodes do not report their health");
     };

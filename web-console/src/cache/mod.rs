@@ -4,9 +4,9 @@
 //! seconds, the cluster's when `schedule` says so. A half that cannot be read stays as it was.
 
 mod case;
-mod cluster;
+pub(crate) mod cluster;
 mod controls;
-mod findings;
+pub(crate) mod findings;
 pub(crate) mod progress;
 mod schedule;
 

@@ -94,6 +94,10 @@ impl Graph {
             weights.entry(gateway_key(it)).or_default();
         }
         for (row, source, hops) in &rows {
+            // A server that nobody has reached is drawn too.
+            for route in &row.routes {
+                weights.entry((Kind::Service, &*route.service)).or_default();
+            }
             let keys = hops.iter().flat_map(|hop| hop.ends).chain([*source]);
             for key in keys.collect::<BTreeSet<_>>() {
                 weights.entry(key).or_default().add(row);
@@ -220,6 +224,22 @@ fn hops(row: &Row, is_small: bool) -> Vec<Hop<'_>> {
             security: Security::Refused,
             bytes_24h: 0,
         });
+    }
+    // Of several routes it is not known here which one fails.
+    if let [route] = &row.routes[..]
+        && row.state == State::Failing
+        && hops.is_empty()
+        && !row.gateway.is_empty()
+    {
+        let (edge, service) = (
+            (Kind::Edge, &*row.gateway),
+            (Kind::Service, &*route.service),
+        );
+        hops.extend([[source, edge], [edge, service]].map(|ends| Hop {
+            ends,
+            security: Security::Refused,
+            bytes_24h: 0,
+        }));
     }
     hops
 }

@@ -43,7 +43,7 @@ pub(crate) struct DiagnosedRow {
 
 #[derive(Default, Serialize)]
 pub(crate) struct FilterValues {
-    area: Vec<String>,
+    pub(crate) area: Vec<String>,
     gateway: Vec<String>,
     peer: Vec<String>,
     protocol: Vec<String>,

@@ -31,6 +31,7 @@ pub use identities::Identities;
 pub use list::list;
 pub use own_addresses::own_address_warnings;
 pub use product::is_named;
+pub use rating::worst_on;
 pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;
 pub use rule::Rule;

@@ -87,7 +87,9 @@ pub(super) fn rate_for<'a>(
     }
 }
 
-pub(super) fn worst_on(finding: &Finding, occurrence: &Occurrence) -> Rating {
+/// The rating by those vulnerabilities that concern one device.
+#[must_use]
+pub fn worst_on(finding: &Finding, occurrence: &Occurrence) -> Rating {
     let Some(advisory) = finding
         .advisory
         .as_ref()

@@ -77,6 +77,7 @@ async function enrolDevices(shared) {
   const file = path.join(WARD_HOME, "devices.csv");
   fs.writeFileSync(file, [...lines, "us-1,Acme,Sonoline,4"].join("\n"));
   await ward("device import --yes", file);
+  await ward("device edit pump-2 --asset-number A-4711 --location", "ICU-2, bed 4");
   await addAdvisories();
   shared.running = await support.startConsole("--no-browser");
   shared.page = await support.newPage(shared.browser);
@@ -121,6 +122,38 @@ async function theListHasTheExploitedFindingFirstAndFilters({ page }) {
   await waitFor("the search", async () =>
     /^Critical.*ACME-1/s.test(await rows.first().innerText()),
   );
+}
+
+async function findingsSayWhatIsWrongAndWhere({ page }) {
+  const rows = page.locator("tbody tr");
+  const shows = (text) =>
+    waitFor(String(text), async () => text.test((await rows.allInnerTexts()).join("\n")));
+  await shows(/^Critical.*Someone who reaches the device over the network could read its data/s);
+  await page.getByRole("searchbox").fill("a-4711");
+  await shows(/^Exploited elsewhere(?!.*ACME-1).*ICU-2 \(1\).*pump-1, pump-2, pump-3/s);
+  await page.getByRole("searchbox").fill("");
+  await shows(/ACME-1/);
+  await page.getByRole("combobox", { name: "Location" }).selectOption("ICU-2");
+  await shows(/^Exploited(?!.*ACME-1)/s);
+
+  await page.getByRole("link", { name: "Devices", exact: true }).click();
+  await page.getByRole("button", { name: "Worst finding" }).click();
+  await shows(/^pump-\d.*Exploited elsewhere.*mon-\d+.*Critical/s);
+  await page.getByRole("combobox", { name: "Worst finding" }).selectOption("KEV");
+  await page.getByText("3 of 64", { exact: true }).waitFor();
+  await checkAccessibility(page);
+}
+
+async function oneSearchFindsAssetNumbersLocationsAndFindings({ page }) {
+  const region = (name) => page.getByRole("region", { name, exact: true });
+  await page.getByRole("link", { name: "Search", exact: true }).click();
+  await page.getByRole("searchbox", { name: "Search everything" }).fill("a-4711");
+  await region("Devices").getByRole("link", { name: "pump-2" }).waitFor();
+  await region("Findings").getByRole("link", { name: "ACME-2" }).waitFor();
+  await page.getByRole("searchbox").fill("icu");
+  await region("Locations").getByRole("link", { name: "Findings in ICU-2" }).waitFor();
+  assert.equal(await page.locator("#planted, main img").count(), 0);
+  await checkAccessibility(page);
 }
 
 async function manyDevicesArePaged({ page }) {
@@ -219,7 +252,7 @@ async function openAs(browser, role) {
 
 async function aViewerHasNoButtonsAndIsRefused({ browser, id }) {
   const { running, page } = await openAs(browser, "viewer");
-  assert.equal(await page.locator("main button, main input").count(), 0);
+  assert.equal(await page.locator("main button:not(.quiet), main input").count(), 0);
   const headers = await credentialsOf(page);
   const call = async (path, body) =>
     JSON.parse((await support.request(`${running.origin}/api/${path}`, headers, body)).text);
@@ -227,6 +260,13 @@ async function aViewerHasNoButtonsAndIsRefused({ browser, id }) {
   const action = { decide: { outcome: "not_affected", until_ms: 0, owner: "", reason: "mine" } };
   assert.equal((await call("decide", { id, change: { scope, action } })).reason, "DENIED");
   assert.equal(await states(id), "open open open");
+  const rotation = { id: "device/pump-1", change: { version: 1 } };
+  assert.equal((await call("rotate", rotation)).reason, "DENIED");
+  await page.goto(`${running.origin}/#/history?id=pump-1`);
+  await page.getByText("Your role may not see the audit log.").waitFor();
+  await page.getByRole("link", { name: "System", exact: true }).click();
+  await page.getByText("Your role may not see the list of seals.").waitFor();
+  assert.equal(await page.getByRole("button", { name: /^Rotate/ }).count(), 0);
   await page.close();
   running.child.kill();
 }
@@ -391,6 +431,8 @@ async function aListIsImportedOnlyAsItsPreviewShowedIt({ page }) {
 support.run(
   enrolDevices,
   theListHasTheExploitedFindingFirstAndFilters,
+  findingsSayWhatIsWrongAndWhere,
+  oneSearchFindsAssetNumbersLocationsAndFindings,
   manyDevicesArePaged,
   aSelectedDeviceIsAcceptedAndMarkupStaysText,
   aVersionThatThePersonDidNotSeeIsNotAccepted,

@@ -312,6 +312,67 @@ async function theSecondToChangeARouteIsWarnedAndLosesNothing({ page, listeners 
   await dialog.getByRole("button", { name: "Close" }).click();
 }
 
+async function systemShowsWhatIsKnownAndRotatesAKeyOnce({ page, running }) {
+  const region = (name) => page.getByRole("region", { name, exact: true });
+  await page.getByRole("link", { name: "System", exact: true }).click();
+  await region("Nodes").getByText("the cluster stops if one node fails").waitFor();
+  await region("Gateways").getByText("reports that it serves its devices").first().waitFor();
+  await region("SIEM").getByText("Unknown", { exact: true }).waitFor();
+  await checkAccessibility(page);
+  await page.getByRole("button", { name: "Rotate device/mon-1" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Rotate" }).click();
+  await page.getByText("device/mon-1 now has version 2.").waitFor();
+  const stale = { id: "device/mon-1", change: { version: 1 } };
+  const headers = await support.credentialsOf(page);
+  assert.equal((await support.request(`${running.origin}/api/rotate`, headers, stale)).status, 409);
+}
+
+async function aWarningIsPutAwayUntilItChanges({ page }) {
+  const security = page.getByRole("region", { name: "Security", exact: true });
+  const away = security.getByText("Put away for a week: 1 warning.");
+  await security.getByRole("button", { name: "Put away" }).first().click();
+  await away.waitFor();
+  await page.reload();
+  await away.waitFor();
+  const system = await (await page.waitForResponse(/api\/system/)).json();
+  await page.route(/api\/system/, async (route) => {
+    const json = structuredClone(system);
+    json.warnings[0].text = "It has changed.";
+    await route.fulfill({ json });
+  });
+  await security.getByText("It has changed.").waitFor();
+  assert.equal(await away.count(), 0);
+  await page.unrouteAll({ behavior: "wait" });
+  await security.getByRole("button", { name: "Show again" }).click();
+  await away.waitFor({ state: "detached" });
+}
+
+async function aDeviceHasItsHistoryInPlainWords({ page, running }) {
+  await page.goto(`${running.origin}/#/device?id=mon-1`);
+  await page.getByRole("link", { name: "History", exact: true }).click();
+  const table = page.getByRole("table", { name: "History" });
+  const newestFirst = /rotated its key.*released it.*isolated it \(case INC_7\).*its owner.*route/s;
+  assert.match(await table.innerText(), newestFirst);
+  await checkAccessibility(page);
+}
+
+async function pagesFitAPhone({ page, running }) {
+  const size = page.viewportSize();
+  await page.setViewportSize({ width: 390, height: 800 });
+  for (const [path, ready] of [
+    ["", ".totals"],
+    ["system", ".keys table"],
+    ["findings", ".listed > *"],
+    ["devices", ".results table"],
+    ["device?id=mon-2", ".path"],
+  ]) {
+    await page.goto(`${running.origin}/#/${path}`);
+    await page.locator(ready).first().waitFor();
+    assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), path);
+  }
+  await page.setViewportSize(size);
+}
+
 async function pollsAreNotAudited({ page }) {
   const count = async () =>
     (await auditRecords()).filter((it) => /Device|Documents/.test(it.action)).length;
@@ -377,6 +438,10 @@ support.run(
   containByClickEndsTheConnection,
   aSegmentShowsWhatItWouldBlock,
   aDeviceShowsItsSegmentFirmwareAlarmsAndRules,
+  systemShowsWhatIsKnownAndRotatesAKeyOnce,
+  aWarningIsPutAwayUntilItChanges,
+  aDeviceHasItsHistoryInPlainWords,
+  pagesFitAPhone,
   anUnknownHostIsIdentifiedAndGetsThrough,
   theObservedVersionIsTakenOverAndAnAbsencePlannedAndEnded,
   theSecondToChangeARouteIsWarnedAndLosesNothing,

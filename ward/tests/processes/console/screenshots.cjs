@@ -56,6 +56,7 @@ async function takeScreenshots({ page, running }) {
   await take("findings", "#/findings", ".listed tbody");
   const finding = page.locator(".listed .finding-link").first();
   await take("finding", await finding.getAttribute("href"), ".finding dl");
+  await take("system", "#/system", ".keys table");
   await take("advisories", "#/advisories", ".listed table, .listed .empty");
   await take("report", "#/report", ".conclusion");
 }

@@ -131,6 +131,6 @@ fn patch_parts(it: &PatchCounts) -> Vec<String> {
         (it.none, "not available"),
     ];
     let parts = parts.into_iter().filter(|(value, _)| *value > 0);
-    let part = |(value, state): (u64, &str)| format!("{state} for {}", number(value));
+    let part = |(value, state): (u64, &str)| format!("{state} for {}", devices(value));
     parts.map(part).collect()
 }

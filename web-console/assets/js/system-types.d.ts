@@ -1,0 +1,49 @@
+// The responses for the page System, the search and a device's history; see types.d.ts.
+
+interface SystemItem {
+  name: string;
+  state: "good" | "bad" | "unknown";
+  text: string;
+}
+
+type SystemSection = "nodes" | "gateways" | "backups" | "seals" | "siem";
+
+interface SystemData extends Record<SystemSection, SystemItem[]> {
+  status: Status;
+  warnings: { id: string; text: string; remedy: string }[] | null;
+}
+
+interface ListedKey {
+  name: string;
+  version: number;
+  created_ms: number;
+  is_enabled: boolean;
+  due_ms: number;
+  is_overdue: boolean;
+}
+
+interface KeysData {
+  keys: Rows<ListedKey>;
+  may_rotate: boolean;
+}
+
+interface ListedSeal {
+  name: string;
+  kind: string;
+  proved_ms: number;
+  is_pending: boolean;
+}
+
+interface SearchData {
+  status: Status;
+  devices: Rows<Row>;
+  areas: Rows<[string, number]>;
+  findings: Rows<Finding>;
+  has_findings: boolean;
+}
+
+interface DeviceHistory {
+  read_ms: number;
+  entries: { time_ms: number; who: string; what: string; outcome: string; count: number }[];
+  gaps: string[];
+}

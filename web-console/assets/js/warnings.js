@@ -1,0 +1,66 @@
+// Warnings that a person can put away in this browser. One comes back when its text changes, and
+// after a week. That a page is out of date is never put away.
+
+import { h, onAction } from "./dom.js";
+import { DAY_MS, count, sentence } from "./format.js";
+import { note, withCode } from "./labels.js";
+import { load, store } from "./storage.js";
+
+const AWAY_MS = 7 * DAY_MS;
+
+/**
+ * Those that are not put away, and a line that counts the others.
+ * @param {string[]} texts
+ */
+export function warningNotes(texts) {
+  const away = dismissed();
+  const shown = [...new Set(texts)].filter((text) => !away.has(keyOf(text)));
+  const notes = shown.map((text) => {
+    const attributes = { class: "quiet", "data-action": "dismiss", "data-value": keyOf(text) };
+    const element = note("warn", withCode(sentence(text)));
+    element.append(h("button", attributes, "Put away"));
+    return element;
+  });
+  const others = texts.map(keyOf).filter((key) => away.has(key));
+  if (others.length === 0) return notes;
+  const attributes = { class: "quiet", "data-action": "restore", "data-value": others.join("\n") };
+  const restore = h("button", attributes, "Show again");
+  const text = `Put away for a week: ${count(others.length, "warning")}.`;
+  return [...notes, h("p", { class: "aside" }, text, restore)];
+}
+
+/**
+ * Handles the buttons of all warnings below `root`, which takes the focus that they lose.
+ * @param {HTMLElement} root
+ * @param {() => Promise<void>} refresh
+ */
+export function onWarnings(root, refresh) {
+  const save = (/** @type {[string, number][]} */ all) => {
+    store("dismissed", JSON.stringify(all));
+    root.focus({ preventScroll: true });
+    return refresh();
+  };
+  onAction(root, {
+    dismiss: (key) => save([...dismissed(), [key, Date.now()]]),
+    restore: (keys) => save([...dismissed()].filter(([key]) => !keys.split("\n").includes(key))),
+  });
+}
+
+/** When each was put away. */
+function dismissed() {
+  try {
+    /** @type {[string, number][]} */
+    const all = JSON.parse(load("dismissed") || "[]");
+    return new Map(all.filter(([, ms]) => Math.abs(Date.now() - ms) < AWAY_MS));
+  } catch {
+    return /** @type {Map<string, number>} */ (new Map());
+  }
+}
+
+/**
+ * A warning whose age has grown is still the same one.
+ * @param {string} text
+ */
+function keyOf(text) {
+  return text.replace(/\s/g, " ").replace(/\b\d+ (s|min|h|days?)\b/g, "AGE");
+}

@@ -1,0 +1,49 @@
+//! One search in devices, locations and findings. The text of a device includes its asset number.
+
+use std::collections::BTreeMap;
+
+use common::error::Error;
+use inventory::{Query, Row};
+use serde_json::json;
+
+use super::finding_list::{Readable, Search, is_unresolved};
+use super::page::{Rows, page, record_view};
+use crate::exchange::{Request, Response};
+use crate::limits::SEARCH_ROWS_MAX;
+use crate::overview::area;
+use crate::session::Session;
+use crate::state::State;
+
+pub(super) async fn respond(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    record_view(state, session, None).await?;
+    let (current, listed) = (state.cache.get()?, state.cache.findings.get());
+    let (snapshot, text) = (&current.snapshot, request.parameter("search"));
+    let search = Search::new(snapshot, &text);
+    let devices = snapshot.select(&Query {
+        search: text,
+        ..Query::default()
+    });
+    let mut areas = BTreeMap::<&str, usize>::new();
+    for &row in devices.iter().filter(|row| row.is_in_service()) {
+        if search.is_in(area(row)) {
+            *areas.entry(area(row)).or_default() += 1;
+        }
+    }
+    let areas = Vec::from_iter(areas);
+    let all = listed.response.findings.iter();
+    let findings: Vec<_> = all.filter(|it| search.finds(it, &listed)).collect();
+    let (mut findings, resolved): (Vec<_>, Vec<_>) =
+        findings.into_iter().partition(|it| is_unresolved(it));
+    findings.extend(resolved);
+    let data = json!({
+        "devices": Rows::of(&devices, 0, SEARCH_ROWS_MAX, |row| Row::clone(row)),
+        "areas": Rows::of(&areas, 0, SEARCH_ROWS_MAX, |it| *it),
+        "findings": Rows::of(&findings, 0, SEARCH_ROWS_MAX, |it| Readable::new(it)),
+        "has_findings": listed.current_devices().is_some(),
+    });
+    page(state, &current, data)
+}

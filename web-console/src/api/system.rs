@@ -1,0 +1,210 @@
+//! The health of Ward itself. Nothing of it is audited, so it is read for each request; what
+//! cannot be read is unknown.
+
+use std::collections::HashMap;
+
+use collector_api::{CollectorClient, v1};
+use common::error::Error;
+use common::status::Status;
+use common::text::{counted, first_of, grouped};
+use common::time::rounded;
+use inventory::health;
+use inventory::phrases::clock;
+use kms_client::model::{ClusterReport, NodeStatus, SecurityWarning};
+use serde::Serialize;
+use tokio::time::timeout;
+
+use super::page::{page, record_view};
+use crate::cache::cluster;
+use crate::exchange::Response;
+use crate::limits::{CLUSTER_STATUS_WAIT, SYSTEM_ITEMS_MAX};
+use crate::session::Session;
+use crate::state::State;
+
+#[derive(Serialize)]
+struct System {
+    nodes: Vec<Item>,
+    gateways: Vec<Item>,
+    backups: Vec<Item>,
+    seals: Vec<Item>,
+    siem: Vec<Item>,
+    /// `None` if the cluster did not answer.
+    warnings: Option<Vec<SecurityWarning>>,
+}
+
+/// One line of a section. Without a name it is about the whole section.
+#[derive(Serialize)]
+struct Item {
+    name: String,
+    /// `good`, `bad` or `unknown`.
+    state: &'static str,
+    text: String,
+}
+
+pub(super) async fn respond(state: &State, session: &Session) -> Result<Response, Error> {
+    record_view(state, session, None).await?;
+    let (current, actor) = (state.cache.get()?, state.actor(session)?);
+    let report = Box::pin(actor.client.cluster_report_with_security());
+    let (report, siem) = tokio::join!(
+        timeout(CLUSTER_STATUS_WAIT, report),
+        Box::pin(siem(current.answering_collector()))
+    );
+    let (report, review) = report.ok().and_then(Result::ok).unzip();
+    let section = |items: fn(&ClusterReport) -> Vec<Item>| {
+        let absent = || unknown("the cluster does not answer");
+        report.as_ref().map_or_else(absent, items)
+    };
+    let system = System {
+        nodes: section(nodes),
+        gateways: section(gateways),
+        backups: section(backups),
+        seals: section(seals),
+        siem,
+        warnings: review.map(|it| it.warnings),
+    };
+    page(state, &current, system)
+}
+
+impl Item {
+    fn new(name: impl Into<String>, status: &Status) -> Self {
+        let state = match status {
+            Status::Good(_) => "good",
+            Status::Bad { .. } => "bad",
+            Status::Unknown { .. } => "unknown",
+        };
+        Self {
+            name: name.into(),
+            state,
+            text: status.to_string(),
+        }
+    }
+}
+
+fn unknown(missing: &str) -> Vec<Item> {
+    vec![Item::new("", &Status::unknown(missing))]
+}
+
+fn nodes(report: &ClusterReport) -> Vec<Item> {
+    let health = report.status.health.filter(|it| it.told_by.is_some());
+    let mut whole = Item::new("", &cluster::nodes(report));
+    match health
+        .filter(|it| it.healthy)
+        .map(|it| it.failure_tolerance)
+    {
+        Some(0) => whole.text += "; the cluster stops if one node fails",
+        Some(spare) => {
+            let spare = counted(spare.into(), "node");
+            whole.text += &format!("; the cluster tolerates the failure of {spare}");
+        }
+        None => {}
+    }
+    let item = |node: &NodeStatus| {
+        let problems = report.problems_of(node);
+        let status = if !problems.is_empty() {
+            Status::bad(problems.join(", "), "")
+        } else if health.is_none() {
+            Status::unknown("no leader confirms that it takes part")
+        } else if node.voter {
+            Status::observed_now(format!("{} at {}", node.role.as_str(), node.api_address))
+        } else {
+            Status::unknown("it is catching up, and has no vote yet")
+        };
+        Item::new(format!("node-{}", node.id.0), &status)
+    };
+    let mut items = vec![whole];
+    items.extend(report.status.nodes.iter().map(item));
+    let generation = report.generation_status.iter().filter(|it| !it.is_good());
+    items.extend(generation.map(|it| Item::new("Restores", it)));
+    items
+}
+
+/// Those that are not known to be healthy come first.
+fn gateways(report: &ClusterReport) -> Vec<Item> {
+    let all = &report.status.gateways;
+    let whole = health::summary(all.iter().map(|it| &*it.id), &report.gateways);
+    let by_id = report.gateways.iter().map(|it| (&*it.gateway_id, it));
+    let by_id: HashMap<_, _> = by_id.collect();
+    let mut items = Vec::new();
+    for group in report.groups.unserved() {
+        let status = Status::bad("the devices of this group have no gateway", "");
+        items.push(Item::new(group, &status));
+    }
+    for gateway in all {
+        let state = health::State::of(by_id.get(&*gateway.id).copied());
+        let status = match state.is_healthy() {
+            Some(true) => Status::observed_now("it reports that it serves its devices"),
+            Some(false) => Status::bad(state.to_string(), ""),
+            None => Status::unknown(state.to_string()),
+        };
+        items.push(Item::new(&gateway.id, &status));
+    }
+    items.sort_by_key(|it| (it.state == "good", it.state == "unknown"));
+    if items.is_empty() || items.len() > SYSTEM_ITEMS_MAX {
+        items.truncate(SYSTEM_ITEMS_MAX);
+        items.push(Item::new(format!("All {}", all.len()), &whole));
+    }
+    items
+}
+
+fn backups(report: &ClusterReport) -> Vec<Item> {
+    let Some(backups) = &report.backups else {
+        return unknown("the node that answered is too old to report backups");
+    };
+    let coverage = health::of_backups(backups, sys::clock::wall_ms(), rounded);
+    let mut items = vec![Item::new("", &coverage)];
+    if let Some(failure) = &backups.failure {
+        let cause = format!("no backup is written: {failure}");
+        items.push(Item::new("Schedule", &Status::bad(cause, "")));
+    } else if backups.target.is_none() {
+        let missing = "none is set, so nothing makes backups or checks that they still exist";
+        items.push(Item::new("Schedule", &Status::unknown(missing)));
+    }
+    if !backups.archives_without_store.is_empty() {
+        let names = first_of(&backups.archives_without_store, SYSTEM_ITEMS_MAX);
+        let missing = format!("no backup includes the archive of {names}, which has no store");
+        items.push(Item::new("Archives", &Status::unknown(missing)));
+    }
+    items
+}
+
+fn seals(report: &ClusterReport) -> Vec<Item> {
+    let mut items = Vec::new();
+    if let Some(seal) = &report.manual_seal {
+        let since = clock(seal.sealed_ms, sys::clock::wall_ms());
+        let cause = format!("the cluster was sealed by {} at {since}", seal.by);
+        let status = Status::bad(cause, "no key is used until `ward unseal`");
+        items.push(Item::new("", &status));
+    }
+    for (node, hint) in &report.seal_hints {
+        let status = Status::bad(format!("it is sealed: {hint}"), "");
+        items.push(Item::new(format!("node-{}", node.0), &status));
+    }
+    let absent = Status::unknown("the node did not report whether the nodes can unseal");
+    let status = report.seal_status.as_ref().unwrap_or(&absent);
+    items.push(Item::new("After a restart", status));
+    items
+}
+
+async fn siem(collector: Option<&CollectorClient>) -> Vec<Item> {
+    let Some(collector) = collector else {
+        return unknown("no collector answers");
+    };
+    let call = Box::pin(collector.get_collector_status(v1::GetCollectorStatusRequest {}));
+    let Ok(Ok(answer)) = timeout(CLUSTER_STATUS_WAIT, call).await else {
+        return unknown("the collector does not answer");
+    };
+    if answer.siem.is_empty() {
+        return unknown("nothing is sent to a SIEM; add `[[siem]]` to the collector's settings");
+    }
+    let mut items = Vec::new();
+    for it in &answer.siem {
+        let mut item = Item::new(&it.name, &health::of_siem(it, answer.now_ms));
+        item.text += &format!("; waiting: {}", grouped(it.backlog));
+        items.push(item);
+        if it.missing > 0 {
+            let lost = format!("deleted before delivery: {}", counted(it.missing, "record"));
+            items.push(Item::new(&it.name, &Status::bad(lost, "")));
+        }
+    }
+    items
+}
