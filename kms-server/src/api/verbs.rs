@@ -437,7 +437,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 122);
+        assert_eq!(paths.len(), 124);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -56,7 +56,7 @@ impl<T> Rows<T> {
 /// The actor for what only some roles may read. Whoever shares the console's identity is refused,
 /// since that may be an auditor's.
 pub(super) fn own_actor(state: &State, session: &Session) -> Result<Actor, Error> {
-    if session.person.is_some() && session.actor.is_none() {
+    if session.person.is_some() && session.login.is_none() {
         let message = "this console only reads what every role may read";
         return Err(Error::new(Reason::Denied, message));
     }

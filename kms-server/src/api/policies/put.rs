@@ -267,7 +267,7 @@ fn has_approver(call: &RequestContext, engine: &Engine, author: &str) -> bool {
             principal: &principal,
             action: Action::ApproveRequest,
             resource: Resource::Cluster,
-            facts: approval_attributes(&call.node, author, other),
+            facts: approval_attributes(&call.node, author, &principal.id),
             circumstances: now(false),
         });
         decision.is_ok()

@@ -17,6 +17,7 @@ fn administrator() -> Principal {
     Principal {
         kind: PrincipalKind::Operator(OperatorRoles::ADMINISTRATOR),
         id: "alice".to_owned(),
+        login: None,
     }
 }
 
