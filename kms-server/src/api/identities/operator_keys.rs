@@ -69,6 +69,12 @@ fn authorize(call: &RequestContext, change: &SetOperatorEnd) -> Result<Authorize
     } else {
         Action::SetOperatorEnd
     })?;
+    let has_only_logins = |id: &str| replica.read(|it| it.person(id).is_some() && !it.has_key(id));
+    if change.id.as_deref().is_some_and(has_only_logins) {
+        let message =
+            "this operator only logs in, and has no key that could end; revoke it instead";
+        return Err(ApiError::invalid(message));
+    }
     let left_ms = change.ends_ms.unwrap_or(NEVER);
     let left_ms = left_ms.saturating_sub(replica.agreed_ms());
     if left_ms == 0 {
@@ -84,7 +90,8 @@ fn authorize(call: &RequestContext, change: &SetOperatorEnd) -> Result<Authorize
              to stop it sooner, revoke the operator",
         ));
     }
-    if !only_shortens {
+    // Otherwise one administrator could end the keys of all who approve.
+    if !only_shortens || is_approver || change.id.is_none() {
         call.check_approved_like_invitations()?;
     }
     Ok(authorized)

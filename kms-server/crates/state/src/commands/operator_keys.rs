@@ -62,7 +62,9 @@ impl SetOperatorEnd {
 
 fn set_for_cluster(context: &mut ApplyContext<'_>, unused_ms: u64) {
     let index = context.index;
-    for operator in index.identities(Role::Operator) {
+    // Who only logs in has no key, and may be forgotten.
+    let operators = index.identities(Role::Operator);
+    for operator in operators.filter(|it| !it.keys.is_empty()) {
         let mut key = index.operator_key(&operator.id).clone();
         // An expired key is given back only by name.
         if key.own_unused_ms.is_none() && key.unused_ends_ms > context.now_ms {
