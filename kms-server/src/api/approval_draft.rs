@@ -122,14 +122,24 @@ pub(crate) fn has_void_approval(call: &RequestContext, request: &ApprovalRecord)
         expired: false,
     };
     let is_accepted = call.node.replica.read(|index| index.is_accepted(approver));
-    let facts = approval_attributes(&call.node, &request.proposer, &approver.id);
+    // A requester who also has a key shows only now that it acts in a session.
+    let is_listed_by_approver = call.node.replica.read(|index| {
+        let session = index.session(&request.proposer, &call.caller.spki_sha256);
+        session.is_some() && index.is_listed_by(&request.proposer, &approver.id)
+    });
+    let facts = if is_listed_by_approver {
+        SpecialCase::ByInviter.attributes_if(true)
+    } else {
+        approval_attributes(&call.node, &request.proposer, &approver.id)
+    };
     let approver = RequestContext::on_behalf(&call.node, caller, None);
     let permitted = approver.authorize(Action::ApproveRequest, Resource::Cluster, facts);
     !is_accepted || permitted.is_err()
 }
 
 /// What policies see of an approval. Only who made an invitation has had its token, so the operator
-/// who approved that invitation does not count as the inviter here.
+/// who approved that invitation does not count as the inviter here. Those who listed a requester
+/// without a key do count.
 pub(crate) fn approval_attributes(
     node: &NodeContext,
     requester: &str,
@@ -138,6 +148,7 @@ pub(crate) fn approval_attributes(
     let is_inviter = node.replica.read(|index| {
         let inviter = index.inviters(requester).first();
         inviter.is_some_and(|inviter| inviter == approver)
+            || (!index.has_key(requester) && index.is_listed_by(requester, approver))
     });
     SpecialCase::ByInviter.attributes_if(is_inviter)
 }

@@ -14,7 +14,7 @@ use crate::policy::hardening::{PROBES, Verdict};
 use crate::policy::{
     Action, PolicySet, Principal, Request, RequestAttributes, RequestEnvironment, Resource,
 };
-use crate::state::{IdentityState, Role};
+use crate::state::{IdentityState, Index, Role};
 
 /// Reviews the policies of the caller's last decision, and what the `nodes` have reported.
 pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityReview {
@@ -88,6 +88,7 @@ fn alone(node: &NodeContext, operators: &[Principal]) -> Vec<SecurityWarning> {
 
 /// The administrators, and whether one of them needs an approval that nobody can give.
 fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administrator>, bool) {
+    let now_ms = node.replica.agreed_ms();
     let permits = |principal: &Principal, action, facts: RequestAttributes<'_>| {
         let request = Request {
             principal,
@@ -95,7 +96,7 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
             resource: Resource::Cluster,
             facts,
             circumstances: RequestEnvironment {
-                now_ms: node.replica.agreed_ms(),
+                now_ms,
                 approved: false,
             },
         };
@@ -109,10 +110,10 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
         }
         let (mut approvers, mut has_approver) = (Vec::new(), false);
         for other in operators.iter().filter(|it| it.id != requester.id) {
-            let is_invited =
-                (node.replica).read(|it| it.inviters(&other.id).contains(&requester.id));
+            let may_approve =
+                (node.replica).read(|it| is_fit(it, &other.id, &requester.id, now_ms));
             let facts = approval_attributes(node, &requester.id, &other.id);
-            if !is_invited && permits(other, Action::ApproveRequest, facts) {
+            if may_approve && permits(other, Action::ApproveRequest, facts) {
                 has_approver = true;
                 if matches!(facts, RequestAttributes::None) {
                     approvers.push(other.id.clone());
@@ -125,6 +126,16 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
         all.push(Administrator { id, approvers });
     }
     (all, is_one_stuck)
+}
+
+/// Whether the approver has a key or can have a session with which apply accepts its approval.
+fn is_fit(index: &Index, approver: &str, requester: &str, now_ms: u64) -> bool {
+    let is_listed = index.is_listed(approver);
+    let by_key = index.has_key(approver) && !index.has_key_ended(approver, now_ms);
+    let by_login = is_listed && !index.is_listed_by(approver, requester);
+    let are_two_people = is_listed || index.is_listed(requester) || index.has_key(requester);
+    let is_invited = index.inviters(approver).iter().any(|by| by == requester);
+    (by_key || by_login) && are_two_people && !is_invited
 }
 
 fn data_folders(nodes: &[NodeStatus]) -> Vec<SecurityWarning> {

@@ -246,8 +246,10 @@ fn check_can_undo(
 }
 
 fn operators_with_key(call: &RequestContext) -> Vec<Principal> {
+    let now_ms = call.node.replica.agreed_ms();
     let ids: Vec<_> = call.node.replica.read(|index| {
         let all = index.identities(Role::Operator);
+        let all = all.filter(|it| !index.has_key_ended(&it.id, now_ms));
         let with_key = all.filter(|it| it.state == IdentityState::Active && !it.keys.is_empty());
         with_key.map(|it| it.id.clone()).collect()
     });

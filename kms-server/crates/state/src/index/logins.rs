@@ -42,6 +42,13 @@ impl Index {
         provider.is_some_and(|provider| provider.listed_by.contains_key(operator))
     }
 
+    /// Whether `by` listed the operator's subject, or approved that.
+    pub fn is_listed_by(&self, operator: &str, by: &str) -> bool {
+        let provider = self.login_provider();
+        let listed_by = provider.and_then(|provider| provider.listed_by.get(operator));
+        listed_by.is_some_and(|all| all.iter().any(|it| it == by))
+    }
+
     /// Whether the operator has a key from an invitation, and so does not depend on the provider.
     pub fn has_key(&self, operator: &str) -> bool {
         let identity = self.identity(Role::Operator, operator);
@@ -50,14 +57,8 @@ impl Index {
 
     /// Whether `by` invited the operator or, if this key is a session's, listed its subject.
     pub fn is_invited_by(&self, operator: &str, spki_sha256: &SpkiHash, by: &str) -> bool {
-        let provider = self
-            .session(operator, spki_sha256)
-            .and(self.login_provider());
-        let listed_by = provider.and_then(|provider| provider.listed_by.get(operator));
-        let mut inviters = listed_by
-            .into_iter()
-            .flatten()
-            .chain(self.inviters(operator));
-        inviters.any(|inviter| inviter == by)
+        let is_session = self.session(operator, spki_sha256).is_some();
+        (is_session && self.is_listed_by(operator, by))
+            || self.inviters(operator).iter().any(|inviter| inviter == by)
     }
 }
