@@ -8,7 +8,7 @@ use std::time::Duration;
 use kms_client::Client;
 use kms_client::login::{Login, LoginKey};
 use kms_client::login_nodes::LoginNodes;
-use net::identity::{IdentityDir, LOGIN_FILE};
+use net::identity::{IdentityDir, KeyFile, LOGIN_FILE};
 use serde::{Deserialize, Serialize};
 
 use crate::client::{LOGIN_FOLDER, permanent_identity};
@@ -28,8 +28,13 @@ impl LoginFolder {
     /// Refuses a data directory with a permanent identity, which commands would use instead.
     pub(super) fn of(data_dir: &Path) -> Result<Self, Failure> {
         let dir = IdentityDir::new(data_dir.join(LOGIN_FOLDER));
+        // A login never stores such a key.
+        let is_protected = matches!(
+            dir.key_file(),
+            Ok(KeyFile::Encrypted(_) | KeyFile::Token(_))
+        );
         let permanent = match permanent_identity(data_dir)? {
-            None if !dir.is_login() => permanent_identity(dir.path())?,
+            None if is_protected || !dir.is_login() => permanent_identity(dir.path())?,
             found => found,
         };
         let Some(permanent) = permanent else {
@@ -145,5 +150,15 @@ mod tests {
                 "{files:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_protected_key_in_the_folder_of_a_login_is_not_replaced() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = dir.path().join(LOGIN_FOLDER);
+        std::fs::create_dir(&folder).unwrap();
+        std::fs::write(folder.join(LOGIN_FILE), "").unwrap();
+        std::fs::write(folder.join("key.pem"), "pkcs11:token=card;object=alice").unwrap();
+        assert!(LoginFolder::of(dir.path()).is_err());
     }
 }
