@@ -53,6 +53,7 @@ const CONSOLE_ACTIONS: &[Action] = &[
     Action::RetireDevice,
     Action::ContainDevice,
     Action::ReleaseDevice,
+    Action::RevokeDevice,
     Action::EndPlain,
     Action::PutRoutes,
     Action::ImportObservations,

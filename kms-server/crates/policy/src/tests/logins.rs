@@ -92,6 +92,7 @@ fn no_permit_lifts_the_limits_of_a_login() {
         Action::PutRoutes,
         Action::PutDocument,
         Action::ContainDevice,
+        Action::RevokeDevice,
     ] {
         assert_eq!(denial(&console, action), None, "{action}");
     }
