@@ -99,6 +99,7 @@ impl Fixture {
                 PrincipalKind::Operator(crate::state::OperatorRoles::ADMINISTRATOR)
             },
             id: "me".to_owned(),
+            login: None,
         };
         let device = (key == DEVICE).then_some(DeviceRef {
             id: "mon-1",
