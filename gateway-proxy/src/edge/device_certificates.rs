@@ -223,7 +223,9 @@ impl DeviceCertificates {
             let renew = || store.renew(client, &permits);
             let is_due = || {
                 store.forget_refused();
-                store.is_due(&here, client.identity().facts().not_before_ms)
+                let own = client.identity();
+                store.is_due(&here, own.facts().not_before_ms)
+                    || (store.has_former_authorities(&own) && store.may_request(&here))
             };
             renew_when_due(CERTIFICATE_CHECK_INTERVAL, is_due, renew)
         });
@@ -526,6 +528,16 @@ impl DeviceCertificate {
             || (wall_ms < facts.not_before_ms && !is_confirmed)
             || age.is_old(&facts, now, own_issued_ms)
             || (self.is_expired_at_a_core() && age.may_replace_refused(now))
+    }
+
+    /// Whether the gateway's own certificate is newer and came with other authorities. Cores may
+    /// refuse this one, or have certificates that it does not trust.
+    fn has_former_authorities(&self, own: &Identity) -> bool {
+        let in_use = self.identity.lock();
+        let in_use = in_use.unwrap_or_else(PoisonError::into_inner);
+        in_use.as_ref().is_some_and(|device| {
+            device.ca() != own.ca() && device.facts().not_before_ms < own.facts().not_before_ms
+        })
     }
 
     fn is_due(&self, here: &Here, own_issued_ms: u64) -> bool {

@@ -9,6 +9,7 @@ mod aliases;
 mod approvals;
 mod archives;
 mod audit;
+mod authorities;
 mod backoff;
 mod backups;
 mod batch;

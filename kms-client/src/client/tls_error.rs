@@ -71,7 +71,8 @@ impl CertificateProblem {
             }
             Self::OwnForeign => {
                 "the node refuses this identity's certificate: it is of another cluster, of \
-                 another role, or revoked; use the identity folder of this cluster, or join again"
+                 another role, of a retired authority, or revoked; use the identity folder of \
+                 this cluster, or join again"
             }
             Self::OwnMissing => {
                 "the node demands a certificate; use an identity folder of this cluster"
@@ -82,7 +83,9 @@ impl CertificateProblem {
             }
             Self::NodeForeign => {
                 "the server at this address is not the expected node of this cluster; check the \
-                 address and the identity folder"
+                 address and the identity folder. If the cluster's authority was replaced since \
+                 this identity was last used or this token was made (`ward ca status`), enrol \
+                 with a new token"
             }
         }
     }

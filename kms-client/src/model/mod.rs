@@ -6,6 +6,7 @@ mod approval;
 mod approval_fields;
 mod archive_report;
 mod audit;
+mod authority;
 mod backup;
 mod cluster;
 mod containment_detail;
@@ -53,6 +54,8 @@ pub(crate) use archive_report::{
     item_to_wire, report_to_wire, rewrapped_from_wire, running_from_wire,
 };
 pub use audit::AuditFile;
+pub use authority::{Authority, AuthorityRotation, AuthorityState, AuthorityStep, PendingIdentity};
+pub(crate) use authority::{authorities_from_wire, authority_rotation_from_wire};
 pub(crate) use backup::backup_from_wire;
 pub use backup::{Backup, BackupStatus};
 use bytes::Bytes;

@@ -157,12 +157,12 @@ pub(crate) async fn own_head(
 /// The anchors of all audit logs, as this node has them.
 pub(crate) fn document(node: &NodeContext) -> AnchorsDocument {
     node.replica.read(|index| {
-        let ca = index.cluster().map(|cluster| &*cluster.ca_certificates);
+        let ca = index.all_authorities();
         let trails = index.audit_trails().map(|trail| {
             let removed = index.node(trail.node_id).is_none();
             (trail, removed)
         });
-        AnchorsDocument::of(node.cluster_id, node.id.0, ca.unwrap_or_default(), trails)
+        AnchorsDocument::of(node.cluster_id, node.id.0, &ca, trails)
     })
 }
 

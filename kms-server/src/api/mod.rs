@@ -8,6 +8,7 @@ mod access;
 pub(crate) mod approval_draft;
 mod approvals;
 pub(crate) mod audit;
+mod authorities;
 pub(crate) mod backups;
 pub(crate) mod caller;
 pub(crate) mod cluster;

@@ -18,8 +18,9 @@ use crate::api::port_rules;
 use crate::api::request::RequestContext;
 use crate::api::verb_modes::{Mode, ServedBy, approvable, serve, services};
 use crate::api::{
-    access, approvals, audit, backups, cluster, crypto, destructions, devices, documents, gateways,
-    identities, keys, logins, policies, quotas, rewraps, routes, seals, secrets,
+    access, approvals, audit, authorities, backups, cluster, crypto, destructions, devices,
+    documents, gateways, identities, keys, logins, policies, quotas, rewraps, routes, seals,
+    secrets,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 
@@ -65,6 +66,8 @@ services! {
             Status = cluster::status::status;
         announce_gateway(AnnounceGatewayRequest) -> AnnounceGatewayResponse:
             Forward = cluster::announce_gateway::announce;
+        list_authorities(ListAuthoritiesRequest) -> ListAuthoritiesResponse:
+            Status = authorities::read::list;
     }
     v1::gateway_service_server::{GatewayService, GatewayServiceServer},
     Unsealed, REQUEST_BYTES_MAX {
@@ -285,6 +288,15 @@ services! {
         describe_destructions(DescribeDestructionsRequest) -> DescribeDestructionsResponse:
             Read = destructions::status::describe;
     }
+    admin::authority_admin_service_server::{AuthorityAdminService, AuthorityAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        describe_authority_rotation(DescribeAuthorityRotationRequest)
+            -> DescribeAuthorityRotationResponse: Read = authorities::read::describe;
+        change_authority(ChangeAuthorityRequest) -> ChangeAuthorityResponse:
+            Write = authorities::change::change, then backups::unsaved::wait_saved;
+        create_authority_csr(CreateAuthorityCsrRequest) -> CreateAuthorityCsrResponse:
+            Read = authorities::read::create_csr;
+    }
 }
 
 /// The services that are written out.
@@ -437,7 +449,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 124);
+        assert_eq!(paths.len(), 128);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

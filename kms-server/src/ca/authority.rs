@@ -6,13 +6,14 @@ use envelope::secret::SecretBytes;
 use envelope::signature::{self, Algorithm};
 use net::identity::{Incarnation, Role, SpiffeId};
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyUsagePurpose, PublicKeyData, SanType, SerialNumber,
+    BasicConstraints, CertificateParams, CustomExtension, DistinguishedName, DnType,
+    ExtendedKeyUsagePurpose, IsCa, Issuer, KeyUsagePurpose, PublicKeyData, SanType, SerialNumber,
 };
 use ring::rand::{SecureRandom, SystemRandom};
 use rustls_pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
+use x509_parser::oid_registry::OID_X509_EXT_SUBJECT_KEY_IDENTIFIER;
 use x509_parser::prelude::FromDer;
 
 use super::signer::{self, Signer};
@@ -56,6 +57,20 @@ impl Authority {
     /// # Errors
     /// The trust domain is no name, or the system has no random bytes.
     pub fn create(trust_domain: &str, now_ms: u64) -> Result<Self, CaError> {
+        Self::create_named("Ward authority", trust_domain, now_ms)
+    }
+
+    /// Makes the `number`th authority of a cluster. Its name differs from its predecessors', for
+    /// verifiers that find an issuer by name alone.
+    pub(crate) fn create_next(
+        trust_domain: &str,
+        number: usize,
+        now_ms: u64,
+    ) -> Result<Self, CaError> {
+        Self::create_named(&format!("Ward authority {number}"), trust_domain, now_ms)
+    }
+
+    fn create_named(title: &str, trust_domain: &str, now_ms: u64) -> Result<Self, CaError> {
         // Every character of a valid trust domain is also valid in the authority's name.
         SpiffeId::new(trust_domain, Role::Node, "1").map_err(|_| CaError::TrustDomainName)?;
         let key = signer::generate()?;
@@ -67,7 +82,7 @@ impl Authority {
             now_ms.saturating_add(lifetime::AUTHORITY_MS),
         );
         parameters.serial_number = Some(SerialNumber::from_slice(&serial()?));
-        parameters.distinguished_name = name(&format!("Ward authority of {trust_domain}"));
+        parameters.distinguished_name = name(&format!("{title} of {trust_domain}"));
         parameters.subject_alt_names = vec![uri(&format!("spiffe://{trust_domain}"))?];
         // It certifies identities, never another authority.
         parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -120,7 +135,25 @@ impl Authority {
         signed.map_err(|_| CaError::Damaged)
     }
 
-    /// Opens the authority of a cluster.
+    /// A signing request in PEM for its key and subject, with which another CA can certify it.
+    pub(crate) fn request_pem(&self) -> Result<String, CaError> {
+        let (_, own) =
+            X509Certificate::from_der(&self.certificate).map_err(|_| CaError::Damaged)?;
+        let common_name = own.subject().iter_common_name().next();
+        let common_name = common_name.and_then(|it| it.as_str().ok());
+        let mut parameters = CertificateParams::default();
+        parameters.distinguished_name = name(common_name.ok_or(CaError::Damaged)?);
+        parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+        parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+        // Issued certificates name their issuer by it, and other CAs would compute another one.
+        let id = own.get_extension_unique(&OID_X509_EXT_SUBJECT_KEY_IDENTIFIER);
+        let id = id.ok().flatten().ok_or(CaError::Damaged)?.value.to_vec();
+        parameters.custom_extensions = vec![CustomExtension::from_oid_content(&KEY_IDENTIFIER, id)];
+        let request = parameters.serialize_request(&Signer::new(&self.key)?);
+        request.and_then(|it| it.pem()).map_err(|_| CaError::System)
+    }
+
+    /// Opens the authority that signs for the nodes and backups of a cluster.
     ///
     /// # Errors
     /// [`CaError::Damaged`] when its record does not open, or is another certificate's.
@@ -270,6 +303,9 @@ fn hold(parameters: &mut CertificateParams, from_ms: u64, to_ms: u64) {
 
 /// The attribute `description` of X.520, which may be long.
 const DESCRIPTION: [u64; 4] = [2, 5, 4, 13];
+
+/// The extension `subjectKeyIdentifier`.
+const KEY_IDENTIFIER: [u64; 4] = [2, 5, 29, 14];
 
 /// The first moment of the year 9000: a clock beyond it is broken, and dates end at 9999.
 const LAST_MS: u64 = 221_845_392_000_000;

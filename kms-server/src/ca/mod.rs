@@ -1,8 +1,8 @@
 //! The cluster's certificate authority: one P-256 key, sealed in the state, that names identities.
 //!
-//! `init` makes it. The handlers for joins and certificates verify a signing request, determine the
-//! caller's identity, and let the authority issue a certificate for it. Only the public key of the
-//! request is used: a caller cannot choose a name.
+//! `init` makes it, and `ward ca` replaces it. The handlers for joins and certificates verify a
+//! signing request, determine the caller's identity, and let the authority issue a certificate for
+//! it. Only the public key of the request is used: a caller cannot choose a name.
 
 pub use authority::{Authority, Issued, Marks};
 pub use error::CaError;
@@ -10,6 +10,7 @@ pub use request::CertificateRequest;
 pub use server_names::ServerNames;
 
 mod authority;
+pub(crate) mod chain;
 mod error;
 mod lifetime;
 mod request;

@@ -21,7 +21,7 @@ use crate::api::context::NodeContext;
 use crate::audit::{BoundKey, LogName};
 use crate::raft::MemberStatus;
 use crate::state::commands::{AnchorAudit, AuditHead, Command};
-use crate::state::{AuditAnchors, AuditKey, NodeId, Proposal};
+use crate::state::{AuditAnchors, AuditKey, Index, NodeId, Proposal};
 
 /// Runs until the node stops, and then once more, while this node may still lead.
 pub(super) async fn anchor_loop(node: &NodeContext, copy_at: &Path) {
@@ -134,13 +134,11 @@ fn is_bound(node: &NodeContext, id: NodeId, key: &AuditKey, public_key: &[u8]) -
         binding: key.binding.clone(),
         certificate: key.certificate.clone(),
     };
-    let ca = node.replica.read(|index| {
-        let cluster = index.cluster();
-        cluster.map(|cluster| cluster.ca_certificates.clone())
-    });
+    // A key is bound when its node starts, perhaps under an authority that is retired by now.
+    let ca = node.replica.read(Index::all_authorities);
     let is_members = X509Certificate::from_der(&key.certificate)
         .is_ok_and(|(_, certificate)| certificate.public_key().raw == public_key);
-    is_members && bound.verify(&name, &ca.unwrap_or_default()).is_ok()
+    is_members && bound.verify(&name, &ca).is_ok()
 }
 
 /// The copy of the document beside the log.

@@ -1,4 +1,5 @@
-//! Renews the node's own certificate before half of its lifetime has passed.
+//! Renews the node's own certificate before half of its lifetime has passed, and after each
+//! step of a rotation of the authority.
 //!
 //! Nodes identify each other by their keys, so an expired certificate can be renewed too. Clients
 //! and gateways check the dates, and reconnect once they are right.
@@ -72,6 +73,19 @@ fn is_due(node: &NodeContext) -> bool {
         .facts()
         .is_due_for_renewal(node.replica.agreed_ms())
         || lacks_names(node, &identity)
+        || lacks_authority_step(node, &identity)
+}
+
+/// Whether the authorities have changed since the certificate was issued. The listeners trust those
+/// that came with it.
+fn lacks_authority_step(node: &NodeContext, identity: &Identity) -> bool {
+    let (id, key) = (identity.id().id(), &identity.facts().spki_sha256);
+    node.replica.read(|index| {
+        // The state also counts a renewal whose response was lost.
+        let own = identity.ca().iter().map(|certificate| certificate.to_vec());
+        index.authority_steps() > 0
+            && !(index.has_renewed(Role::Node, id, key) && own.eq(index.trusted_authorities()))
+    })
 }
 
 /// Whether the certificate lacks the name or address of this node, which TLS clients without SPIFFE

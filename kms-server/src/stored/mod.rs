@@ -9,6 +9,7 @@
 //! prints.
 
 mod answers;
+mod authorities;
 mod commands;
 mod documents;
 mod forwarded;

@@ -64,6 +64,7 @@ fn record_ids_keep_their_bytes() {
     ];
     let later = [
         super::recovery::ids(),
+        super::authorities::ids(),
         super::groups::ids(),
         super::operator_keys::ids(),
         super::routes::ids(),
@@ -104,6 +105,7 @@ fn records_keep_their_bytes() {
     records.extend(containment());
     records.extend(archives());
     records.extend(super::recovery::records());
+    records.extend(super::authorities::records());
     records.extend(super::groups::records());
     records.extend(super::operator_keys::records());
     records.extend(super::routes::records());

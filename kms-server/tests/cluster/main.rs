@@ -11,6 +11,7 @@ mod anchors;
 mod approvals;
 mod archive_reads;
 mod audit;
+mod authorities;
 mod backups;
 mod batch;
 mod containment;

@@ -42,6 +42,7 @@ const FILES: &[&str] = &[
     "ward/admin/v1/documents.proto",
     "ward/admin/v1/secrets.proto",
     "ward/admin/v1/logins.proto",
+    "ward/admin/v1/authorities.proto",
     "ward/peer/v1/keys.proto",
     "ward/peer/v1/peer.proto",
 ];

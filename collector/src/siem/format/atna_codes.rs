@@ -93,9 +93,8 @@ fn action_type(summary: &Summary) -> Option<Code> {
         "EndPlain" => ("110138", "Emergency Override Stopped"),
         "ChangeRoutes" | "ChangeReverseRoute" | "MoveDevice" => NETWORK_CONFIGURATION,
         "PutPolicy" | "DeletePolicy" | "PutQuota" | "DeleteQuota" | "AddSeal" | "RemoveSeal"
-        | "RotateKeyRing" | "SealCluster" | "UnsealCluster" | "DeleteBackup" => {
-            SECURITY_CONFIGURATION
-        }
+        | "RotateKeyRing" | "SealCluster" | "UnsealCluster" | "DeleteBackup"
+        | "ChangeAuthority" => SECURITY_CONFIGURATION,
         "EnrollDevice" | "UpdateDevice" | "RetireDevice" | "RemoveNode" => {
             ("110130", "Hardware Configuration")
         }

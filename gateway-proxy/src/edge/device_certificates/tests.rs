@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use net::identity::{Role, SpiffeId};
-use net::testing::Authority;
+use net::testing::{Authority, Validity};
 
 use super::*;
 
@@ -117,4 +117,24 @@ async fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
     assert!(after.open().are_all_certified());
     assert!(new.current().is_some());
     assert_eq!(same.current().unwrap().generation, generation);
+}
+
+// Mutation: without the dates, a device that has renewed before its gateway renews without end.
+#[tokio::test]
+async fn a_device_follows_the_authorities_of_a_newer_certificate_of_its_gateway() {
+    let temporary = tempfile::tempdir().unwrap();
+    let (store, _, issued) = device_in(temporary.path());
+    store.install(&issued).await.unwrap();
+    let next = Authority::new("ward.test");
+    let gateway = |began_before| {
+        let validity = Validity {
+            began_before,
+            ..Validity::DAY
+        };
+        next.identity_for(Role::Gateway, "edge", validity)
+    };
+    let (newer, older) = (gateway(Duration::ZERO), gateway(Duration::from_hours(2)));
+    assert!(store.has_former_authorities(&newer));
+    assert!(!store.has_former_authorities(&older));
+    assert!(!store.has_former_authorities(&newer.with_ca(issued.ca)));
 }

@@ -19,7 +19,7 @@ pub struct AnchorsDocument {
     pub cluster_id: String,
     /// The N of the `node-N` that wrote this.
     pub node: u64,
-    /// The authority's certificates, DER in hex, newest first.
+    /// The certificates of all authorities, DER in hex; the retired ones last.
     pub ca: Vec<String>,
     pub logs: Vec<LogAnchors>,
 }

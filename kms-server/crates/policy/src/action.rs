@@ -232,6 +232,8 @@ actions! {
     SetLoginProvider, Change;
     /// Deletes that provider, which ends all sessions.
     DeleteLoginProvider, Other;
+    /// Takes a step of the rotation of the certificate authority, or imports a chain for it.
+    ChangeAuthority, Change;
 }
 
 impl Action {

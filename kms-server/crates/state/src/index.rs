@@ -3,6 +3,7 @@
 //! Handlers read it through `Replica::read`; apply is the only writer.
 
 pub(crate) mod archives;
+pub(crate) mod authorities;
 mod backups;
 mod destructions;
 mod documents;

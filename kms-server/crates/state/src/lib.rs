@@ -22,6 +22,7 @@ pub use apply::{ApplyEffect, apply, check_format};
 pub use change::{Change, Event};
 pub use context::Precondition;
 pub use index::Index;
+pub use index::authorities::PendingIdentity;
 pub use names::{
     ALIAS_PREFIX, LABELS_MAX, is_alias, is_case_id, is_id, is_key_name, is_label, is_service,
 };
@@ -34,6 +35,9 @@ pub use records::archives::{
     REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress, RewrapRecord, RewrapState,
 };
 pub use records::audit::{Anchor, AuditAnchors, AuditKey};
+pub use records::authorities::{
+    AuthoritiesRecord, AuthorityStage, ImportedChain, NextAuthority, Renewal,
+};
 pub use records::backups::{BackupId, BackupPoint, BackupRecord, VersionFloor};
 pub use records::cluster::{ClusterRecord, Counters, SealWrap};
 pub use records::containment::{

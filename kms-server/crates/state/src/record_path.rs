@@ -49,6 +49,15 @@ impl RecordPath {
         }
     }
 
+    /// The key of the authority that is prepared or activated.
+    #[must_use]
+    pub fn next_ca_key() -> Self {
+        Self {
+            record_id: "next".to_owned(),
+            ..Self::ca_key()
+        }
+    }
+
     #[must_use]
     pub fn policy(name: &str) -> Self {
         Self::named(RecordPurpose::Policy, "policies", name)

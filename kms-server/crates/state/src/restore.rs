@@ -5,7 +5,7 @@ use common::time::{is_future, is_set};
 use crate::commands::{Command, FirstIdentity, SetTimeBack};
 use crate::{
     BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
-    IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Role,
+    IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Renewal, Role,
     VersionFloor, apply,
 };
 
@@ -61,6 +61,7 @@ impl NewGeneration {
             index.put(RecordId::OperatorRoles(identity.id.clone()), None);
             index.put(RecordId::OperatorKey(identity.id.clone()), None);
         }
+        record_renewals(index, &self.identities);
         let mut put = |id, record| drop(index.put(id, Some(record)));
         put(RecordId::Counters, Record::Counters(counters));
         put(RecordId::Changes, Record::Changes(changes));
@@ -108,6 +109,18 @@ fn set_time_back(index: &mut Index, now_ms: u64) {
         });
         let effect = apply(index, 0, &Proposal::internal(now_ms, command));
         index.put_all(effect.writes.into_vec());
+    }
+}
+
+/// The first certificates are from the authority that signs for nodes, and come with that one
+/// alone. They lack only the steps of a rotation that is under way.
+fn record_renewals(index: &mut Index, identities: &[FirstIdentity]) {
+    let steps = index.authorities().completed_steps();
+    for identity in identities.iter().filter(|_| steps > 0) {
+        let spki_sha256 = identity.spki_sha256;
+        let renewals = Record::Renewals(vec![Renewal { spki_sha256, steps }]);
+        let id = RecordId::Renewals(identity.role, identity.id.clone());
+        index.put(id, Some(renewals));
     }
 }
 

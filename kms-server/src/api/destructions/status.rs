@@ -80,7 +80,8 @@ pub(crate) fn certified(
         "irrecoverable": status.irrecoverable,
     });
     status.certificate = certificate.to_string();
-    let authority = authority::open(node)?.authority;
+    // Whoever has reached this node trusts the authority of nodes.
+    let authority = authority::open(node, net::identity::Role::Node)?.authority;
     status.signature = authority
         .sign(Statement::Destruction, status.certificate.as_bytes())?
         .into();

@@ -188,12 +188,13 @@ fn new_token(
             ));
         }
     };
-    let newest = call.node.replica.read(|index| {
+    // The authority that signs for nodes.
+    let pinned = call.node.replica.read(|index| {
         let cluster = index.cluster();
         cluster.and_then(|cluster| cluster.ca_certificates.first().cloned())
     });
-    let newest = CertificateDer::from(newest.ok_or_else(authority::not_begun)?);
-    let ca_spki_sha256 = spki_sha256(&newest)
+    let pinned = CertificateDer::from(pinned.ok_or_else(authority::not_begun)?);
+    let ca_spki_sha256 = spki_sha256(&pinned)
         .map_err(|_| ApiError::internal("the authority's certificate is malformed"))?;
     let token = JoinToken {
         cluster_id: call.node.cluster_id,

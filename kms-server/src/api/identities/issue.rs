@@ -16,6 +16,7 @@ use crate::api::request::{RequestContext, finish_public, principal};
 use crate::api::{convert, forward, member_scope};
 use crate::ca::{CertificateRequest, Issued};
 use crate::policy::{Action, Authorized, DeviceRef, RequestAttributes, Resource};
+use crate::state::Index;
 use crate::state::commands::{Command, RecordCertificate};
 
 pub(crate) async fn issue(
@@ -75,6 +76,7 @@ pub(crate) async fn on_leader(
     let subject = Subject::of(call, request)?;
     let mut record = call.record(subject.action.name(), &subject.id.to_string());
     let incarnation = subject.incarnation(call);
+    let steps = call.node.replica.read(Index::authority_steps);
     let mut issued = None;
     let made = propose(
         call,
@@ -107,6 +109,10 @@ pub(crate) async fn on_leader(
         let message = "the device was moved or enrolled anew meanwhile; request it again";
         return Err(ApiError::new(Reason::Conflict, message));
     }
+    if call.node.replica.read(Index::authority_steps) != steps {
+        // The state may count this as a renewal after that step.
+        issued = Some(subject.decide(call)?.1);
+    }
     let (issued, ca_der) =
         issued.ok_or_else(|| ApiError::internal("a certificate was recorded but not made"))?;
     let certificate = Certificate {
@@ -117,7 +123,7 @@ pub(crate) async fn on_leader(
     Ok((certificate, made.index))
 }
 
-/// A certificate, and the authority's own, newest first.
+/// A certificate, and those of the trusted authorities.
 type IssuedWithAuthority = (Issued, Vec<Vec<u8>>);
 
 /// The identity and the public key of a certificate.
@@ -168,7 +174,7 @@ impl Subject {
 
     fn decide(&self, call: &RequestContext) -> Result<(Authorized, IssuedWithAuthority), ApiError> {
         let authorized = self.authorize(call)?;
-        let opened = authority::open(&call.node)?;
+        let opened = authority::open(&call.node, self.id.role())?;
         let marks = marks::of_renewed(&call.node, &self.id, &call.caller);
         let now_ms = call.node.replica.agreed_ms();
         let issued = opened

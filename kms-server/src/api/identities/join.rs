@@ -180,7 +180,7 @@ fn certify(
     id: &SpiffeId,
     now_ms: u64,
 ) -> Result<Certificate, ApiError> {
-    let opened = authority::open(node)?;
+    let opened = authority::open(node, id.role())?;
     // At a repeated join, the identity may have another key by now, or be revoked.
     let marks = marks::of_joined(node, id, &request.spki_sha256(), &attempt.addresses.api);
     let marks = marks.ok_or_else(token_invalid)?;

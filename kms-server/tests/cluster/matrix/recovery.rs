@@ -1,4 +1,4 @@
-//! A request for each RPC of seals, backups and destruction.
+//! A request for each RPC of seals, backups, destruction and the authority.
 
 use prost::Message;
 use ward_proto::admin::v1 as admin;
@@ -6,7 +6,7 @@ use ward_proto::v1::KeyRef;
 use ward_proto::v1::key_ref::By;
 
 /// Parts of the names of their services.
-pub(super) const SERVICES: [&str; 3] = ["Seal", "Backup", "Destruction"];
+pub(super) const SERVICES: [&str; 4] = ["Seal", "Backup", "Destruction", "Authority"];
 
 pub(super) fn request(method: &str) -> Option<Vec<u8>> {
     let (name, backup_id) = ("shares:0707070707070707".to_owned(), "07".repeat(8));
@@ -52,8 +52,19 @@ pub(super) fn request(method: &str) -> Option<Vec<u8>> {
         }
         .encode_to_vec(),
         "DescribeDestructions" => admin::DescribeDestructionsRequest { key }.encode_to_vec(),
-        "ListSeals" | "RotateKeyRing" | "SealCluster" | "UnsealCluster" | "SaveBackup"
-        | "ListBackups" => Vec::new(),
+        "ChangeAuthority" => admin::ChangeAuthorityRequest {
+            step: admin::AuthorityStep::Prepare.into(),
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "ListSeals"
+        | "RotateKeyRing"
+        | "SealCluster"
+        | "UnsealCluster"
+        | "SaveBackup"
+        | "ListBackups"
+        | "DescribeAuthorityRotation"
+        | "CreateAuthorityCsr" => Vec::new(),
         _ => return None,
     })
 }

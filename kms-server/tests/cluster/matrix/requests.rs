@@ -542,7 +542,7 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
         (
             "ListKeys" | "ListAliases" | "ListDevices" | "GetClusterStatus" | "Watch"
             | "RenewLease" | "ReportOrders" | "ListAuditFiles" | "ReadAuditAnchors"
-            | "ReadArchiveAnchors",
+            | "ReadArchiveAnchors" | "ListAuthorities",
             _,
         ) => Vec::new(),
         _ => unknown(row),

@@ -17,6 +17,7 @@ pub use certificate::{CertificateInfo, not_after_ms, spki_sha256};
 pub use dir::{IDENTITY_FILE_BYTES_MAX, IdentityDir, LOGIN_FILE};
 pub use endpoints::{ENDPOINTS_MAX, Endpoint, NodeId};
 pub use incarnation::{FormerIncarnations, Incarnation, Lineage};
+pub use pem::certificates as certificates_pem;
 pub use protected::{KeyFile, ProtectedKey, set_key_opener};
 use rustls::sign::{CertifiedKey, SigningKey};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -97,6 +98,16 @@ impl Identity {
     #[must_use]
     pub fn ca(&self) -> &[CertificateDer<'static>] {
         &self.ca
+    }
+
+    /// The same identity with other authorities.
+    ///
+    /// # Security
+    ///
+    /// With retired authorities, use it only to verify what was signed in the past.
+    #[must_use]
+    pub fn with_ca(&self, ca: Vec<CertificateDer<'static>>) -> Self {
+        Self { ca, ..self.clone() }
     }
 
     /// Signs `message` with this identity's key: ECDSA over P-256 with SHA-256, ASN.1. The message

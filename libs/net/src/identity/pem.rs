@@ -6,7 +6,8 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
 /// Writes certificates, one after the other.
-pub(super) fn certificates(certificates: &[CertificateDer<'_>]) -> String {
+#[must_use]
+pub fn certificates(certificates: &[CertificateDer<'_>]) -> String {
     let blocks = certificates.iter().map(|it| block("CERTIFICATE", it));
     blocks.collect()
 }

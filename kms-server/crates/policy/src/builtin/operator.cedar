@@ -377,3 +377,18 @@ permit (
   ],
   resource
 );
+
+@id("ward:operator-changes-the-authority")
+permit (
+  principal in Ward::Role::"administrator",
+  action == Ward::Action::"ChangeAuthority",
+  resource
+);
+
+// Or one stolen identity could lock out every gateway.
+@id("ward:authority-takes-two")
+forbid (
+  principal,
+  action == Ward::Action::"ChangeAuthority",
+  resource
+) unless { context.approved };

@@ -57,6 +57,7 @@ fn an_operator_has_the_permissions_of_operators() {
                     // Not alone.
                     | Action::RedirectService
                     | Action::OrderPlain
+                    | Action::ChangeAuthority
             )
         })
         .collect();

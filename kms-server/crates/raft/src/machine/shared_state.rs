@@ -219,6 +219,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::DocumentBytes | RecordId::Secret(_) | RecordId::SecretValue(..)
         | RecordId::SecretBytes | RecordId::LatestDate | RecordId::VersionFloor
         | RecordId::LoginProvider
+        | RecordId::Authorities | RecordId::NextAuthority | RecordId::Renewals(..)
         | RecordId::RouteReport(_) | RecordId::TokenRoles(_) | RecordId::ReverseRoute(_) => None,
     }
 }

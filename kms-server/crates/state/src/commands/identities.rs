@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::gateways::revoked_record;
 use super::incarnations::{self, are_counted, begin_next};
-use super::{groups, operator_keys, roles, sessions};
+use super::{groups, operator_keys, renewals, roles, sessions};
 use crate::context::ApplyContext;
 use crate::limits::{ADDRESS_BYTES_MAX, IDENTITY_KEYS_MAX, PUBLIC_KEY_BYTES_MAX};
 use crate::names::is_id;
@@ -182,17 +182,19 @@ impl ConsumeJoinToken {
                 begin_next(context, role, id, true);
             }
         }
+        let identity = IdentityRecord {
+            role,
+            id: id.to_owned(),
+            state: IdentityState::Active,
+            keys: vec![IdentityKey {
+                spki_sha256: self.spki_sha256,
+                not_after_ms: self.not_after_ms,
+            }],
+        };
+        renewals::record(context, &identity, self.spki_sha256);
         context.writes.put(
             RecordId::Identity(role, id.to_owned()),
-            Record::Identity(IdentityRecord {
-                role,
-                id: id.to_owned(),
-                state: IdentityState::Active,
-                keys: vec![IdentityKey {
-                    spki_sha256: self.spki_sha256,
-                    not_after_ms: self.not_after_ms,
-                }],
-            }),
+            Record::Identity(identity),
         );
         Ok(())
     }
@@ -375,6 +377,7 @@ impl RecordCertificate {
             let id = RecordId::HeldKeys(self.id.clone());
             context.writes.put(id, Record::HeldKeys(held));
         }
+        renewals::record(context, &identity, self.spki_sha256);
         context.writes.put(
             RecordId::Identity(self.role, self.id.clone()),
             Record::Identity(identity),

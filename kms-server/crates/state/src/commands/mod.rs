@@ -12,6 +12,7 @@
 pub mod approvals;
 mod archives;
 mod audit;
+mod authorities;
 mod backups;
 mod cluster;
 mod containment;
@@ -34,6 +35,7 @@ mod operator_keys;
 mod orders;
 pub(crate) mod policies;
 mod quotas;
+mod renewals;
 mod reverse_records;
 mod reverse_routes;
 mod revision;
@@ -59,6 +61,7 @@ pub use archives::{
 };
 pub use archives::{REPORT_KEYS_MAX, REPORT_RANGES_MAX};
 pub use audit::{AnchorAudit, AuditHead};
+pub use authorities::{AuthorityChange, ChangeAuthority};
 pub use backups::ChangeBackups;
 #[cfg(feature = "rehearse-upgrade")]
 pub use cluster::Rehearsal;
@@ -287,9 +290,12 @@ commands! {
         |it, index| it.id.as_deref().map_or(0, |id| index.operator_key(id).ends_ms);
     /// Records how an operator says that their key is stored.
     75 declare_key_protection: DeclareKeyProtection(DeclareKeyProtection), 12, waits, none;
+    /// Takes a step of the authority's rotation, or stores a chain from another CA.
+    76 change_authority: ChangeAuthority(Box<ChangeAuthority>), 12, waits,
+        |_, index| index.authority_steps();
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    76 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    77 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {

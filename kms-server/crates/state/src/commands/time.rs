@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{approvals, identities, imports, policies, sessions};
+use super::{approvals, authorities, identities, imports, policies, sessions};
 use crate::context::ApplyContext;
 use crate::{
     ApprovalRecord, DESTRUCTION_WAIT_MAX_S, DESTRUCTION_WAIT_MIN_S, ImportRecord, Outcome, Record,
@@ -34,6 +34,7 @@ impl SetTimeBack {
         self.move_rotations(context);
         self.move_last_uses(context);
         sessions::set_time_back(context, self.to_ms);
+        authorities::set_time_back(context, self.to_ms);
         if let Some(latest_ms) = context.index.latest_date_ms().filter(|ms| *ms > self.to_ms) {
             context
                 .writes

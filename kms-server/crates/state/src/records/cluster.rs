@@ -29,9 +29,9 @@ pub struct ClusterRecord {
     pub seal_wraps: Vec<SealWrap>,
     /// The term keys: a sealed record of purpose key ring.
     pub key_ring: Sealed,
-    /// The authority's private key: a sealed record of purpose CA key.
+    /// The private key of the authority that signs for nodes: a sealed record of purpose CA key.
     pub ca_key: Sealed,
-    /// The authority's certificates, DER, newest first.
+    /// That authority's certificate, DER. [`crate::Index::trusted_authorities`] adds its successor.
     pub ca_certificates: Vec<Vec<u8>>,
     /// By the state's clock.
     pub created_ms: u64,

@@ -6,6 +6,7 @@
 pub(crate) mod approvals;
 pub(crate) mod archives;
 pub(crate) mod audit;
+pub(crate) mod authorities;
 pub(crate) mod backups;
 pub(crate) mod cluster;
 pub(crate) mod containment;
@@ -184,6 +185,11 @@ pub enum RecordId {
     TokenKeyEnd([u8; 16]),
     /// How long keys of operators may be unused.
     UnusedLimit,
+    /// How far the certificate authority was changed; none before the first change.
+    Authorities,
+    NextAuthority,
+    /// Which steps of that the certificates of an identity have followed.
+    Renewals(Role, String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -299,6 +305,9 @@ pub enum Record {
     TokenKeyEnd(u64),
     /// Milliseconds.
     UnusedLimit(u64),
+    Authorities(Box<authorities::AuthoritiesRecord>),
+    NextAuthority(Box<authorities::NextAuthority>),
+    Renewals(Vec<authorities::Renewal>),
 }
 
 impl RecordId {
@@ -337,6 +346,7 @@ macro_rules! sealed_field {
             Record::Approval(approval) => Some($($borrow)+ approval.sealed),
             Record::Document(document) => Some($($borrow)+ document.sealed),
             Record::SecretValue(sealed) => Some(sealed),
+            Record::NextAuthority(next) => Some($($borrow)+ next.sealed),
             // No wildcard: a new kind of sealed record that rotations miss would be lost.
             Record::Counters(_) | Record::Key(_) | Record::KeyName(_) | Record::Identity(_)
             | Record::Node(_) | Record::Token(_) | Record::Gateway(_) | Record::Idempotency(_)
@@ -358,6 +368,7 @@ macro_rules! sealed_field {
             | Record::Group(_) | Record::FormerGroups(_) | Record::Statement(_)
             | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
+            | Record::Authorities(_) | Record::Renewals(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
             | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
         }

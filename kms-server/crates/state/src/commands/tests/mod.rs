@@ -4,6 +4,7 @@
 mod aliases;
 mod anchors;
 mod approvals;
+mod authorities;
 mod certificates;
 mod context;
 mod devices;

@@ -1,0 +1,138 @@
+//! ChangeAuthority: the three steps of a rotation, and the import of a chain.
+
+use common::reason::Reason;
+use ward_proto::admin::v1::{AuthorityStep, ChangeAuthorityRequest, ChangeAuthorityResponse};
+
+use super::obstacles;
+use crate::api::convert;
+use crate::api::error::ApiError;
+use crate::api::identities::authority;
+use crate::api::propose::{OnConflict, WriteIntent, execute};
+use crate::api::request::RequestContext;
+use crate::ca::{Authority, chain};
+use crate::policy::Action;
+use crate::state::commands::{AuthorityChange, ChangeAuthority, Command};
+use crate::state::{AuthorityStage, ImportedChain, Index, RecordPath, check_format};
+
+pub(crate) async fn change(
+    call: &RequestContext,
+    request: ChangeAuthorityRequest,
+) -> Result<ChangeAuthorityResponse, ApiError> {
+    let action = Action::ChangeAuthority;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let resource = match request.step() {
+        AuthorityStep::Unspecified => "authority",
+        AuthorityStep::Prepare => "authority/prepare",
+        AuthorityStep::Activate => "authority/activate",
+        AuthorityStep::Retire => "authority/retire",
+        AuthorityStep::ImportChain => "authority/import-chain",
+    };
+    let mut record = call.record(action.name(), resource);
+    record.order = request.force.then(|| "force".to_owned());
+    let made = execute(call, &intent, OnConflict::Retry, record, |_barrier| {
+        let authorized = call.authorize_on_cluster(action)?;
+        let command = Command::ChangeAuthority(Box::new(ChangeAuthority {
+            expected_steps: call.node.replica.read(Index::authority_steps),
+            change: decide(call, &request)?,
+        }));
+        // Before a second operator is asked.
+        call.node
+            .replica
+            .read(|index| check_format(index, &command))?;
+        Ok((authorized, command))
+    });
+    let applied = convert::applied(made.await?.index);
+    Ok(ChangeAuthorityResponse { applied })
+}
+
+fn decide(
+    call: &RequestContext,
+    request: &ChangeAuthorityRequest,
+) -> Result<AuthorityChange, ApiError> {
+    let stage = call.node.replica.read(Index::authority_stage);
+    match (request.step(), stage) {
+        (AuthorityStep::Unspecified, _) => Err(ApiError::invalid("name the step to take")),
+        (AuthorityStep::ImportChain, _) => import(call, request),
+        (AuthorityStep::Prepare, AuthorityStage::Single) => prepare(call),
+        (AuthorityStep::Activate, AuthorityStage::Prepared) => {
+            check_obstacles(call, request.force)?;
+            Ok(AuthorityChange::Activate)
+        }
+        (AuthorityStep::Retire, AuthorityStage::Activated) => {
+            check_obstacles(call, request.force)?;
+            retire(call)
+        }
+        (_, AuthorityStage::Single) => Err(out_of_order("no rotation is under way", "prepare")),
+        (_, AuthorityStage::Prepared) => Err(out_of_order("an authority is prepared", "activate")),
+        (_, AuthorityStage::Activated) => Err(out_of_order("an authority is activated", "retire")),
+    }
+}
+
+fn prepare(call: &RequestContext) -> Result<AuthorityChange, ApiError> {
+    let node = &call.node;
+    let number = node.replica.read(Index::all_authorities).len() + 1;
+    let (domain, now_ms) = (call.caller.id.trust_domain(), node.replica.agreed_ms());
+    let next = Authority::create_next(domain, number, now_ms)?;
+    let path = RecordPath::next_ca_key();
+    Ok(AuthorityChange::Prepare {
+        certificate: next.certificate().to_vec(),
+        sealed: node
+            .crypto
+            .seal_record(&path, 1, now_ms, next.key().expose())?,
+    })
+}
+
+fn retire(call: &RequestContext) -> Result<AuthorityChange, ApiError> {
+    let (node, caller) = (&call.node, &call.caller);
+    let (has_renewed, revision) = node.replica.read(|index| {
+        let has_renewed = index.has_renewed(caller.role, caller.id.id(), &caller.spki_sha256);
+        (
+            has_renewed,
+            index.cluster().map_or(0, |it| it.ca_key.revision),
+        )
+    });
+    // Also with `force`: somebody must be left who can invite the others.
+    if !has_renewed {
+        let message = "only an operator whose key was certified since `activate` can retire, so \
+                       that one remains; `ward ca status` renews your certificate";
+        return Err(ApiError::new(Reason::Conflict, message));
+    }
+    let (next, path) = (authority::open_newest(node)?, RecordPath::ca_key());
+    let key = next.key().expose();
+    let sealed = node
+        .crypto
+        .seal_record(&path, revision + 1, call.now_ms(), key)?;
+    Ok(AuthorityChange::Retire { sealed })
+}
+
+fn import(
+    call: &RequestContext,
+    request: &ChangeAuthorityRequest,
+) -> Result<AuthorityChange, ApiError> {
+    let certificates: Vec<_> = request.chain_der.iter().map(|der| der.to_vec()).collect();
+    let trusted = call.node.replica.read(Index::trusted_authorities);
+    let authority = chain::check(&certificates, &trusted, call.node.replica.agreed_ms())
+        .map_err(|error| ApiError::new(Reason::InvalidArgument, error.to_string()))?;
+    Ok(AuthorityChange::ImportChain(ImportedChain {
+        authority: authority.to_vec(),
+        certificates,
+    }))
+}
+
+fn check_obstacles(call: &RequestContext, force: bool) -> Result<(), ApiError> {
+    let now_ms = call.now_ms();
+    let found = call
+        .node
+        .replica
+        .read(|index| obstacles::of_next_step(index, now_ms));
+    if force || found.is_empty() {
+        return Ok(());
+    }
+    let message = format!("{}. `ward ca status` shows more", found.join("; "));
+    Err(ApiError::new(Reason::Conflict, message))
+}
+
+fn out_of_order(state: &str, step: &str) -> ApiError {
+    let message = format!("{state}; the next step is `ward ca {step}`");
+    ApiError::new(Reason::Conflict, message)
+}
