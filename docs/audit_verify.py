@@ -1,4 +1,4 @@
-"""usage: audit_verify.py EXPORT [CA_SHA256 [ANCHORS ...]]; both come another way: docs/keys/audit.md"""
+"""usage: audit_verify.py EXPORT [CA_SHA256,... [ANCHORS ...]]; both come another way: docs/keys/audit.md"""
 import collections, hashlib, json, re, sys
 if not sys.argv[1:]: sys.exit(__doc__)
 from cryptography import exceptions, x509
@@ -15,7 +15,7 @@ if not files or not documents or section["kind"] != "end": sys.exit("FAILED: the
 spki = lambda ca: hashlib.sha256(ca.public_key().public_bytes(
     ser.Encoding.DER, ser.PublicFormat.SubjectPublicKeyInfo)).hexdigest()
 cas = [x509.load_der_x509_certificate(bytes.fromhex(der)) for der in documents[0]["ca"]]
-cas = [ca for ca in cas if spki(ca) in (sys.argv[2:3] or [spki(ca)])]
+cas = [ca for ca in cas if spki(ca) in (sys.argv[2].split(",") if sys.argv[2:] else [spki(ca)])]
 def holds(by, signature, message):
     try: return by.public_key().verify(signature, message, ec.ECDSA(hashes.SHA256())) is None
     except exceptions.InvalidSignature: return False

@@ -30,6 +30,7 @@ mod help;
 mod hidden_input;
 mod host;
 mod key_limit;
+mod known_authorities;
 mod known_device;
 mod known_services;
 pub(crate) mod layout;

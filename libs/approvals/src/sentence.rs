@@ -45,6 +45,7 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
         ("PutPolicy", _) => "add or replace a policy",
         ("ChangeRoutes", _) => "change routes or services",
         ("ChangeReverseRoute", _) => "change a reverse route",
+        ("ChangeAuthority", _) => "change the certificate authority",
         ("CreateJoinToken", _) => "invite into the cluster",
         ("SetOperatorEnd", _) => "change when keys of people end",
         ("SetLoginProvider", _) => "set the provider for single sign-on",

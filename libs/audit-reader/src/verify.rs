@@ -34,6 +34,8 @@ pub struct VerifyResult {
     pub cluster_id: String,
     /// SHA-256 of the public keys of the authority that everything was checked against.
     pub ca_sha256: Vec<String>,
+    /// The same of further authorities that the evidence names.
+    pub untrusted_sha256: Vec<String>,
     pub logs: Vec<LogReport>,
     /// What is wrong with the anchors documents.
     pub problems: Vec<String>,
@@ -97,19 +99,28 @@ impl Checker {
         };
         let malformed = |InvalidDocument| broken("an anchors document is malformed");
         let cluster_id = first.cluster_id().map_err(malformed)?;
-        let listed = first.ca_der().map_err(malformed)?;
+        let mut listed = first.ca_der().map_err(malformed)?;
+        if !self.trust.ca_sha256.is_empty() {
+            // The first document may be older than a rotation of the authority.
+            let later = self
+                .documents
+                .iter()
+                .flat_map(|it| it.ca_der().unwrap_or_default());
+            let later: BTreeSet<_> = later.filter(|der| !listed.contains(der)).collect();
+            listed.extend(later);
+        }
         let is_trusted = |der: &Vec<u8>| {
             self.trust.ca_sha256.is_empty()
                 || authority_sha256(der).is_some_and(|hash| self.trust.ca_sha256.contains(&hash))
         };
-        let ca: Vec<_> = listed.into_iter().filter(is_trusted).collect();
+        let (ca, others): (Vec<_>, Vec<_>) = listed.into_iter().partition(is_trusted);
         if ca.is_empty() {
             let sentence = "the anchors name another authority than the one that is trusted \
                             here: this is another cluster's evidence, or it is forged";
             return Err(broken(sentence));
         }
         for other in &self.documents[1..] {
-            if other.cluster_id != first.cluster_id || other.ca != first.ca {
+            if other.cluster_id != first.cluster_id || !are_of_one_cluster(&other.ca, &first.ca) {
                 let problem = format!(
                     "node {} and node {} name another cluster or authority",
                     first.node, other.node
@@ -120,6 +131,8 @@ impl Checker {
         self.verdict.cluster_id = cluster_id.to_string();
         let hashes = ca.iter().filter_map(|der| authority_sha256(der));
         self.verdict.ca_sha256 = hashes.map(hex::encode).collect();
+        let hashes = others.iter().filter_map(|der| authority_sha256(der));
+        self.verdict.untrusted_sha256 = hashes.map(hex::encode).collect();
         self.ground = Some(VerifyContext { cluster_id, ca });
         Ok(())
     }
@@ -173,6 +186,12 @@ impl Checker {
 pub fn status_of(log: &LogReport) -> Status {
     let fault = (log.findings_count > 0).then(|| "it has findings".to_owned());
     Status::checked(log.lines, fault, NO_RECORD)
+}
+
+/// Whether one list of authorities has all of the other: a rotation only adds to it.
+fn are_of_one_cluster(one: &[String], other: &[String]) -> bool {
+    let (one, other): (BTreeSet<_>, BTreeSet<_>) = (one.iter().collect(), other.iter().collect());
+    !one.is_disjoint(&other) && (one.is_subset(&other) || other.is_subset(&one))
 }
 
 fn cut_out() -> Error {
@@ -283,6 +302,25 @@ pub const NO_RECORD: &str = "its log has no record; check the folder, or find a 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lists_of_authorities_may_differ_only_by_rotations() {
+        let list = |names: &str| names.chars().map(String::from).collect::<Vec<_>>();
+        for (one, other, expected) in [
+            ("a", "a", true),
+            ("a", "ba", true),
+            ("ab", "ba", true),
+            ("a", "b", false),
+            ("ba", "ca", false),
+            ("", "a", false),
+        ] {
+            assert_eq!(
+                are_of_one_cluster(&list(one), &list(other)),
+                expected,
+                "{one} {other}"
+            );
+        }
+    }
 
     #[test]
     fn an_empty_log_that_was_never_anchored_is_not_sound() {

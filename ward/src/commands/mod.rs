@@ -5,6 +5,7 @@ mod advisories;
 mod approvals;
 mod archives;
 mod audit;
+mod authorities;
 mod backups;
 mod board_report;
 mod cases;
@@ -49,6 +50,7 @@ use self::advisories::AdvisoryVerb;
 use self::approvals::{ApprovalVerb, ApproveArguments};
 use self::archives::ArchiveVerb;
 use self::audit::AuditVerb;
+use self::authorities::AuthorityVerb;
 use self::backups::BackupVerb;
 use self::board_report::BoardReportArguments;
 use self::cases::CaseVerb;
@@ -248,6 +250,9 @@ pub(crate) enum Verb {
     Seal(SealArguments),
     /// Undo `ward seal`, or enter a share for sealed nodes.
     Unseal(UnsealArguments),
+    /// Replace the certificate authority, or have your CA certify it.
+    #[command(subcommand)]
+    Ca(AuthorityVerb),
     /// Point an identity or a gateway at other nodes.
     ///
     /// That is needed after a restore.
@@ -360,6 +365,7 @@ impl Cli {
             | Verb::Cluster(_)
             | Verb::Backup(_)
             | Verb::Unseal(_)
+            | Verb::Ca(_)
             | Verb::Endpoints(_)
             | Verb::Audit(_)
             | Verb::Completions(_)
@@ -462,6 +468,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             Some(config) => seals::unseal::with_share(&global, config, arguments.at),
             None => call_kms(&global, seals::unseal::by_hand(&global)),
         },
+        Verb::Ca(verb) => call_kms(&global, authorities::run(&global, verb)),
         Verb::Endpoints(EndpointsVerb::Edit(arguments)) => {
             runtime::block_on(endpoints::set(&global, arguments))
         }

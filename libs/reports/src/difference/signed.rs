@@ -146,10 +146,18 @@ pub async fn store(client: &Client, signed: &SignedReport) -> Result<(), Error> 
 pub async fn list(client: &Client) -> Result<BTreeMap<String, Result<SignedReport, Error>>, Error> {
     let documents = client.list_documents(DocumentKind::Report).await?;
     let by_name: BTreeMap<_, _> = documents.iter().map(|it| (&*it.name, it)).collect();
-    let own = client.identity();
-    let heads = documents.iter().filter(|it| !it.name.contains('.'));
-    let reports = heads.map(|head| (head.name.clone(), open(head, &by_name, &own)));
-    Ok(reports.collect())
+    let open_all = |own: &Identity| -> BTreeMap<_, _> {
+        let heads = documents.iter().filter(|it| !it.name.contains('.'));
+        heads
+            .map(|head| (head.name.clone(), open(head, &by_name, own)))
+            .collect()
+    };
+    let reports = open_all(&client.identity());
+    if reports.values().all(Result::is_ok) {
+        return Ok(reports);
+    }
+    // Some may be from before a rotation of the authority.
+    Ok(open_all(&client.identity_with_all_authorities().await?))
 }
 
 fn open(

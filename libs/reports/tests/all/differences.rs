@@ -129,6 +129,17 @@ fn a_report_against_a_file_has_what_only_one_side_has() {
 }
 
 #[test]
+fn a_report_from_before_a_rotation_verifies_with_the_retired_authority() {
+    let (retired, active) = (Authority::new("ward.local"), Authority::new("ward.local"));
+    let old = signed(&retired.identity(Role::Operator, "alice"));
+    let proof = [old.signature, old.certificate, old.public_key];
+    let reader = active.identity(Role::Operator, "bob");
+    assert!(SignedReport::verify(old.document.clone(), proof.clone(), &reader).is_err());
+    let reader = reader.with_ca(vec![active.certificate(), retired.certificate()]);
+    assert!(SignedReport::verify(old.document, proof, &reader).is_ok());
+}
+
+#[test]
 fn only_the_unchanged_report_of_an_operator_of_this_cluster_verifies() {
     let authority = Authority::new("ward.local");
     let reader = authority.identity(Role::Operator, "bob");

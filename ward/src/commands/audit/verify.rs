@@ -7,13 +7,15 @@ use audit_reader::{
 };
 use clap::Args;
 use common::status::Status;
-use kms_server::audit::{Defect, LogReport, authority_sha256};
+use kms_server::audit::{Defect, LogReport};
 use net::identity::IdentityDir;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::log_source;
+use crate::client::client;
 use crate::error::{Failure, Reason};
+use crate::known_authorities;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
 use crate::sha256::Sha256;
@@ -32,18 +34,23 @@ pub(crate) struct VerifyArguments {
     /// export has forged anchors; anchors copied earlier, or from elsewhere, are independent of it.
     #[arg(long, value_name = "FILE")]
     pub(crate) anchors: Vec<PathBuf>,
-    /// Trust only this authority: SHA-256 of its public key, hex [default: that of the
-    /// identity in the data directory, or what the evidence itself names].
+    /// Trust only this authority: SHA-256 of its public key, hex. Repeat it for each one that the
+    /// cluster has had [default: those of the identity's cluster, or what the evidence names].
     #[arg(long, value_name = "HEX")]
-    pub(crate) ca_sha256: Option<Sha256>,
+    pub(crate) ca_sha256: Vec<Sha256>,
 }
 
 /// Checks everything; what is found is shown, and a finding is a failure.
 pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<(), Failure> {
-    let trust = trust(global, &arguments);
     let source = match arguments.export {
         Some(path) => LogSource::Export(path),
         None => log_source(global, &arguments.files).await?,
+    };
+    let trust = Trust {
+        ca_sha256: match arguments.ca_sha256.as_slice() {
+            [] => own_authorities(global, &source).await,
+            named => named.iter().map(|hash| hash.0).collect(),
+        },
     };
     let names = NodeNames::load(&global.data_dir)?;
     let scope = match (&source, global.node) {
@@ -65,6 +72,13 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> R
     let verdict = checker.finish();
     let mut view = VerdictView::new(&verdict, &names);
     let records = verdict.logs.iter().map(|log| log.lines).sum();
+    if !verdict.problems.is_empty() && !verdict.untrusted_sha256.is_empty() {
+        print_note(format_args!(
+            "the logs also name authorities that are not trusted here: {}. If `ward ca status` \
+             lists them, give --ca-sha256 for each authority",
+            verdict.untrusted_sha256.join(", ")
+        ));
+    }
     let fault = failure(verdict, &view, &names);
     let status = Status::checked(records, fault.as_ref().map(Failure::to_string), NO_RECORD);
     view.intact = status.is_good();
@@ -79,25 +93,25 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> R
     Ok(())
 }
 
-/// The authority named, or that of the identity in the data directory, if there is one.
-fn trust(global: &GlobalOptions, arguments: &VerifyArguments) -> Trust {
-    if let Some(named) = arguments.ca_sha256 {
-        return Trust {
-            ca_sha256: vec![named.0],
-        };
-    }
-    if arguments.export.is_some() {
+/// The authorities that the cluster of the identity in the data directory has and had.
+async fn own_authorities(global: &GlobalOptions, source: &LogSource) -> Vec<[u8; 32]> {
+    match source {
         // It may be another cluster's.
-        return Trust::default();
+        LogSource::Export(_) => return Vec::new(),
+        LogSource::Cluster { identity_dir, .. } => {
+            // If no node answers, reading the logs reports that.
+            if let Ok(client) = client(global)
+                && let Ok(own) = client.identity_with_all_authorities().await
+            {
+                known_authorities::save(&IdentityDir::new(identity_dir), own.ca());
+                return known_authorities::hashes(own.ca());
+            }
+        }
+        LogSource::Folders(..) => {}
     }
     let dirs = [global.data_dir.clone(), global.data_dir.join("operator")];
-    let identity = dirs
-        .into_iter()
-        .find_map(|dir| IdentityDir::new(dir).load().ok());
-    let ca = identity.iter().flat_map(|identity| identity.ca());
-    Trust {
-        ca_sha256: ca.filter_map(|der| authority_sha256(der)).collect(),
-    }
+    let load = |dir: PathBuf| known_authorities::load(&IdentityDir::new(dir)).ok();
+    dirs.into_iter().find_map(load).unwrap_or_default()
 }
 
 /// The first finding, and how many more there are.

@@ -11,6 +11,7 @@ use serde::Serialize;
 use crate::arguments::GlobalOptions;
 use crate::client::identity_dir;
 use crate::error::{Failure, Reason};
+use crate::known_authorities;
 use crate::output::{Output, print};
 use crate::time::shown_again;
 
@@ -41,20 +42,19 @@ pub(super) fn is_same_cluster(
     global: &GlobalOptions,
     backup: &Backup,
 ) -> Result<Option<bool>, Failure> {
-    let identity = match identity_dir(global) {
+    let known = match identity_dir(global) {
         Err(failure) if *failure.reason() == Reason::NO_CLUSTER => return Ok(None),
-        dir => dir?.load()?,
+        dir => known_authorities::load(&dir?)?,
     };
-    let signer = authority_sha256(backup)?;
-    let mut authorities = identity.ca().iter().map(spki_sha256);
-    Ok(Some(authorities.any(|it| it.is_ok_and(|it| it == signer))))
+    Ok(Some(known.contains(&authority_sha256(backup)?)))
 }
 
 /// The failure for a backup that another authority has signed.
 pub(super) fn foreign(global: &GlobalOptions, backup: &Backup) -> Failure {
     let sentence = format!(
         "{} is a backup of another cluster than that of {}: name an identity of its cluster with \
-         --data-dir, or an empty folder",
+         --data-dir, or an empty folder. If it is older than a rotation of the authority, run \
+         `ward ca export` first, which saves the retired ones",
         backup.path.display(),
         global.data_dir.display()
     );

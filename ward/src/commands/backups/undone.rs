@@ -24,6 +24,13 @@ pub(super) fn text(undone: &Undone, lines_max: usize) -> String {
     if lines.next().is_some() {
         text += "  … and more, which --output json and the saved account have\n";
     }
+    let is_step = |change: &UndoneChange| AUTHORITY_STEPS.contains(&change.resource.as_str());
+    if undone.changes.iter().any(is_step) {
+        text += "The restore undid steps of a rotation of the authority; a retired one is trusted \
+                 again. If `ward ca status` shows the new authority, repeat the steps with \
+                 --force. If not, enrol again whatever is refused with CERTIFICATE_FOREIGN, and \
+                 rotate again.\n";
+    }
     text.extend(undone.logs.iter().map(log_line));
     text + "What no log has is unknown: ask the operators for releases, routes and revoked people. \
             Once a gateway has reached the new node, `ward gateway status` there lists what the \
@@ -57,3 +64,10 @@ fn log_line(log: &ReadLog) -> String {
         }
     }
 }
+
+/// The resources of their audit records.
+const AUTHORITY_STEPS: [&str; 3] = [
+    "authority/prepare",
+    "authority/activate",
+    "authority/retire",
+];

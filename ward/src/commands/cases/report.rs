@@ -170,7 +170,8 @@ pub(super) async fn verify(
     };
     let client = client(global)?;
     let case = Box::pin(cases::load(&client, &id)).await?;
-    let signed = incident::verify(&client.identity(), &case, &bytes)?;
+    let own = client.identity_with_all_authorities().await?;
+    let signed = incident::verify(&own, &case, &bytes)?;
     print(global.format(), &SignedFile::new(path, signed))
 }
 

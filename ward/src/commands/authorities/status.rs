@@ -1,0 +1,145 @@
+//! What `ward ca` prints: the authorities, who has not followed the last step, and what to do next.
+
+use common::text::counted;
+use common::time::rfc3339_or_unknown;
+use kms_client::model::{Authority, AuthorityRotation, AuthorityState};
+use net::identity::spki_sha256;
+use serde::Serialize;
+
+use crate::error::Failure;
+use crate::output::Output;
+use crate::text::Table;
+use crate::time::{shown_again, with_shown_times};
+
+#[derive(Serialize)]
+pub(super) struct StatusView {
+    authorities: Vec<AuthorityView>,
+    /// Null if the authority was never changed.
+    last_step: Option<&'static str>,
+    last_step_at: Option<String>,
+    next_step: &'static str,
+    /// Why it would be refused.
+    obstacles: Vec<String>,
+    /// Who has not renewed since the last step.
+    pending: Vec<PendingView>,
+    pending_devices: u64,
+}
+
+#[derive(Serialize)]
+struct AuthorityView {
+    state: &'static str,
+    ca_sha256: String,
+    not_after: String,
+    /// Null without an imported chain.
+    chain_not_after: Option<String>,
+}
+
+#[derive(Serialize)]
+struct PendingView {
+    identity: String,
+    not_after: String,
+    must_enroll: bool,
+}
+
+impl StatusView {
+    pub(super) fn of(rotation: AuthorityRotation) -> Result<Self, Failure> {
+        let (last_step, next_step) = match rotation.authorities.get(1).map(|it| it.state) {
+            Some(AuthorityState::Next) => (Some("prepare"), "activate"),
+            Some(AuthorityState::Former) => (Some("activate"), "retire"),
+            Some(AuthorityState::Retired) => (Some("retire"), "prepare"),
+            Some(AuthorityState::Active) | None => (None, "prepare"),
+        };
+        let authorities = rotation.authorities.iter().map(AuthorityView::of);
+        let pending = rotation.pending.into_iter().map(|it| PendingView {
+            identity: it.name,
+            not_after: rfc3339_or_unknown(it.not_after_ms),
+            must_enroll: it.must_enroll,
+        });
+        Ok(Self {
+            authorities: authorities.collect::<Result<_, _>>()?,
+            last_step,
+            last_step_at: rotation.step_ms.map(rfc3339_or_unknown),
+            next_step,
+            obstacles: rotation.obstacles,
+            pending: pending.collect(),
+            pending_devices: rotation.pending_devices,
+        })
+    }
+
+    fn pending_text(&self, step: &str) -> String {
+        if self.pending.is_empty() && self.pending_devices == 0 {
+            return "Every identity has been issued a certificate since.\n".to_owned();
+        }
+        let mut text = String::new();
+        if self.pending_devices > 0 {
+            let devices = counted(self.pending_devices, "device");
+            text += &format!("Older certificates are valid for {devices}; edges renew them.\n");
+        }
+        if self.pending.is_empty() {
+            return text;
+        }
+        let mut table = Table::new(&["NOT RENEWED SINCE", "CERTIFICATE ENDS", "CONSEQUENCE"]);
+        for it in &self.pending {
+            let consequence = match step {
+                _ if it.must_enroll => "is refused, and must enrol again",
+                _ if it.identity.starts_with("node/") => "renews when it reaches the leader",
+                "retire" => "trusts the retired authority until it renews",
+                _ => "must enrol again unless it renews between `activate` and `retire`",
+            };
+            let ends = shown_again(&it.not_after);
+            table.row([it.identity.clone(), ends, consequence.to_owned()]);
+        }
+        text += &format!("\n{}", table.text());
+        if self.pending.iter().any(|it| it.must_enroll) {
+            text += "To enrol one again, run `ward token add` with its role, id and group. On its \
+                     host, delete cert.pem and key.pem, and run `ward enroll` with the same \
+                     --out.\n";
+        }
+        text
+    }
+}
+
+impl AuthorityView {
+    fn of(authority: &Authority) -> Result<Self, Failure> {
+        Ok(Self {
+            state: match authority.state {
+                AuthorityState::Active => "active",
+                AuthorityState::Next => "next",
+                AuthorityState::Former => "former",
+                AuthorityState::Retired => "retired",
+            },
+            ca_sha256: hex::encode(spki_sha256(&authority.certificate)?),
+            not_after: rfc3339_or_unknown(authority.not_after_ms),
+            chain_not_after: authority.chain_not_after_ms.map(rfc3339_or_unknown),
+        })
+    }
+}
+
+impl Output for StatusView {
+    fn text(&self) -> String {
+        let mut text = String::new();
+        for it in &self.authorities {
+            let ends = shown_again(&it.not_after);
+            text += &format!("{:8}{}\n        ends {ends}", it.state, it.ca_sha256);
+            if let Some(ends) = &it.chain_not_after {
+                text += &format!("; its imported chain ends {}", shown_again(ends));
+            }
+            text.push('\n');
+        }
+        if let (Some(step), Some(at)) = (self.last_step, &self.last_step_at) {
+            text += &format!("\nThe last step was `{step}`, at {}.\n", shown_again(at));
+            text += &self.pending_text(step);
+        }
+        let next = self.next_step;
+        let advice = match (next, self.obstacles.as_slice()) {
+            ("prepare", _) => format!("\nNo rotation is under way; `ward ca {next}` begins one.\n"),
+            (_, []) => format!("\nThe next step is `ward ca {next}`.\n"),
+            (_, _) => format!("\nThe next step, `ward ca {next}`, has to wait:\n"),
+        };
+        text += &advice;
+        for obstacle in &self.obstacles {
+            text += &format!("  {}\n", with_shown_times(obstacle));
+        }
+        text
+    }
+}
