@@ -2,6 +2,7 @@
 //! small, `just scenario` at any size.
 
 pub mod abuse;
+pub mod authority;
 pub mod canaries;
 pub mod clients;
 pub mod contain;

@@ -38,6 +38,8 @@ pub struct Site {
     pub cluster: Cluster,
     /// Further options of the gateways that are started from now on.
     pub gateway_options: &'static [&'static str],
+    /// Their program, if it is not the tool under test.
+    pub gateway_program: Option<PathBuf>,
     root: PathBuf,
     /// The gateways' clock, where the site has clocks of its own, and how far it is ahead.
     clock: Option<(Clock, Duration)>,
@@ -92,6 +94,7 @@ impl Site {
             cluster: Cluster::start(runtime, &plan)?,
             root: root.to_owned(),
             gateway_options: &[],
+            gateway_program: None,
             clock: None,
         })
     }
@@ -373,7 +376,11 @@ impl Site {
         );
         let service = Service {
             name: name.to_owned(),
-            program: tool.program.clone(),
+            program: self
+                .gateway_program
+                .as_ref()
+                .unwrap_or(&tool.program)
+                .clone(),
             arguments: ["gateway", "--config", &config]
                 .iter()
                 .chain(self.gateway_options)

@@ -2,6 +2,7 @@
 
 mod abuse;
 mod attacks;
+mod authority;
 mod collector;
 mod console;
 mod discovery;

@@ -3,6 +3,7 @@
 
 #![expect(clippy::print_stdout, reason = "printing is its job")]
 
+mod authority;
 mod cluster;
 mod contain;
 mod edge_failover;
@@ -180,6 +181,8 @@ enum Scenario {
     Hospital(hospital::Arguments),
     /// SIGKILL of rsyslog while the collector sends to it: missing records, duplicates, rate.
     Siem(siem::Arguments),
+    /// Rotates the certificate authority under traffic, with released gateways among the others.
+    Authority(authority::Arguments),
     /// Cuts a device off by one fault after the other: how soon is the cause named?
     Outages {
         /// Only these, such as answer-ar.
@@ -195,11 +198,8 @@ enum Scenario {
 
 fn main() {
     let Args { ward, scenario } = Args::parse();
-    assert!(
-        ward.exists(),
-        "{} is not there: build it (`cargo build --release -p ward`), or give --ward FILE",
-        ward.display()
-    );
+    let remedy = "build it (`cargo build --release -p ward`), or give --ward FILE";
+    assert!(ward.exists(), "{} is not there: {remedy}", ward.display());
     let dir = tempfile::tempdir().expect("a temporary folder");
     match scenario {
         Scenario::Hl7 { messages } => stack::hl7(&ward, dir.path(), messages),
@@ -257,6 +257,7 @@ fn main() {
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
         Scenario::Hospital(arguments) => hospital::run(&ward, dir.path(), arguments),
         Scenario::Outages { faults } => outages::run(&ward, dir.path(), &faults),
+        Scenario::Authority(arguments) => authority::run(&ward, dir.path(), &arguments),
         Scenario::Siem(arguments) => siem::run(&ward, dir.path(), &arguments),
         Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),
         Scenario::Reporting(scenario) => reporting::run(&ward, dir.path(), scenario),
