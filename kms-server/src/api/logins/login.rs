@@ -238,7 +238,7 @@ async fn admit(
         let message = "the person logged in under another name meanwhile; log in again";
         return Err(ApiError::new(Reason::Conflict, message));
     }
-    let opened = authority::open(node)?;
+    let opened = authority::open(node, id.role())?;
     let (marks, now_ms) = (Marks::default(), node.replica.agreed_ms());
     let issued = opened
         .authority
