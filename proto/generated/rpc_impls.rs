@@ -173,6 +173,10 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::v1::ListAuthoritiesRequest {
+const PATH: &'static str = "/ward.v1.ClusterService/ListAuthorities";
+type Response = crate::v1::ListAuthoritiesResponse;
+}
 impl Rpc for crate::v1::RenewLeaseRequest {
 const PATH: &'static str = "/ward.v1.GatewayService/RenewLease";
 type Response = crate::v1::RenewLeaseResponse;
@@ -300,6 +304,14 @@ type Response = crate::v1::ReadSecretResponse;
 fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
+}
+impl Rpc for crate::v1::DescribeLoginRequest {
+const PATH: &'static str = "/ward.v1.LoginService/DescribeLogin";
+type Response = crate::v1::DescribeLoginResponse;
+}
+impl Rpc for crate::v1::LoginRequest {
+const PATH: &'static str = "/ward.v1.LoginService/Login";
+type Response = crate::v1::LoginResponse;
 }
 impl Rpc for crate::admin::v1::CreateKeyRequest {
 const PATH: &'static str = "/ward.admin.v1.KeyAdminService/CreateKey";
@@ -893,6 +905,26 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::SetOperatorEndRequest {
+const PATH: &'static str = "/ward.admin.v1.IdentityAdminService/SetOperatorEnd";
+type Response = crate::admin::v1::SetOperatorEndResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeclareKeyProtectionRequest {
+const PATH: &'static str = "/ward.admin.v1.IdentityAdminService/DeclareKeyProtection";
+type Response = crate::admin::v1::DeclareKeyProtectionResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::PutDocumentRequest {
 const PATH: &'static str = "/ward.admin.v1.DocumentAdminService/PutDocument";
 type Response = crate::admin::v1::PutDocumentResponse;
@@ -952,4 +984,69 @@ Some(&mut self.write)
 fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
+}
+impl Rpc for crate::admin::v1::SetLoginProviderRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/SetLoginProvider";
+type Response = crate::admin::v1::SetLoginProviderResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DescribeLoginProviderRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/DescribeLoginProvider";
+type Response = crate::admin::v1::DescribeLoginProviderResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeleteLoginProviderRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/DeleteLoginProvider";
+type Response = crate::admin::v1::DeleteLoginProviderResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListLoginsRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/ListLogins";
+type Response = crate::admin::v1::ListLoginsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::LogoutRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/Logout";
+type Response = crate::admin::v1::LogoutResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DescribeAuthorityRotationRequest {
+const PATH: &'static str = "/ward.admin.v1.AuthorityAdminService/DescribeAuthorityRotation";
+type Response = crate::admin::v1::DescribeAuthorityRotationResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ChangeAuthorityRequest {
+const PATH: &'static str = "/ward.admin.v1.AuthorityAdminService/ChangeAuthority";
+type Response = crate::admin::v1::ChangeAuthorityResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CreateAuthorityCsrRequest {
+const PATH: &'static str = "/ward.admin.v1.AuthorityAdminService/CreateAuthorityCsr";
+type Response = crate::admin::v1::CreateAuthorityCsrResponse;
 }

@@ -3045,6 +3045,10 @@ pub struct CreateJoinTokenRequest {
     /// empty, an id that has joined before stays in its group.
     #[prost(string, tag = "7")]
     pub group: ::prost::alloc::string::String,
+    /// For `operator`: when the key ends, in milliseconds since 1970-01-01 UTC. If 0, an operator who
+    /// is not revoked has the same end as before, and another has none.
+    #[prost(uint64, tag = "8")]
+    pub key_ends_ms: u64,
 }
 /// The token.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3062,6 +3066,9 @@ pub struct CreateJoinTokenResponse {
     /// The group of the request; empty from a node that does not know groups.
     #[prost(string, tag = "4")]
     pub group: ::prost::alloc::string::String,
+    /// That of the request; 0 from a node that does not know ends of keys.
+    #[prost(uint64, tag = "5")]
+    pub key_ends_ms: u64,
 }
 /// Generated client implementations.
 pub mod token_admin_service_client {
@@ -10732,6 +10739,32 @@ pub struct Identity {
     /// The ids of the stored policies that name it.
     #[prost(string, repeated, tag = "7")]
     pub policies: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// For an operator who has a key from an invitation.
+    #[prost(message, optional, tag = "8")]
+    pub operator_key: ::core::option::Option<OperatorKey>,
+}
+/// The origin and the ends of an operator's key. Times are milliseconds since 1970-01-01 UTC.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct OperatorKey {
+    /// The operator who made the invitation, and then the one who approved it, if any.
+    #[prost(string, repeated, tag = "1")]
+    pub invited_by: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// `passphrase` or `token`, as the holder has declared; otherwise empty.
+    #[prost(string, tag = "2")]
+    pub protection: ::prost::alloc::string::String,
+    /// Its end; 0 for none.
+    #[prost(uint64, tag = "3")]
+    pub ends_ms: u64,
+    /// When it expires unless it is used before; 0 for never.
+    #[prost(uint64, tag = "4")]
+    pub unused_ends_ms: u64,
+    /// Whether it is refused for one of these.
+    #[prost(bool, tag = "5")]
+    pub ended: bool,
+    /// Whether neither applies at present, since no administrator's key lasts longer.
+    #[prost(bool, tag = "6")]
+    pub exempt: bool,
 }
 /// Requests all identities.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -10747,6 +10780,9 @@ pub struct ListIdentitiesResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "2")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// How long the key of an operator without a limit of their own may be unused; 0 for no limit.
+    #[prost(uint64, tag = "3")]
+    pub unused_ms: u64,
 }
 /// Revokes an identity.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -10788,6 +10824,50 @@ pub struct SetOperatorRolesRequest {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct SetOperatorRolesResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Changes the limits that it names, at least one.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetOperatorEndRequest {
+    /// The operator's id; empty for the cluster, which has only `unused_ms`.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// When the key ends, in milliseconds since 1970-01-01 UTC; 0 for never.
+    #[prost(uint64, optional, tag = "2")]
+    pub ends_ms: ::core::option::Option<u64>,
+    /// How long the key may be unused, at least 7 days; 0 for no limit.
+    #[prost(uint64, optional, tag = "3")]
+    pub unused_ms: ::core::option::Option<u64>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "4")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The limits are set.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetOperatorEndResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Declares how the caller's key is stored.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeclareKeyProtectionRequest {
+    /// `passphrase` or `token`.
+    #[prost(string, tag = "1")]
+    pub protection: ::prost::alloc::string::String,
+    /// The idempotency key is ignored: a repetition changes nothing.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The declaration is recorded.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeclareKeyProtectionResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
@@ -10977,6 +11057,68 @@ pub mod identity_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Sets when an operator's key ends, and how long it may be unused; or the latter for the cluster.
+        /// What only shortens needs the permission RevokeIdentity. For an administrator, a security
+        /// operator or the cluster it needs an approval if inviting an operator does.
+        pub async fn set_operator_end(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetOperatorEndRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetOperatorEndResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.IdentityAdminService/SetOperatorEnd",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.IdentityAdminService",
+                        "SetOperatorEnd",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Records how the calling operator says that its key is stored. It grants nothing.
+        pub async fn declare_key_protection(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DeclareKeyProtectionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DeclareKeyProtectionResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.IdentityAdminService/DeclareKeyProtection",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.IdentityAdminService",
+                        "DeclareKeyProtection",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -11016,6 +11158,24 @@ pub mod identity_admin_service_server {
             request: tonic::Request<super::SetOperatorRolesRequest>,
         ) -> std::result::Result<
             tonic::Response<super::SetOperatorRolesResponse>,
+            tonic::Status,
+        >;
+        /// Sets when an operator's key ends, and how long it may be unused; or the latter for the cluster.
+        /// What only shortens needs the permission RevokeIdentity. For an administrator, a security
+        /// operator or the cluster it needs an approval if inviting an operator does.
+        async fn set_operator_end(
+            &self,
+            request: tonic::Request<super::SetOperatorEndRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetOperatorEndResponse>,
+            tonic::Status,
+        >;
+        /// Records how the calling operator says that its key is stored. It grants nothing.
+        async fn declare_key_protection(
+            &self,
+            request: tonic::Request<super::DeclareKeyProtectionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DeclareKeyProtectionResponse>,
             tonic::Status,
         >;
     }
@@ -11230,6 +11390,104 @@ pub mod identity_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = SetOperatorRolesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.IdentityAdminService/SetOperatorEnd" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetOperatorEndSvc<T: IdentityAdminService>(pub Arc<T>);
+                    impl<
+                        T: IdentityAdminService,
+                    > tonic::server::UnaryService<super::SetOperatorEndRequest>
+                    for SetOperatorEndSvc<T> {
+                        type Response = super::SetOperatorEndResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetOperatorEndRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as IdentityAdminService>::set_operator_end(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetOperatorEndSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.IdentityAdminService/DeclareKeyProtection" => {
+                    #[allow(non_camel_case_types)]
+                    struct DeclareKeyProtectionSvc<T: IdentityAdminService>(pub Arc<T>);
+                    impl<
+                        T: IdentityAdminService,
+                    > tonic::server::UnaryService<super::DeclareKeyProtectionRequest>
+                    for DeclareKeyProtectionSvc<T> {
+                        type Response = super::DeclareKeyProtectionResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DeclareKeyProtectionRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as IdentityAdminService>::declare_key_protection(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DeclareKeyProtectionSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -12399,6 +12657,1439 @@ pub mod secret_admin_service_server {
     /// Generated gRPC service name
     pub const SERVICE_NAME: &str = "ward.admin.v1.SecretAdminService";
     impl<T> tonic::server::NamedService for SecretAdminServiceServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// An OpenID Connect provider, and what its tokens give.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LoginProvider {
+    /// Its issuer URL, which begins with `<https://`.>
+    #[prost(string, tag = "1")]
+    pub issuer: ::prost::alloc::string::String,
+    /// The client id of `ward login`; empty if it may not log in.
+    #[prost(string, tag = "2")]
+    pub tool_client_id: ::prost::alloc::string::String,
+    /// The client id of consoles, which differs from the tool's; empty if they may not log in.
+    #[prost(string, tag = "3")]
+    pub console_client_id: ::prost::alloc::string::String,
+    /// The authorities of the provider's TLS certificate, PEM; empty for those of each host.
+    #[prost(string, tag = "4")]
+    pub ca_pem: ::prost::alloc::string::String,
+    /// The scopes that clients request in addition to `openid`.
+    #[prost(string, repeated, tag = "5")]
+    pub scopes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The claim of the ID token that lists a person's groups; empty means `groups`.
+    #[prost(string, tag = "6")]
+    pub groups_claim: ::prost::alloc::string::String,
+    /// What the groups give. A person without a role cannot log in.
+    #[prost(message, repeated, tag = "7")]
+    pub groups: ::prost::alloc::vec::Vec<GroupRole>,
+    /// The only people who can be administrators or approve.
+    #[prost(message, repeated, tag = "8")]
+    pub subjects: ::prost::alloc::vec::Vec<ListedSubject>,
+    /// How long a session lasts, in milliseconds: 5 minutes to 24 hours; 0 means 8 hours.
+    #[prost(uint64, tag = "9")]
+    pub lifetime_ms: u64,
+}
+/// A role for the members of a group.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GroupRole {
+    /// The group as the claim names it.
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    /// As in CreateJoinTokenRequest.
+    #[prost(string, tag = "2")]
+    pub operator_role: ::prost::alloc::string::String,
+}
+/// A person whom Ward's administrators know.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListedSubject {
+    /// The claim `sub`.
+    #[prost(string, tag = "1")]
+    pub subject: ::prost::alloc::string::String,
+    /// The operator's id. If an operator with a key has it, both are one person.
+    #[prost(string, tag = "2")]
+    pub operator: ::prost::alloc::string::String,
+}
+/// Stores the provider.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetLoginProviderRequest {
+    /// The complete settings.
+    #[prost(message, optional, tag = "1")]
+    pub provider: ::core::option::Option<LoginProvider>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The provider is stored.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetLoginProviderResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Requests the provider.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeLoginProviderRequest {}
+/// The provider.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeLoginProviderResponse {
+    /// Absent if the cluster has none.
+    #[prost(message, optional, tag = "1")]
+    pub provider: ::core::option::Option<LoginProvider>,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Deletes the provider.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeleteLoginProviderRequest {
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "1")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The cluster has no provider.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeleteLoginProviderResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Requests the people who have logged in.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListLoginsRequest {}
+/// The people, ordered by operator.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListLoginsResponse {
+    /// The people.
+    #[prost(message, repeated, tag = "1")]
+    pub people: ::prost::alloc::vec::Vec<Person>,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Somebody who has logged in.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Person {
+    /// The operator's id.
+    #[prost(string, tag = "1")]
+    pub operator: ::prost::alloc::string::String,
+    /// The claim `sub`.
+    #[prost(string, tag = "2")]
+    pub subject: ::prost::alloc::string::String,
+    /// Whether the provider's settings list the subject.
+    #[prost(bool, tag = "3")]
+    pub listed: bool,
+    /// The roles of all sessions: those of the latest login.
+    #[prost(string, repeated, tag = "4")]
+    pub operator_roles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The sessions that have not ended, oldest first.
+    #[prost(message, repeated, tag = "5")]
+    pub sessions: ::prost::alloc::vec::Vec<LoginSession>,
+    /// Whether the operator also has a key from an invitation.
+    #[prost(bool, tag = "6")]
+    pub has_key: bool,
+}
+/// One certificate from a login.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LoginSession {
+    /// `tool` or `console`.
+    #[prost(string, tag = "1")]
+    pub kind: ::prost::alloc::string::String,
+    /// The claim `amr`: how the provider authenticated the person.
+    #[prost(string, repeated, tag = "2")]
+    pub amr: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The claim `acr`; may be empty.
+    #[prost(string, tag = "3")]
+    pub acr: ::prost::alloc::string::String,
+    /// The claim `auth_time`, in milliseconds since 1970-01-01 UTC; 0 if the token had none.
+    #[prost(uint64, tag = "4")]
+    pub authenticated_ms: u64,
+    /// When the session ends.
+    #[prost(uint64, tag = "5")]
+    pub ends_ms: u64,
+}
+/// Ends the caller's session.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LogoutRequest {
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "1")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The session has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LogoutResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Generated client implementations.
+pub mod login_admin_service_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Stores the OpenID Connect provider, and lists and ends the sessions of people.
+    #[derive(Debug, Clone)]
+    pub struct LoginAdminServiceClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl LoginAdminServiceClient<tonic::transport::Channel> {
+        /// Attempt to create a new client by connecting to a given endpoint.
+        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
+        where
+            D: TryInto<tonic::transport::Endpoint>,
+            D::Error: Into<StdError>,
+        {
+            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
+            Ok(Self::new(conn))
+        }
+    }
+    impl<T> LoginAdminServiceClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> LoginAdminServiceClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            LoginAdminServiceClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Stores or replaces the provider. It needs a second operator wherever inviting an operator does.
+        /// The sessions end for which the new settings would give another name or other roles, and
+        /// all if the issuer, a client id, the CA or the claim changes.
+        pub async fn set_login_provider(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetLoginProviderRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetLoginProviderResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/SetLoginProvider",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.LoginAdminService",
+                        "SetLoginProvider",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns the provider.
+        pub async fn describe_login_provider(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DescribeLoginProviderRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLoginProviderResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/DescribeLoginProvider",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.LoginAdminService",
+                        "DescribeLoginProvider",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Deletes the provider, and ends all sessions.
+        pub async fn delete_login_provider(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DeleteLoginProviderRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DeleteLoginProviderResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/DeleteLoginProvider",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.LoginAdminService",
+                        "DeleteLoginProvider",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Lists the people who have logged in, with their sessions.
+        pub async fn list_logins(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListLoginsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListLoginsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/ListLogins",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.LoginAdminService", "ListLogins"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Ends the caller's session: its certificate is refused from then on.
+        pub async fn logout(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LogoutRequest>,
+        ) -> std::result::Result<tonic::Response<super::LogoutResponse>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/Logout",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.admin.v1.LoginAdminService", "Logout"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod login_admin_service_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with LoginAdminServiceServer.
+    #[async_trait]
+    pub trait LoginAdminService: std::marker::Send + std::marker::Sync + 'static {
+        /// Stores or replaces the provider. It needs a second operator wherever inviting an operator does.
+        /// The sessions end for which the new settings would give another name or other roles, and
+        /// all if the issuer, a client id, the CA or the claim changes.
+        async fn set_login_provider(
+            &self,
+            request: tonic::Request<super::SetLoginProviderRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetLoginProviderResponse>,
+            tonic::Status,
+        >;
+        /// Returns the provider.
+        async fn describe_login_provider(
+            &self,
+            request: tonic::Request<super::DescribeLoginProviderRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLoginProviderResponse>,
+            tonic::Status,
+        >;
+        /// Deletes the provider, and ends all sessions.
+        async fn delete_login_provider(
+            &self,
+            request: tonic::Request<super::DeleteLoginProviderRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DeleteLoginProviderResponse>,
+            tonic::Status,
+        >;
+        /// Lists the people who have logged in, with their sessions.
+        async fn list_logins(
+            &self,
+            request: tonic::Request<super::ListLoginsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListLoginsResponse>,
+            tonic::Status,
+        >;
+        /// Ends the caller's session: its certificate is refused from then on.
+        async fn logout(
+            &self,
+            request: tonic::Request<super::LogoutRequest>,
+        ) -> std::result::Result<tonic::Response<super::LogoutResponse>, tonic::Status>;
+    }
+    /// Stores the OpenID Connect provider, and lists and ends the sessions of people.
+    #[derive(Debug)]
+    pub struct LoginAdminServiceServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> LoginAdminServiceServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for LoginAdminServiceServer<T>
+    where
+        T: LoginAdminService,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/ward.admin.v1.LoginAdminService/SetLoginProvider" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetLoginProviderSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::SetLoginProviderRequest>
+                    for SetLoginProviderSvc<T> {
+                        type Response = super::SetLoginProviderResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetLoginProviderRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::set_login_provider(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetLoginProviderSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.LoginAdminService/DescribeLoginProvider" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeLoginProviderSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::DescribeLoginProviderRequest>
+                    for DescribeLoginProviderSvc<T> {
+                        type Response = super::DescribeLoginProviderResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DescribeLoginProviderRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::describe_login_provider(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeLoginProviderSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.LoginAdminService/DeleteLoginProvider" => {
+                    #[allow(non_camel_case_types)]
+                    struct DeleteLoginProviderSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::DeleteLoginProviderRequest>
+                    for DeleteLoginProviderSvc<T> {
+                        type Response = super::DeleteLoginProviderResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DeleteLoginProviderRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::delete_login_provider(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DeleteLoginProviderSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.LoginAdminService/ListLogins" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListLoginsSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::ListLoginsRequest>
+                    for ListLoginsSvc<T> {
+                        type Response = super::ListLoginsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListLoginsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::list_logins(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListLoginsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.LoginAdminService/Logout" => {
+                    #[allow(non_camel_case_types)]
+                    struct LogoutSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::LogoutRequest>
+                    for LogoutSvc<T> {
+                        type Response = super::LogoutResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LogoutRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::logout(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = LogoutSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for LoginAdminServiceServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "ward.admin.v1.LoginAdminService";
+    impl<T> tonic::server::NamedService for LoginAdminServiceServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// Requests the progress.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeAuthorityRotationRequest {}
+/// An identity, other than a device, that has not renewed its certificate since the last step.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct PendingIdentity {
+    /// Such as `gateway/edge-1`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The end of its certificate, in milliseconds since 1970-01-01 UTC.
+    #[prost(uint64, tag = "2")]
+    pub not_after_ms: u64,
+    /// Whether its authority is retired, so that it needs a new join token.
+    #[prost(bool, tag = "3")]
+    pub must_enroll: bool,
+}
+/// The progress.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeAuthorityRotationResponse {
+    /// The active one first, the retired ones last.
+    #[prost(message, repeated, tag = "1")]
+    pub authorities: ::prost::alloc::vec::Vec<super::super::v1::Authority>,
+    /// When the last step was taken, in milliseconds since 1970-01-01 UTC; 0 if there was none.
+    #[prost(uint64, tag = "2")]
+    pub step_ms: u64,
+    /// By role and id.
+    #[prost(message, repeated, tag = "3")]
+    pub pending: ::prost::alloc::vec::Vec<PendingIdentity>,
+    /// How many devices have a valid certificate from before the last step.
+    #[prost(uint64, tag = "4")]
+    pub pending_devices: u64,
+    /// Why the next step of a rotation that is under way would be refused, a sentence each.
+    #[prost(string, repeated, tag = "5")]
+    pub obstacles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "6")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Requests a change.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ChangeAuthorityRequest {
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "1")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// What to do.
+    #[prost(enumeration = "AuthorityStep", tag = "2")]
+    pub step: i32,
+    /// Activates or retires despite obstacles. Flows may be refused, and identities locked out.
+    #[prost(bool, tag = "3")]
+    pub force: bool,
+    /// What another CA has issued for an authority's key, and then the issuers: 2 to 8 certificates.
+    #[prost(bytes = "bytes", repeated, tag = "4")]
+    pub chain_der: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// The change is made.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ChangeAuthorityResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Requests a signing request.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CreateAuthorityCsrRequest {}
+/// The signing request.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CreateAuthorityCsrResponse {
+    /// PKCS#10.
+    #[prost(string, tag = "1")]
+    pub csr_pem: ::prost::alloc::string::String,
+}
+/// A change of the authority.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum AuthorityStep {
+    /// Refused.
+    Unspecified = 0,
+    /// Makes the next authority. Each renewed certificate comes with both.
+    Prepare = 1,
+    /// Lets it sign all certificates except those of nodes.
+    Activate = 2,
+    /// Lets it sign for nodes, deletes the former key, and ends all join tokens.
+    Retire = 3,
+    /// Stores `chain_der`.
+    ImportChain = 4,
+}
+impl AuthorityStep {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "AUTHORITY_STEP_UNSPECIFIED",
+            Self::Prepare => "AUTHORITY_STEP_PREPARE",
+            Self::Activate => "AUTHORITY_STEP_ACTIVATE",
+            Self::Retire => "AUTHORITY_STEP_RETIRE",
+            Self::ImportChain => "AUTHORITY_STEP_IMPORT_CHAIN",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "AUTHORITY_STEP_UNSPECIFIED" => Some(Self::Unspecified),
+            "AUTHORITY_STEP_PREPARE" => Some(Self::Prepare),
+            "AUTHORITY_STEP_ACTIVATE" => Some(Self::Activate),
+            "AUTHORITY_STEP_RETIRE" => Some(Self::Retire),
+            "AUTHORITY_STEP_IMPORT_CHAIN" => Some(Self::ImportChain),
+            _ => None,
+        }
+    }
+}
+/// Generated client implementations.
+pub mod authority_admin_service_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Rotates the certificate authority, and has another CA certify it.
+    #[derive(Debug, Clone)]
+    pub struct AuthorityAdminServiceClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl AuthorityAdminServiceClient<tonic::transport::Channel> {
+        /// Attempt to create a new client by connecting to a given endpoint.
+        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
+        where
+            D: TryInto<tonic::transport::Endpoint>,
+            D::Error: Into<StdError>,
+        {
+            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
+            Ok(Self::new(conn))
+        }
+    }
+    impl<T> AuthorityAdminServiceClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> AuthorityAdminServiceClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            AuthorityAdminServiceClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Returns how far a rotation is, and who has not followed its last step.
+        pub async fn describe_authority_rotation(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DescribeAuthorityRotationRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeAuthorityRotationResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.AuthorityAdminService/DescribeAuthorityRotation",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.AuthorityAdminService",
+                        "DescribeAuthorityRotation",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Takes the next step of a rotation, or stores a chain. It takes two operators. CONFLICT if the
+        /// step is not the next one, or would leave somebody behind.
+        pub async fn change_authority(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ChangeAuthorityRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ChangeAuthorityResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.AuthorityAdminService/ChangeAuthority",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.AuthorityAdminService",
+                        "ChangeAuthority",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns a signing request for the key and subject of the newest authority.
+        pub async fn create_authority_csr(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CreateAuthorityCsrRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CreateAuthorityCsrResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.AuthorityAdminService/CreateAuthorityCsr",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.AuthorityAdminService",
+                        "CreateAuthorityCsr",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod authority_admin_service_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with AuthorityAdminServiceServer.
+    #[async_trait]
+    pub trait AuthorityAdminService: std::marker::Send + std::marker::Sync + 'static {
+        /// Returns how far a rotation is, and who has not followed its last step.
+        async fn describe_authority_rotation(
+            &self,
+            request: tonic::Request<super::DescribeAuthorityRotationRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeAuthorityRotationResponse>,
+            tonic::Status,
+        >;
+        /// Takes the next step of a rotation, or stores a chain. It takes two operators. CONFLICT if the
+        /// step is not the next one, or would leave somebody behind.
+        async fn change_authority(
+            &self,
+            request: tonic::Request<super::ChangeAuthorityRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ChangeAuthorityResponse>,
+            tonic::Status,
+        >;
+        /// Returns a signing request for the key and subject of the newest authority.
+        async fn create_authority_csr(
+            &self,
+            request: tonic::Request<super::CreateAuthorityCsrRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CreateAuthorityCsrResponse>,
+            tonic::Status,
+        >;
+    }
+    /// Rotates the certificate authority, and has another CA certify it.
+    #[derive(Debug)]
+    pub struct AuthorityAdminServiceServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> AuthorityAdminServiceServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>>
+    for AuthorityAdminServiceServer<T>
+    where
+        T: AuthorityAdminService,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/ward.admin.v1.AuthorityAdminService/DescribeAuthorityRotation" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeAuthorityRotationSvc<T: AuthorityAdminService>(
+                        pub Arc<T>,
+                    );
+                    impl<
+                        T: AuthorityAdminService,
+                    > tonic::server::UnaryService<
+                        super::DescribeAuthorityRotationRequest,
+                    > for DescribeAuthorityRotationSvc<T> {
+                        type Response = super::DescribeAuthorityRotationResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<
+                                super::DescribeAuthorityRotationRequest,
+                            >,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as AuthorityAdminService>::describe_authority_rotation(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeAuthorityRotationSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.AuthorityAdminService/ChangeAuthority" => {
+                    #[allow(non_camel_case_types)]
+                    struct ChangeAuthoritySvc<T: AuthorityAdminService>(pub Arc<T>);
+                    impl<
+                        T: AuthorityAdminService,
+                    > tonic::server::UnaryService<super::ChangeAuthorityRequest>
+                    for ChangeAuthoritySvc<T> {
+                        type Response = super::ChangeAuthorityResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ChangeAuthorityRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as AuthorityAdminService>::change_authority(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ChangeAuthoritySvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.AuthorityAdminService/CreateAuthorityCsr" => {
+                    #[allow(non_camel_case_types)]
+                    struct CreateAuthorityCsrSvc<T: AuthorityAdminService>(pub Arc<T>);
+                    impl<
+                        T: AuthorityAdminService,
+                    > tonic::server::UnaryService<super::CreateAuthorityCsrRequest>
+                    for CreateAuthorityCsrSvc<T> {
+                        type Response = super::CreateAuthorityCsrResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CreateAuthorityCsrRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as AuthorityAdminService>::create_authority_csr(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CreateAuthorityCsrSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for AuthorityAdminServiceServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "ward.admin.v1.AuthorityAdminService";
+    impl<T> tonic::server::NamedService for AuthorityAdminServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
     }
 }

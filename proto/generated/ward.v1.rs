@@ -4261,6 +4261,9 @@ pub struct GetClusterStatusRequest {
     /// no other member, and lists them as unreachable. Older nodes answer with the whole status.
     #[prost(bool, tag = "1")]
     pub addresses_only: bool,
+    /// Also requests `security`.
+    #[prost(bool, tag = "2")]
+    pub with_security: bool,
 }
 /// A node.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4323,6 +4326,9 @@ pub struct NodeStatus {
     /// Whether it has seen another generation of this cluster. For operators only.
     #[prost(message, optional, tag = "21")]
     pub generation_status: ::core::option::Option<Assessment>,
+    /// Secrets that are in its data folder. For operators only; absent from older nodes.
+    #[prost(message, optional, tag = "22")]
+    pub data_folder: ::core::option::Option<DataFolder>,
 }
 /// A node's attempt to open a seal without a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4494,6 +4500,59 @@ pub struct GetClusterStatusResponse {
     /// The edge groups. A member gets none, and `gateways` without the members of other groups.
     #[prost(message, repeated, tag = "15")]
     pub groups: ::prost::alloc::vec::Vec<EdgeGroup>,
+    /// Only on request, for operators, and from a node that can open the policies.
+    #[prost(message, optional, tag = "16")]
+    pub security: ::core::option::Option<SecurityReview>,
+}
+/// What one person or one copied file can do to the cluster.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SecurityReview {
+    /// What should be changed, and what could not be checked.
+    #[prost(message, repeated, tag = "1")]
+    pub warnings: ::prost::alloc::vec::Vec<SecurityWarning>,
+    /// The administrators who are not revoked. Only for callers who may list identities.
+    #[prost(message, repeated, tag = "2")]
+    pub administrators: ::prost::alloc::vec::Vec<Administrator>,
+}
+/// One weakness of an installation.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SecurityWarning {
+    /// Names the weakness in every version, such as `alone-policies`.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// A sentence for people.
+    #[prost(string, tag = "2")]
+    pub text: ::prost::alloc::string::String,
+    /// A sentence that says what to do.
+    #[prost(string, tag = "3")]
+    pub remedy: ::prost::alloc::string::String,
+    /// Whether the check could not be made.
+    #[prost(bool, tag = "4")]
+    pub unknown: bool,
+}
+/// An administrator, and who could approve their requests.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Administrator {
+    /// The operator's id.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// The operators who may approve, and neither invited this one nor were invited by them.
+    #[prost(string, repeated, tag = "2")]
+    pub approvers: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// Secrets that a copy of a node's data folder would include.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DataFolder {
+    /// Whether its seal file, or the PIN of its token, is in the folder.
+    #[prost(bool, tag = "1")]
+    pub has_seal: bool,
+    /// Whether the key of an administrator who is not revoked is in the folder.
+    #[prost(bool, tag = "2")]
+    pub has_administrator_key: bool,
 }
 /// Edge gateways that serve the same devices. A device's `gateway` and a route's `edge` name it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4575,6 +4634,38 @@ pub struct AnnounceGatewayResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<Applied>,
+}
+/// One certificate authority of the cluster.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Authority {
+    /// Its self-signed certificate.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub certificate_der: ::prost::bytes::Bytes,
+    /// What it is used for.
+    #[prost(enumeration = "AuthorityState", tag = "2")]
+    pub state: i32,
+    /// The end of that certificate, in milliseconds since 1970-01-01 UTC.
+    #[prost(uint64, tag = "3")]
+    pub not_after_ms: u64,
+    /// What another CA has issued for its key, and then the issuers; empty if nothing was imported.
+    #[prost(bytes = "bytes", repeated, tag = "4")]
+    pub chain_der: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The earliest end in that chain; 0 without one.
+    #[prost(uint64, tag = "5")]
+    pub chain_not_after_ms: u64,
+}
+/// Requests the authorities.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListAuthoritiesRequest {}
+/// The authorities.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListAuthoritiesResponse {
+    /// The active one first, the retired ones last.
+    #[prost(message, repeated, tag = "1")]
+    pub authorities: ::prost::alloc::vec::Vec<Authority>,
 }
 /// A node's role in the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
@@ -4723,6 +4814,47 @@ impl AssessmentState {
         }
     }
 }
+/// What a certificate authority of the cluster is used for.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum AuthorityState {
+    /// Unspecified; never sent by a node.
+    Unspecified = 0,
+    /// It signs all certificates, except those that a former one signs.
+    Active = 1,
+    /// It is trusted, and signs nothing yet.
+    Next = 2,
+    /// It is trusted, and signs only for nodes.
+    Former = 3,
+    /// Its key is deleted. It verifies only what was signed in the past.
+    Retired = 4,
+}
+impl AuthorityState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "AUTHORITY_STATE_UNSPECIFIED",
+            Self::Active => "AUTHORITY_STATE_ACTIVE",
+            Self::Next => "AUTHORITY_STATE_NEXT",
+            Self::Former => "AUTHORITY_STATE_FORMER",
+            Self::Retired => "AUTHORITY_STATE_RETIRED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "AUTHORITY_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "AUTHORITY_STATE_ACTIVE" => Some(Self::Active),
+            "AUTHORITY_STATE_NEXT" => Some(Self::Next),
+            "AUTHORITY_STATE_FORMER" => Some(Self::Former),
+            "AUTHORITY_STATE_RETIRED" => Some(Self::Retired),
+            _ => None,
+        }
+    }
+}
 /// Generated client implementations.
 pub mod cluster_service_client {
     #![allow(
@@ -4865,6 +4997,32 @@ pub mod cluster_service_client {
                 .insert(GrpcMethod::new("ward.v1.ClusterService", "AnnounceGateway"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns the certificate authorities that the cluster has and had, as the serving node knows
+        /// them. Sealed nodes serve this too.
+        pub async fn list_authorities(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListAuthoritiesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListAuthoritiesResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.ClusterService/ListAuthorities",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.ClusterService", "ListAuthorities"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -4894,6 +5052,15 @@ pub mod cluster_service_server {
             request: tonic::Request<super::AnnounceGatewayRequest>,
         ) -> std::result::Result<
             tonic::Response<super::AnnounceGatewayResponse>,
+            tonic::Status,
+        >;
+        /// Returns the certificate authorities that the cluster has and had, as the serving node knows
+        /// them. Sealed nodes serve this too.
+        async fn list_authorities(
+            &self,
+            request: tonic::Request<super::ListAuthoritiesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListAuthoritiesResponse>,
             tonic::Status,
         >;
     }
@@ -5051,6 +5218,52 @@ pub mod cluster_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = AnnounceGatewaySvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.ClusterService/ListAuthorities" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListAuthoritiesSvc<T: ClusterService>(pub Arc<T>);
+                    impl<
+                        T: ClusterService,
+                    > tonic::server::UnaryService<super::ListAuthoritiesRequest>
+                    for ListAuthoritiesSvc<T> {
+                        type Response = super::ListAuthoritiesResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListAuthoritiesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as ClusterService>::list_authorities(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListAuthoritiesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -9654,6 +9867,446 @@ pub mod secret_service_server {
     /// Generated gRPC service name
     pub const SERVICE_NAME: &str = "ward.v1.SecretService";
     impl<T> tonic::server::NamedService for SecretServiceServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// Asks for the provider.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeLoginRequest {}
+/// The public settings of the provider.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeLoginResponse {
+    /// 16 bytes; a part of the nonce.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub cluster_id: ::prost::bytes::Bytes,
+    /// The provider's issuer URL.
+    #[prost(string, tag = "2")]
+    pub issuer: ::prost::alloc::string::String,
+    /// The client id of `ward login`; empty if it may not log in.
+    #[prost(string, tag = "3")]
+    pub tool_client_id: ::prost::alloc::string::String,
+    /// The client id of consoles; empty if they may not log in.
+    #[prost(string, tag = "4")]
+    pub console_client_id: ::prost::alloc::string::String,
+    /// The authorities of the provider's TLS certificate, PEM; empty for those of the host.
+    #[prost(string, tag = "5")]
+    pub ca_pem: ::prost::alloc::string::String,
+    /// The scopes to request in addition to `openid`.
+    #[prost(string, repeated, tag = "6")]
+    pub scopes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// A request to log in.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LoginRequest {
+    /// Secret. Its `nonce` names the cluster, the kind and the public key (docs/reference/formats.md).
+    #[prost(string, tag = "1")]
+    pub id_token: ::prost::alloc::string::String,
+    /// A PKCS#10 request in DER, for a new key.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub csr_der: ::prost::bytes::Bytes,
+    /// `tool` or `console`.
+    #[prost(string, tag = "3")]
+    pub kind: ::prost::alloc::string::String,
+}
+/// The identity of one session.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LoginResponse {
+    /// The certificate, DER. It names the operator, and ends with the session.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub certificate_der: ::prost::bytes::Bytes,
+    /// The authority's certificates, DER.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub ca_der: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The members, for the first contact.
+    #[prost(message, repeated, tag = "3")]
+    pub endpoints: ::prost::alloc::vec::Vec<Endpoint>,
+    /// The roles that the person's groups give.
+    #[prost(string, repeated, tag = "4")]
+    pub operator_roles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether the provider's settings list the subject. Only then may the person approve.
+    #[prost(bool, tag = "5")]
+    pub listed: bool,
+    /// The log index from which the cluster accepts the certificate.
+    #[prost(uint64, tag = "6")]
+    pub index: u64,
+}
+/// Generated client implementations.
+pub mod login_service_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Exchanges an ID token of the cluster's OpenID Connect provider for an operator's certificate.
+    #[derive(Debug, Clone)]
+    pub struct LoginServiceClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl LoginServiceClient<tonic::transport::Channel> {
+        /// Attempt to create a new client by connecting to a given endpoint.
+        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
+        where
+            D: TryInto<tonic::transport::Endpoint>,
+            D::Error: Into<StdError>,
+        {
+            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
+            Ok(Self::new(conn))
+        }
+    }
+    impl<T> LoginServiceClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> LoginServiceClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            LoginServiceClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Returns what a client needs to get an ID token. Fails with INVALID_ARGUMENT if the cluster has
+        /// no provider.
+        pub async fn describe_login(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DescribeLoginRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLoginResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.LoginService/DescribeLogin",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.LoginService", "DescribeLogin"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Issues a certificate of some hours, which is never renewed. A token is accepted once.
+        pub async fn login(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LoginRequest>,
+        ) -> std::result::Result<tonic::Response<super::LoginResponse>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.LoginService/Login",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.LoginService", "Login"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod login_service_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with LoginServiceServer.
+    #[async_trait]
+    pub trait LoginService: std::marker::Send + std::marker::Sync + 'static {
+        /// Returns what a client needs to get an ID token. Fails with INVALID_ARGUMENT if the cluster has
+        /// no provider.
+        async fn describe_login(
+            &self,
+            request: tonic::Request<super::DescribeLoginRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLoginResponse>,
+            tonic::Status,
+        >;
+        /// Issues a certificate of some hours, which is never renewed. A token is accepted once.
+        async fn login(
+            &self,
+            request: tonic::Request<super::LoginRequest>,
+        ) -> std::result::Result<tonic::Response<super::LoginResponse>, tonic::Status>;
+    }
+    /// Exchanges an ID token of the cluster's OpenID Connect provider for an operator's certificate.
+    #[derive(Debug)]
+    pub struct LoginServiceServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> LoginServiceServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for LoginServiceServer<T>
+    where
+        T: LoginService,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/ward.v1.LoginService/DescribeLogin" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeLoginSvc<T: LoginService>(pub Arc<T>);
+                    impl<
+                        T: LoginService,
+                    > tonic::server::UnaryService<super::DescribeLoginRequest>
+                    for DescribeLoginSvc<T> {
+                        type Response = super::DescribeLoginResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DescribeLoginRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginService>::describe_login(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeLoginSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.LoginService/Login" => {
+                    #[allow(non_camel_case_types)]
+                    struct LoginSvc<T: LoginService>(pub Arc<T>);
+                    impl<
+                        T: LoginService,
+                    > tonic::server::UnaryService<super::LoginRequest> for LoginSvc<T> {
+                        type Response = super::LoginResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LoginRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginService>::login(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = LoginSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for LoginServiceServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "ward.v1.LoginService";
+    impl<T> tonic::server::NamedService for LoginServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
