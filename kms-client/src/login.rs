@@ -126,7 +126,7 @@ pub async fn describe_provider(node: LoginNode<'_>) -> Result<ProviderInfo, Erro
     })
 }
 
-/// The `nonce` that the ID token must have. With it, a stolen token is useless without `key`.
+/// The `nonce` to request for the ID token. With it, a stolen token is useless without `key`.
 #[must_use]
 pub fn nonce(cluster_id: ClusterId, kind: LoginKind, key: &LoginKey) -> String {
     let mut spki_sha256 = [0; 32];

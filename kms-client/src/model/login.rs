@@ -29,6 +29,8 @@ pub struct LoginProvider {
     pub subjects: Vec<(String, String)>,
     /// How long a session lasts: 5 minutes to 24 hours; 0 means 8 hours.
     pub lifetime_ms: u64,
+    /// Refuses the tool's ID tokens without a nonce. Those of consoles always need one.
+    pub require_nonce: bool,
 }
 
 /// Somebody who has logged in.
@@ -81,6 +83,7 @@ impl From<LoginProvider> for admin::LoginProvider {
             groups_claim: provider.groups_claim,
             groups: provider.groups.into_iter().map(group).collect(),
             subjects: provider.subjects.into_iter().map(subject).collect(),
+            require_nonce: provider.require_nonce,
             lifetime_ms: provider.lifetime_ms,
         }
     }
@@ -102,6 +105,7 @@ impl TryFrom<admin::LoginProvider> for LoginProvider {
             groups_claim: provider.groups_claim,
             groups: groups?,
             subjects: subjects.map(|it| (it.subject, it.operator)).collect(),
+            require_nonce: provider.require_nonce,
             lifetime_ms: provider.lifetime_ms,
         })
     }

@@ -97,6 +97,8 @@ impl Fetch {
             issuer,
             audiences: &[settings.client_id(check.kind)],
             nonce: check.nonce,
+            // Only the device flow may drop it. No console has the client id of the tool.
+            requires_nonce: settings.require_nonce || check.kind != LoginKind::Tool,
             now_ms: check.now_ms,
         };
         Some(oidc::verify(check.token, keys, &expected))

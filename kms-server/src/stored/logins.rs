@@ -53,6 +53,7 @@ pub(super) fn login() -> Login {
         account: text("ada"),
         groups: vec![text("group")],
         token_issued_ms: 2,
+        has_nonce: true,
         session: session(LoginKind::Tool, SessionState::Active),
     }
 }
@@ -68,6 +69,7 @@ fn settings() -> LoginProvider {
         groups: [(text("group"), OperatorRoles::ADMINISTRATOR)].into(),
         subjects: [(text("subject"), text("ada"))].into(),
         lifetime_ms: 1,
+        require_nonce: true,
     }
 }
 

@@ -127,6 +127,49 @@ async fn a_token_gives_one_session_of_its_key_and_kind_that_is_never_renewed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_token_without_a_nonce_gives_one_login_of_the_tool_while_it_is_new() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let token = |subject: &str, client: &str, age: u64| {
+        let now = sys::clock::wall_ms() / 1_000;
+        hospital.provider.sign(&json!({
+            "iss": hospital.provider.shared.issuer, "aud": client, "sub": subject,
+            "iat": now - age, "exp": now + 600, "groups": ["staff"],
+        }))
+    };
+    let refusal = async |token: &str, kind: LoginKind| {
+        let key = LoginKey::generate().unwrap();
+        reason(login::log_in(hospital.node(), token, &key, kind).await)
+    };
+    let invalid = Some(Reason::TokenInvalid);
+    for (client, kind, age) in [
+        ("console", Console, 0),
+        ("console", Tool, 0),
+        ("tool", Console, 0),
+        ("tool", Tool, 180),
+    ] {
+        let refused = refusal(&token("1", client, age), kind).await;
+        assert_eq!(refused, invalid, "{client} {kind:?} {age}");
+    }
+    let fresh = token("1", "tool", 0);
+    assert_eq!(refusal(&fresh, Tool).await, None);
+    assert_eq!(refusal(&fresh, Tool).await, invalid);
+
+    let (admin, mut settings) = (hospital.cluster.operator(), hospital.settings());
+    settings.require_nonce = true;
+    admin.set_login_provider(&settings).await.unwrap();
+    assert_eq!(refusal(&token("3", "tool", 0), Tool).await, invalid);
+    hospital.log_in("3", "staff", Tool).await.unwrap();
+    let logins = records(&hospital.cluster, "Login");
+    for binding in ["binding=first-use", "binding=nonce"] {
+        assert!(logins.iter().any(|it| it.to_string().contains(binding)));
+    }
+    settings.console_client_id = "tool".into();
+    let shared = admin.set_login_provider(&settings).await;
+    assert_eq!(reason(shared), Some(Reason::InvalidArgument));
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn each_key_has_its_own_rights_and_a_dropped_group_ends_them() {
     let hospital = Hospital::of(Cluster::of_one().await).await;
     let admin = hospital.cluster.operator();

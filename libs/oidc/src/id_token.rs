@@ -26,6 +26,8 @@ pub struct Expected<'a> {
     /// The token must have been issued to one of these clients.
     pub audiences: &'a [&'a str],
     pub nonce: &'a str,
+    /// Otherwise a token may have no nonce. It may never have another.
+    pub requires_nonce: bool,
     pub now_ms: u64,
 }
 
@@ -77,6 +79,12 @@ impl IdToken {
     #[must_use]
     pub fn auth_time_ms(&self) -> Option<u64> {
         self.time_ms("auth_time")
+    }
+
+    /// Whether the token has the expected nonce, or none.
+    #[must_use]
+    pub fn has_nonce(&self) -> bool {
+        !self.0["nonce"].is_null()
     }
 
     /// `iat`.
@@ -186,8 +194,10 @@ fn check_claims(claims: &Value, expected: &Expected<'_>) -> Result<(), TokenErro
         is_expected && audiences.contains(party),
         TokenError::Audience,
     )?;
-    require(!claims["nonce"].is_null(), TokenError::NoNonce)?;
-    require(claims["nonce"] == expected.nonce, TokenError::Nonce)?;
+    match &claims["nonce"] {
+        Value::Null => require(!expected.requires_nonce, TokenError::NoNonce)?,
+        nonce => require(*nonce == expected.nonce, TokenError::Nonce)?,
+    }
     let (now, skew) = (expected.now_ms as f64 / 1e3, CLOCK_SKEW_MAX.as_secs_f64());
     let time = |name: &str| claims[name].as_f64();
     require(
@@ -261,6 +271,7 @@ mod tests {
             issuer: "https://login.test",
             audiences: &["console", "ward"],
             nonce: "n",
+            requires_nonce: true,
             now_ms: 1_500_000,
         };
         verify(&token, &KeySet { keys }, &expected).map(|token| token.0)

@@ -166,6 +166,7 @@ impl Oidc {
             issuer,
             audiences: &[self.client.id.as_str()],
             nonce: &login.nonce,
+            requires_nonce: true,
             now_ms: sys::clock::wall_ms(),
         };
         let token = oidc::verify(&tokens.id_token, &keys, &expected).map_err(|problem| {

@@ -146,6 +146,7 @@ async fn verify(
             account: id_of_account(&account),
             groups: groups.cloned().collect(),
             token_issued_ms: token.issued_ms(),
+            has_nonce: token.has_nonce(),
             session,
         },
         account,
@@ -157,6 +158,9 @@ async fn verify(
 fn check_claims(token: &IdToken, groups_claim: &str, now_ms: u64) -> Result<(), ApiError> {
     let message = if now_ms.saturating_sub(token.issued_ms()) > TOKEN_AGE_MAX_MS {
         "the provider's ID token is older than 10 minutes; log in again"
+    } else if !token.has_nonce() && now_ms.abs_diff(token.issued_ms()) > UNBOUND_AGE_MAX_MS {
+        "the provider's ID token has no nonce and is older than 2 minutes; log in again, or \
+         compare the clocks of the cluster and the provider"
     } else if token.subject().contains(char::is_control) {
         "the provider's ID token has no valid subject"
     } else if token.omits(groups_claim) {
@@ -218,8 +222,13 @@ async fn admit(
         .map_err(|_| ApiError::internal("a login has a malformed id"))?;
     record.resource = id.to_string();
     record.order = Some(format!(
-        "kind={} roles={} amr={} acr={}",
+        "kind={} binding={} roles={} amr={} acr={}",
         session.kind.as_str(),
+        if command.has_nonce {
+            "nonce"
+        } else {
+            "first-use"
+        },
         role_names(roles).join(","),
         session.amr.join(","),
         session.acr
@@ -271,6 +280,8 @@ fn no_role() -> ApiError {
 
 /// The groups of an older token may have been dropped since.
 const TOKEN_AGE_MAX_MS: u64 = 10 * 60 * 1_000;
+/// Until its first use, a token without a nonce is valid for any key.
+const UNBOUND_AGE_MAX_MS: u64 = 2 * 60 * 1_000;
 /// Values of `amr` that are stored.
 const METHODS_MAX: usize = 8;
 /// A longer value of `amr` or `acr` is left out, and so satisfies no policy that demands it.

@@ -138,6 +138,7 @@ fn parse(provider: admin::LoginProvider) -> Result<LoginProvider, ApiError> {
         groups,
         subjects,
         lifetime_ms,
+        require_nonce: provider.require_nonce,
     })
 }
 
@@ -202,18 +203,20 @@ fn to_wire(settings: LoginProvider) -> admin::LoginProvider {
         scopes: settings.scopes,
         groups_claim: settings.groups_claim,
         lifetime_ms: settings.lifetime_ms,
+        require_nonce: settings.require_nonce,
     }
 }
 
 /// Everything that decides who gets which rights, a line each.
 fn audit_text(settings: &LoginProvider) -> String {
     let mut lines = vec![format!(
-        "issuer={:?} tool={:?} console={:?} claim={:?} lifetime_ms={}",
+        "issuer={:?} tool={:?} console={:?} claim={:?} lifetime_ms={} require_nonce={}",
         settings.issuer,
         settings.tool_client_id,
         settings.console_client_id,
         settings.groups_claim,
-        settings.lifetime_ms
+        settings.lifetime_ms,
+        settings.require_nonce
     )];
     for (group, roles) in &settings.groups {
         lines.push(format!(

@@ -12,7 +12,7 @@ use kms_client::Client;
 use kms_client::login::{LoginKey, LoginKind, ProviderInfo, nonce};
 use kms_client::login_nodes::LoginNodes;
 use kms_client::model::OperatorRole;
-use oidc::{Expected, OptionNames, Provider, TokenError};
+use oidc::{Expected, OptionNames, Provider};
 use serde::Serialize;
 use sys::clock::wall_ms;
 use sys::terminal::visible_value;
@@ -111,16 +111,11 @@ async fn id_token(
         issuer: provider.issuer(),
         audiences: &[client_id],
         nonce: &nonce,
+        requires_nonce: false,
         now_ms: wall_ms(),
     };
     let verified = oidc::verify(&token, &keys, &expected);
-    if matches!(verified, Err(TokenError::NoNonce)) {
-        let sentence = "the provider leaves the nonce out of the ID tokens of its device flow, so \
-                        the token cannot be tied to this key; ask its administrator to include it, \
-                        or log in at the console";
-        return Err(Failure::new(Reason::TOKEN_INVALID, sentence));
-    }
-    // The cluster decides about everything else.
+    // The cluster decides whether it accepts the token.
     Ok((token, verified.ok().map(|it| it.subject().to_owned())))
 }
 

@@ -31,7 +31,7 @@ pub(crate) enum ProviderVerb {
     /// Change the named settings.
     ///
     /// The logins end to which the new settings would give another name or other roles. All end if
-    /// the issuer, the CA, a client id or the claim changes.
+    /// the issuer, the CA, a client id, the claim or --require-nonce changes.
     Edit {
         #[command(flatten)]
         settings: Box<Settings>,
@@ -83,6 +83,9 @@ pub(crate) struct Settings {
     /// How long a login lasts, from 5m to 24h [default: 8h].
     #[arg(long, value_name = "DURATION", value_parser = duration::span)]
     lifetime: Option<Duration>,
+    /// Refuse `ward login` if the provider leaves the nonce out of its ID token [default: false].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    require_nonce: Option<bool>,
 }
 
 pub(crate) async fn run(global: &GlobalOptions, verb: ProviderVerb) -> Result<(), Failure> {
@@ -161,6 +164,7 @@ impl Settings {
         if let Some(lifetime) = self.lifetime {
             provider.lifetime_ms = lifetime.as_millis().try_into().unwrap_or(u64::MAX);
         }
+        provider.require_nonce = self.require_nonce.unwrap_or(provider.require_nonce);
         add_missing(&mut provider.groups, &self.group);
         add_missing(&mut provider.subjects, &self.subject);
         Ok(())
@@ -226,6 +230,7 @@ async fn show(
         groups: provider.groups.into_iter().map(group).collect(),
         subjects: provider.subjects.into_iter().map(subject).collect(),
         lifetime_ms: provider.lifetime_ms,
+        require_nonce: provider.require_nonce,
         endpoint: nodes.addresses.into_iter().next(),
         ca_sha256: nodes.ca_spki_sha256.first().map(hex::encode),
     };
@@ -244,6 +249,7 @@ struct ProviderView {
     groups: Vec<GroupView>,
     subjects: Vec<SubjectView>,
     lifetime_ms: u64,
+    require_nonce: bool,
     /// For `ward login`.
     endpoint: Option<String>,
     ca_sha256: Option<String>,
@@ -270,6 +276,7 @@ impl Output for ProviderView {
         } else {
             "stored in the cluster"
         };
+        let nonce = if self.require_nonce { "required" } else { "" };
         let (scopes, mut text) = (oidc::scope(&self.scopes), String::new());
         for (name, value, default) in [
             ("issuer", self.issuer.as_str(), ""),
@@ -279,6 +286,7 @@ impl Output for ProviderView {
             ("scopes", scopes.as_str(), ""),
             ("groups claim", self.groups_claim.as_str(), "groups"),
             ("lifetime", lifetime.as_str(), "8h"),
+            ("nonce", nonce, "required only of consoles"),
         ] {
             let value = if value.is_empty() { default } else { value };
             text += &format!("{name:19}{}\n", visible_value(value));

@@ -29,7 +29,7 @@ const file = (name) => path.join(WARD_HOME, name);
 const at = (workstation, line) => ward(line, "--data-dir", file(workstation));
 
 /** Replaces the provider by one with a new signing key, the device flow and a second factor. */
-async function rotate(shared, { hasNonce = true } = {}) {
+async function rotate(shared) {
   const { default: Provider } = await import(require.resolve("oidc-provider"));
   const { privateKey } = crypto.generateKeyPairSync("ec", { namedCurve: "P-256" });
   const provider = new Provider(shared.issuer, {
@@ -56,11 +56,6 @@ async function rotate(shared, { hasNonce = true } = {}) {
       accountId: sub,
       claims: () => ({ sub, name: `Name of ${sub}`, preferred_username: sub, groups: groups[sub] }),
     }),
-    // By itself the package drops the nonce of a device flow. It calls this before storing a code.
-    expiresWithSession: (context, code) => {
-      if (hasNonce && code.kind === "DeviceCode") code.nonce = context.oidc.params.nonce;
-      return false;
-    },
   });
   provider.use(async (context, next) => {
     await next();
@@ -169,9 +164,9 @@ async function afterALogoutACopyOfTheKeyIsRefused() {
 async function aTokenForAnotherClientOrWithoutNonceIsRefused(shared) {
   const meanwhile = () => ward("provider edit --client-id other");
   await assert.rejects(logIn(shared, "laptop", "sam", { meanwhile }), /TOKEN_INVALID.*client/);
-  await ward("provider edit --client-id tool");
-  await rotate(shared, { hasNonce: false });
-  await assert.rejects(logIn(shared, "laptop", "sam"), /leaves the nonce out/);
+  // The package drops the nonce of a device flow.
+  await ward("provider edit --client-id tool --require-nonce");
+  await assert.rejects(logIn(shared, "laptop", "sam"), /TOKEN_INVALID.*has no nonce/);
 }
 
 async function logInAtTheConsole(shared, account) {

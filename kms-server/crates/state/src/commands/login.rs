@@ -23,6 +23,8 @@ pub struct Login {
     pub groups: Vec<String>,
     /// The token's `iat`.
     pub token_issued_ms: u64,
+    /// Whether the token names the session's key. Otherwise this first use binds it.
+    pub has_nonce: bool,
     pub session: Session,
 }
 
@@ -39,10 +41,12 @@ impl Login {
         let settings = &provider.ok_or(Refusal::Conflict)?.settings;
         let is_own = |it: &&PersonRecord| self.is_of(settings, it);
         let known: Vec<_> = index.people().filter(is_own).collect();
-        // The token's nonce names the key, so a used token has the key of a session.
+        // A used token with a nonce has the key of a session. One without is known by its `iat`,
+        // which, unlike its signature, cannot be written in a second way.
         let key = &self.session.spki_sha256;
         if known.iter().any(|person| {
             person.token_issued_ms > self.token_issued_ms
+                || (!self.has_nonce && person.token_issued_ms == self.token_issued_ms)
                 || index.session(&person.operator, key).is_some()
         }) {
             return Err(Refusal::LoginUsed);

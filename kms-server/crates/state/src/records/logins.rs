@@ -24,6 +24,8 @@ pub struct LoginProvider {
     /// The operator's id of each listed subject; no id occurs twice.
     pub subjects: BTreeMap<String, String>,
     pub lifetime_ms: u64,
+    /// Whether the tool's tokens must have a nonce, as those of consoles always must.
+    pub require_nonce: bool,
 }
 
 impl LoginProvider {
@@ -50,6 +52,7 @@ impl LoginProvider {
             && self.ca_pem == other.ca_pem
             && self.tool_client_id == other.tool_client_id
             && self.console_client_id == other.console_client_id
+            && self.require_nonce == other.require_nonce
     }
 }
 

@@ -40,6 +40,7 @@ fn login(state: &State, subject: &str, groups: &[&str], kind: LoginKind) -> Box<
         account: subject.to_owned(),
         groups: groups.iter().map(ToString::to_string).collect(),
         token_issued_ms: state.now_ms,
+        has_nonce: true,
         session: Session {
             spki_sha256: [u8::try_from(state.log_index).unwrap(); 32],
             kind,
