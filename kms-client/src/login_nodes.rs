@@ -6,6 +6,7 @@ use net::identity::{Identity, spki_sha256};
 
 use crate::client::Client;
 use crate::login::{self, Login, LoginKey, LoginKind, LoginNode, ProviderInfo};
+use crate::model::AuthorityState;
 
 /// The join listeners of a cluster, and the authorities that they may belong to.
 #[derive(Debug, Clone)]
@@ -17,7 +18,7 @@ pub struct LoginNodes {
 }
 
 impl LoginNodes {
-    /// Those of a client's cluster, the running nodes first.
+    /// Those of a client's cluster, the running nodes and the authority of nodes first.
     ///
     /// # Errors
     ///
@@ -27,7 +28,14 @@ impl LoginNodes {
         nodes.retain(|node| !node.join_address.is_empty());
         nodes.sort_by_key(|node| node.pid.is_none());
         let addresses = nodes.into_iter().map(|node| node.join_address);
-        Self::new(addresses.collect(), &client.identity())
+        let mut trusted = Box::pin(client.list_authorities()).await?;
+        trusted.retain(|it| it.state != AuthorityState::Retired);
+        trusted.sort_by_key(|it| it.state != AuthorityState::Former);
+        let hashes = trusted.iter().map(|it| spki_sha256(&it.certificate));
+        Ok(Self {
+            addresses: addresses.collect(),
+            ca_spki_sha256: hashes.collect::<Result<_, Error>>()?,
+        })
     }
 
     /// These addresses, with the authorities that an identity trusts.
@@ -47,7 +55,7 @@ impl LoginNodes {
     ///
     /// # Errors
     ///
-    /// The first refusal; if no node answers, the error of the last.
+    /// The first refusal; if no node answers, `CERTIFICATE_FOREIGN` of any, or the last error.
     pub async fn describe_provider(&self) -> Result<ProviderInfo, Error> {
         Ok(self.find().await?.1)
     }
@@ -79,7 +87,10 @@ impl LoginNodes {
                     Ok(provider) => return Ok((node, provider)),
                     Err(error) if error.reason() == Reason::CertificateForeign => last = error,
                     Err(error) if error.reason().may_pass() => {
-                        last = error;
+                        // A node that is down must not hide that the authority has changed.
+                        if last.reason() != Reason::CertificateForeign {
+                            last = error;
+                        }
                         break;
                     }
                     Err(error) => return Err(error),

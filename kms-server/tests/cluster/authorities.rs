@@ -20,20 +20,20 @@ use crate::harness::{Cluster, RunningNode, TTL, eventually};
 use crate::recovery::{NewHost, file_secret, reason, rotated, save, saved, schedule};
 
 /// Bob requests, and the first operator approves.
-struct Operators {
+pub(crate) struct Operators {
     admin: Client,
     bob: Client,
 }
 
 impl Operators {
-    async fn of(cluster: &Cluster) -> Self {
+    pub(crate) async fn of(cluster: &Cluster) -> Self {
         let bob = cluster.enlist(Role::Operator, "bob").await;
         let admin = cluster.operator();
         Self { admin, bob }
     }
 
     /// Forces a step, and waits until these two and all nodes but so many have followed.
-    async fn take(&self, step: AuthorityStep, nodes_down: usize) {
+    pub(crate) async fn take(&self, step: AuthorityStep, nodes_down: usize) {
         let alone = self.bob.rotate_authority(step, true).await;
         assert_eq!(reason(alone), Some(Reason::ApprovalRequired));
         approve_only(&self.admin).await;

@@ -6,13 +6,16 @@ use common::reason::Reason;
 use kms_client::Client;
 use kms_client::login::LoginKind::{self, Console, Tool};
 use kms_client::login::{self, Login, LoginKey, LoginNode};
+use kms_client::login_nodes::LoginNodes;
+use kms_client::model::AuthorityStep::{Activate, Prepare, Retire};
 use kms_client::model::LoginProvider;
 use kms_client::model::OperatorRole::{Administrator, Viewer};
 use net::identity::{IdentityDir, Role, spki_sha256};
 use serde_json::json;
 
 use crate::audit::records;
-use crate::harness::{Cluster, TTL};
+use crate::authorities::Operators;
+use crate::harness::{Cluster, TTL, eventually};
 use crate::login_provider::Provider;
 use crate::recovery::reason;
 
@@ -236,6 +239,32 @@ async fn a_new_key_of_the_provider_works_and_a_provider_that_is_away_stops_only_
         .await
         .unwrap();
     assert_eq!(invite(&lena).await, Some(Reason::CertificateExpired));
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_login_learns_the_next_authority_and_the_first_listed_one_is_that_of_the_nodes() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let operators = Operators::of(&hospital.cluster).await;
+    let shown = async || {
+        let admin = hospital.cluster.operator();
+        let mut nodes = LoginNodes::of_cluster(&admin).await.unwrap();
+        nodes.ca_spki_sha256.truncate(1);
+        nodes
+    };
+    let stale = shown().await;
+    operators.take(Prepare, 0).await;
+    let session = hospital.log_in("3", "staff", Tool).await.unwrap();
+    let stored = LoginNodes::new(stale.addresses.clone(), &session.identity).unwrap();
+    operators.take(Activate, 0).await;
+    shown().await.describe_provider().await.unwrap();
+    operators.take(Retire, 0).await;
+    eventually("the retired authority is refused", || async {
+        reason(stale.describe_provider().await) == Some(Reason::CertificateForeign)
+    })
+    .await;
+    stored.describe_provider().await.unwrap();
+    shown().await.describe_provider().await.unwrap();
     hospital.cluster.stop().await;
 }
 

@@ -34,7 +34,7 @@ pub(crate) struct LoginArguments {
     #[arg(long, value_name = "HOST:PORT", requires = "ca_sha256")]
     endpoint: Option<String>,
     /// SHA-256 of the cluster's authority, as `ward provider show` prints it.
-    #[arg(long, value_name = "HEX", requires = "endpoint")]
+    #[arg(long, value_name = "HEX")]
     ca_sha256: Option<Sha256>,
 }
 
@@ -43,18 +43,22 @@ pub(super) async fn log_in(
     arguments: LoginArguments,
 ) -> Result<(), Failure> {
     let folder = LoginFolder::of(&global.data_dir)?;
-    let nodes = match arguments.endpoint.zip(arguments.ca_sha256) {
-        Some((address, Sha256(hash))) => LoginNodes {
+    let mut nodes = match arguments.endpoint {
+        Some(address) => LoginNodes {
             addresses: vec![address],
-            ca_spki_sha256: vec![hash],
+            ca_spki_sha256: Vec::new(),
         },
         None => folder.nodes()?,
     };
+    if let Some(Sha256(hash)) = arguments.ca_sha256 {
+        nodes.ca_spki_sha256 = vec![hash];
+    }
     let described = Box::pin(nodes.describe_provider()).await;
     let info = described.map_err(|error| match Failure::from(error) {
-        failure if *failure.reason() == Reason::CERTIFICATE_FOREIGN => {
-            failure.and("`ward provider show` prints today's values for `ward login`")
-        }
+        failure if *failure.reason() == Reason::CERTIFICATE_FOREIGN => failure.and(
+            "if the cluster's authority was replaced, run `ward login --ca-sha256 HEX` with \
+                 the value that an administrator gets from `ward provider show`",
+        ),
         failure => failure,
     })?;
     let key = LoginKey::generate()?;

@@ -142,7 +142,12 @@ async function aPolicyDemandsTheSecondFactor(shared) {
   assert(login.roles.includes("clinical-engineer"));
   await assert.rejects(at("desk", "device edit mon-1 --location ICU-2"), /DENIED/);
   await rotate(shared);
-  await logIn(shared, "desk", "nina", { otp: ONE_TIME_CODE });
+  // As after a rotation of the authority that this workstation has missed.
+  const [stored, hash] = [file("desk/login/login.toml"), shared.first[3]];
+  fs.writeFileSync(stored, fs.readFileSync(stored, "utf8").replace(hash, "0".repeat(64)));
+  await assert.rejects(at("desk", "login"), /CERTIFICATE_FOREIGN.*ward login --ca-sha256/);
+  await logIn(shared, "desk", "nina", { otp: ONE_TIME_CODE, first: ["--ca-sha256", hash] });
+  assert(fs.readFileSync(stored, "utf8").includes(hash));
   await at("desk", "device edit mon-1 --location ICU-2");
 }
 
