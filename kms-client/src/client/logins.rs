@@ -13,10 +13,11 @@ impl Client {
     /// # Errors
     ///
     /// `INVALID_ARGUMENT` for settings that cannot work; `APPROVAL_REQUIRED` wherever inviting an
-    /// operator takes two.
+    /// operator takes two; `CONFLICT` when [`LoginProvider::revision`] is not the stored one.
     pub async fn set_login_provider(&self, provider: &LoginProvider) -> Result<(), Error> {
         let request = admin::SetLoginProviderRequest {
             provider: Some(provider.clone().into()),
+            expected_revision: provider.revision,
             write: None,
         };
         self.call(request).await.map(drop)
@@ -29,7 +30,12 @@ impl Client {
     /// `DENIED` without `ReadIdentities`.
     pub async fn describe_login_provider(&self) -> Result<Option<LoginProvider>, Error> {
         let response = self.call(admin::DescribeLoginProviderRequest {}).await?;
-        response.provider.map(TryInto::try_into).transpose()
+        let provider = response.provider.map(LoginProvider::try_from).transpose()?;
+        let revision = Some(response.revision);
+        Ok(provider.map(|provider| LoginProvider {
+            revision,
+            ..provider
+        }))
     }
 
     /// Deletes the provider, and ends all sessions.

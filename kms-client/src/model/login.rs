@@ -31,6 +31,9 @@ pub struct LoginProvider {
     pub lifetime_ms: u64,
     /// Refuses the tool's ID tokens without a nonce. Those of consoles always need one.
     pub require_nonce: bool,
+    /// The revision that was read, and that setting these expects; 0 expects no provider, and
+    /// `None` replaces any.
+    pub revision: Option<u64>,
 }
 
 /// Somebody who has logged in.
@@ -104,6 +107,7 @@ impl TryFrom<admin::LoginProvider> for LoginProvider {
             scopes: provider.scopes,
             groups_claim: provider.groups_claim,
             groups: groups?,
+            revision: None,
             subjects: subjects.map(|it| (it.subject, it.operator)).collect(),
             require_nonce: provider.require_nonce,
             lifetime_ms: provider.lifetime_ms,

@@ -36,7 +36,10 @@ pub(super) fn records() -> Vec<Record> {
 pub(super) fn commands() -> Vec<Command> {
     let settings = settings();
     vec![
-        Command::SetLoginProvider(Box::new(SetLoginProvider { settings })),
+        Command::SetLoginProvider(Box::new(SetLoginProvider {
+            settings,
+            expected_revision: Some(1),
+        })),
         Command::DeleteLoginProvider(DeleteLoginProvider),
         Command::Login(Box::new(login())),
         Command::Logout(Logout {

@@ -269,6 +269,22 @@ async fn a_login_learns_the_next_authority_and_the_first_listed_one_is_that_of_t
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_edit_of_outdated_settings_does_not_bring_a_removed_subject_back() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let admin = hospital.cluster.operator();
+    let mut outdated = admin.describe_login_provider().await.unwrap().unwrap();
+    let mut edited = outdated.clone();
+    edited.subjects.clear();
+    admin.set_login_provider(&edited).await.unwrap();
+    for revision in [outdated.revision, Some(0)] {
+        outdated.revision = revision;
+        let refused = admin.set_login_provider(&outdated).await;
+        assert_eq!(reason(refused), Some(Reason::Conflict));
+    }
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn setting_the_provider_takes_two_wherever_inviting_an_operator_does() {
     let hospital = Hospital::of(Cluster::of_one().await).await;
     let admin = hospital.cluster.operator();

@@ -27,7 +27,10 @@ pub(crate) async fn set(
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), RESOURCE);
     let text = audit_text(&settings);
-    let command = Command::SetLoginProvider(Box::new(SetLoginProvider { settings }));
+    let command = Command::SetLoginProvider(Box::new(SetLoginProvider {
+        settings,
+        expected_revision: request.expected_revision,
+    }));
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
         let authorized = call.authorize_on_cluster(action)?;
         let role = Role::Operator.as_str();
@@ -57,6 +60,7 @@ pub(crate) async fn describe(
     let replica = &call.node.replica;
     let stored = replica.read(|index| index.login_provider().cloned());
     Ok(admin::DescribeLoginProviderResponse {
+        revision: stored.as_ref().map_or(0, |stored| stored.revision),
         provider: stored.map(|stored| to_wire(stored.settings)),
         applied: convert::applied(replica.applied_index()),
     })

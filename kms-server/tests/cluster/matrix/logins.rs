@@ -16,7 +16,14 @@ pub(super) fn request(method: &str) -> Option<Vec<u8>> {
     match method {
         "SetLoginProvider" => {
             let (provider, write) = (Some(provider), None);
-            Some(admin::SetLoginProviderRequest { provider, write }.encode_to_vec())
+            Some(
+                admin::SetLoginProviderRequest {
+                    provider,
+                    write,
+                    expected_revision: None,
+                }
+                .encode_to_vec(),
+            )
         }
         "DescribeLogin"
         | "Login"

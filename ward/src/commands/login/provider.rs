@@ -131,6 +131,8 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ProviderVerb) -> Result<()
         let found = Box::pin(Provider::discover(&provider.issuer, trust, OPTION_NAMES)).await?;
         provider.issuer = found.issuer().to_owned();
     }
+    // `add` expects that there is still no provider.
+    provider.revision = provider.revision.or(Some(0));
     client.set_login_provider(&provider).await?;
     let stored = client.describe_login_provider().await?;
     show(global, &client, stored.unwrap_or(provider)).await

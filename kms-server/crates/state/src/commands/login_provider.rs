@@ -12,6 +12,8 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetLoginProvider {
     pub settings: LoginProvider,
+    /// That of the settings which this replaces, or 0 for none. `None` replaces any.
+    pub expected_revision: Option<u64>,
 }
 
 impl SetLoginProvider {
@@ -23,6 +25,10 @@ impl SetLoginProvider {
         let mut setters = vec![context.operator()?.to_owned()];
         setters.extend(context.approver.clone());
         let former = index.login_provider();
+        let revision = former.map_or(0, |former| former.revision);
+        if self.expected_revision.is_some_and(|it| it != revision) {
+            return Err(Refusal::Conflict);
+        }
         for person in index.people() {
             if former.is_some_and(|former| !self.retains(&former.settings, person)) {
                 end_rights(context, person);

@@ -28,7 +28,10 @@ fn set_provider(state: &mut State, setter: &str, listed: &[&str]) {
         subjects: subjects.collect(),
         ..LoginProvider::default()
     };
-    let command = Command::SetLoginProvider(Box::new(SetLoginProvider { settings }));
+    let command = Command::SetLoginProvider(Box::new(SetLoginProvider {
+        settings,
+        expected_revision: None,
+    }));
     by(state, setter, command).unwrap();
 }
 
