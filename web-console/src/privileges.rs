@@ -17,6 +17,8 @@ use crate::limits::PRIVILEGES_INTERVAL;
 pub(crate) struct Privileges {
     client: Client,
     must_be_read_only: bool,
+    /// Whether a login at this console gave the identity.
+    is_personal: bool,
     policies: Mutex<Vec<String>>,
     /// Since when the cluster has not answered, and the error.
     outage: Mutex<Option<(u64, String)>>,
@@ -27,6 +29,7 @@ pub(crate) struct Privileges {
 pub(crate) struct Buttons {
     contain: bool,
     release: bool,
+    revoke: bool,
     edit: bool,
     decide: bool,
 }
@@ -36,8 +39,17 @@ impl Privileges {
         Self {
             client,
             must_be_read_only,
+            is_personal: false,
             policies: Mutex::default(),
             outage: Mutex::default(),
+        }
+    }
+
+    /// Those of a person who has logged in at this console.
+    pub(crate) fn personal(client: Client) -> Self {
+        Self {
+            is_personal: true,
+            ..Self::new(client, false)
         }
     }
 
@@ -98,6 +110,7 @@ impl Privileges {
         Buttons {
             contain,
             release: contain,
+            revoke: contain && !self.is_personal,
             edit: has_own_policy || self.has_any(&EDITING),
             decide: has_own_policy || self.has_any(&DECIDING),
         }

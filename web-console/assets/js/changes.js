@@ -18,13 +18,15 @@ export const LEVELS = {
 
 /**
  * @param {Row} row
+ * @param {boolean} mayRevoke
  * @param {Done} done
  */
-export function contain(row, done) {
+export function contain(row, mayRevoke, done) {
   const { id } = row;
   const through = row.peers.filter((peer) => peer.conversation).map((peer) => peer.name);
   const names = [...new Set([...through, ...row.routes.map((route) => route.service)])].sort();
-  const levels = entries(LEVELS).map(([value, [label, effect]]) =>
+  const offered = entries(LEVELS).filter(([value]) => mayRevoke || value !== "revoke");
+  const levels = offered.map(([value, [label, effect]]) =>
     choice(
       { type: "radio", name: "level", value, checked: value === "isolate" },
       h("b", {}, label),
@@ -68,6 +70,10 @@ export function contain(row, done) {
   const levelSet = h("fieldset", { class: "levels" }, h("legend", {}, "How far"), levels);
   const incident = textField("case", "Case or ticket (optional)", row.containment?.case_id ?? "");
   dialog.fields.append(levelSet, services, incident, impact, known, typed);
+  if (!mayRevoke) {
+    const text = "You can isolate the device here. Revoking it for good needs the tool ward.";
+    levelSet.after(note("info", text));
+  }
   dialog.submit.className = "primary danger";
   for (const set of [levelSet, services]) set.addEventListener("change", showImpact);
   setShown(known, false);

@@ -75,7 +75,7 @@ export function devicePage(id, refresh) {
     announcement.textContent = message;
   };
   onAction(element, {
-    contain: () => shown && contain(shown.row, done),
+    contain: () => shown && contain(shown.row, shown.buttons.revoke, done),
     release: () => shown && release(shown.row, done),
     edit: () => edit(id, done),
     name: () => shown && nameModel(shown, done),

@@ -191,7 +191,7 @@ interface Rows<T> {
   rows: T[];
 }
 
-type Buttons = Record<"contain" | "release" | "edit" | "decide", boolean>;
+type Buttons = Record<"contain" | "release" | "revoke" | "edit" | "decide", boolean>;
 
 interface RatedRow extends DiagnosedRow {
   worst: { rating: string; is_open: boolean; number: number } | null;

@@ -49,7 +49,7 @@ impl PersonalLogins {
         let nodes = LoginNodes::of_cluster(&self.client).await?;
         let login = nodes.log_in(id_token, key, LoginKind::Console).await?;
         let client = login.client()?;
-        let privileges = Arc::new(Privileges::new(client.clone(), false));
+        let privileges = Arc::new(Privileges::personal(client.clone()));
         privileges.check().await?;
         let left_ms = login.ends_ms.saturating_sub(sys::clock::wall_ms());
         Ok(Login {

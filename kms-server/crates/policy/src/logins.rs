@@ -24,7 +24,8 @@ fn is_for_consoles(request: &Request<'_>) -> bool {
 }
 
 /// Whoever steals a console's host can do this as everybody who is logged in there. So nothing here
-/// returns a key or plaintext, gives a right, or names a server to which devices send.
+/// returns a key or plaintext, gives a right, names a server to which devices send, or ends a
+/// device for good.
 const CONSOLE_ACTIONS: &[Action] = &[
     Action::GetClusterStatus,
     Action::Watch,
@@ -50,10 +51,8 @@ const CONSOLE_ACTIONS: &[Action] = &[
     Action::ListSecrets,
     Action::EnrollDevice,
     Action::UpdateDevice,
-    Action::RetireDevice,
     Action::ContainDevice,
     Action::ReleaseDevice,
-    Action::RevokeDevice,
     Action::EndPlain,
     Action::PutRoutes,
     Action::ImportObservations,

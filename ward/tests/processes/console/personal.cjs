@@ -193,7 +193,13 @@ async function theConsoleShowsEachPersonTheirOwnButtons(shared) {
   assert.equal(await nina.getByRole("button", { name: /^(Contain|Edit)/ }).count(), 0);
   assert.equal(await support.statusOf(nina, "change", CONTAIN), 403);
   shared.sam = await logInAtTheConsole(shared, "sam");
-  await shared.sam.getByRole("button", { name: "Contain" }).waitFor();
+  await shared.sam.getByRole("button", { name: "Contain" }).click();
+  await shared.sam.getByText("Revoking it for good needs the tool").waitFor();
+  assert.equal(await shared.sam.getByRole("radio", { name: /^Revoke/ }).count(), 0);
+  await shared.sam.keyboard.press("Escape");
+  const contain = { ...CONTAIN.change.contain, level: "revoke", confirmation: "mon-1" };
+  const revocation = { id: "mon-1", change: { contain } };
+  assert.equal(await support.statusOf(shared.sam, "change", revocation), 403);
 }
 
 async function aDeviceIsContainedUnderThePersonsNameWhileTheProviderIsAway(shared) {
