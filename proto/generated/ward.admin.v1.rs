@@ -12691,6 +12691,9 @@ pub struct LoginProvider {
     /// How long a session lasts, in milliseconds: 5 minutes to 24 hours; 0 means 8 hours.
     #[prost(uint64, tag = "9")]
     pub lifetime_ms: u64,
+    /// Refuses the tool's ID tokens without a nonce. Those of consoles always need one.
+    #[prost(bool, tag = "10")]
+    pub require_nonce: bool,
 }
 /// A role for the members of a group.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -12724,6 +12727,9 @@ pub struct SetLoginProviderRequest {
     /// The idempotency key of this write.
     #[prost(message, optional, tag = "2")]
     pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// If set, fails with CONFLICT unless the stored settings have this revision; 0 means none.
+    #[prost(uint64, optional, tag = "3")]
+    pub expected_revision: ::core::option::Option<u64>,
 }
 /// The provider is stored.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -12747,6 +12753,9 @@ pub struct DescribeLoginProviderResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "2")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// Grows with each change of the settings; 0 without a provider.
+    #[prost(uint64, tag = "3")]
+    pub revision: u64,
 }
 /// Deletes the provider.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

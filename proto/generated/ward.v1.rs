@@ -9902,6 +9902,7 @@ pub struct DescribeLoginResponse {
 #[prost(skip_debug)]
 pub struct LoginRequest {
     /// Secret. Its `nonce` names the cluster, the kind and the public key (docs/reference/formats.md).
+    /// Only a token for the tool may have none.
     #[prost(string, tag = "1")]
     pub id_token: ::prost::alloc::string::String,
     /// A PKCS#10 request in DER, for a new key.

@@ -231,6 +231,13 @@ impl DeviceService for Shared {
 
 #[tonic::async_trait]
 impl ClusterService for Shared {
+    async fn list_authorities(
+        &self,
+        _: Request<v1::ListAuthoritiesRequest>,
+    ) -> Answer<v1::ListAuthoritiesResponse> {
+        Err(not_served())
+    }
+
     async fn get_cluster_status(
         &self,
         request: Request<v1::GetClusterStatusRequest>,

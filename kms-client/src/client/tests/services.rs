@@ -224,6 +224,13 @@ impl KeyService for Shared {
 
 #[tonic::async_trait]
 impl ClusterService for Shared {
+    async fn list_authorities(
+        &self,
+        _: Request<v1::ListAuthoritiesRequest>,
+    ) -> Result<Response<v1::ListAuthoritiesResponse>, Status> {
+        Err(Status::unimplemented(""))
+    }
+
     async fn get_cluster_status(
         &self,
         _: Request<v1::GetClusterStatusRequest>,

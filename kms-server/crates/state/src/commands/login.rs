@@ -172,8 +172,9 @@ fn remove_idle_person(context: &mut ApplyContext<'_>) -> Result<(), Refusal> {
     let (index, now_ms) = (context.index, context.now_ms);
     let idle = index.people().filter(|person| {
         let operator = &person.operator;
-        !(index.is_listed(operator) || index.has_key(operator) || is_revoked(index, operator))
-            && !person.sessions.iter().any(|it| is_retained(it, now_ms))
+        let is_stored =
+            index.is_listed(operator) || index.has_key(operator) || is_revoked(index, operator);
+        !is_stored && !person.sessions.iter().any(|it| is_retained(it, now_ms))
     });
     let oldest = idle.min_by_key(|person| person.token_issued_ms);
     let (id, writes) = (
