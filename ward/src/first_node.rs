@@ -62,6 +62,9 @@ pub(crate) struct RestoreArguments {
     /// Also list the undone changes from this former node's folder or backup target.
     #[arg(long, value_name = "DIR")]
     pub(crate) audit: Vec<PathBuf>,
+    /// Also create this administrator, in DIR/second-operator, for changes that take two.
+    #[arg(long, value_name = "ID")]
+    pub(crate) second_operator: Option<String>,
 }
 
 pub(crate) fn first_port() -> clap::builder::RangedI64ValueParser<u16> {
@@ -150,14 +153,31 @@ impl FirstNode {
         })
     }
 
+    /// Stores another operator's certificate and the node's address.
+    pub(crate) fn store_operator(
+        &self,
+        dir: &IdentityDir,
+        certificate_der: Vec<u8>,
+        made: &Initialized,
+    ) -> Result<(), Failure> {
+        let ca: Vec<_> = made.ca_der.iter().cloned().map(Into::into).collect();
+        dir.store_endpoints(&[self.endpoint(made.node_id)])?;
+        dir.store_certificate(&certificate_der.into(), &ca)?;
+        Ok(())
+    }
+
+    fn endpoint(&self, node_id: u64) -> Endpoint {
+        Endpoint {
+            node_id: NodeId(node_id),
+            api: self.api_address.clone(),
+            join: Some(self.join_address.clone()),
+        }
+    }
+
     /// Stores the operator's certificate and the node's address.
     pub(crate) fn finish(self, made: Initialized) -> Result<FirstNodeView, Failure> {
         let ca: Vec<_> = made.ca_der.into_iter().map(Into::into).collect();
-        let endpoint = Endpoint {
-            node_id: NodeId(made.node_id),
-            api: self.api_address,
-            join: Some(self.join_address),
-        };
+        let endpoint = self.endpoint(made.node_id);
         // The node's own identity is one that the tool can ask with, too.
         for identity in [&self.operator, &IdentityDir::new(self.home.join("tls"))] {
             identity.store_endpoints(std::slice::from_ref(&endpoint))?;

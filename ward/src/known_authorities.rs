@@ -11,7 +11,7 @@ use crate::error::Failure;
 
 /// SHA-256 of the public keys in `ca.pem`, and of the saved ones if they are of the same cluster.
 pub(crate) fn load(dir: &IdentityDir) -> Result<Vec<[u8; 32]>, Failure> {
-    let mut all = dir.load()?.ca().to_vec();
+    let mut all = pem_file::certificates(&dir.path().join("ca.pem"))?;
     let saved = pem_file::certificates(&dir.path().join(FILE)).unwrap_or_default();
     if saved.iter().any(|certificate| all.contains(certificate)) {
         all.extend(saved);

@@ -88,6 +88,12 @@ pub(crate) fn not_after_ms(der: &[u8]) -> u64 {
     parse(der).as_ref().map_or(0, end_ms)
 }
 
+/// Whether the key of `authority` has signed the certificate. Both are DER.
+pub(crate) fn is_issued_by(certificate: &[u8], authority: &[u8]) -> bool {
+    let both = parse(certificate).zip(parse(authority));
+    both.is_some_and(|(it, by)| it.verify_signature(Some(by.public_key())).is_ok())
+}
+
 /// Checks a certificate that has so many CAs below it.
 fn check_issuer(
     certificate: &X509Certificate<'_>,

@@ -242,3 +242,12 @@ fn a_clock_far_off_still_makes_certificates() {
             .unwrap();
     }
 }
+
+#[test]
+fn a_certificate_is_issued_only_by_its_own_authority() {
+    let [own, other] = [(); 2].map(|()| Authority::create("hospital.test", NOW).unwrap());
+    let request = CertificateRequest::verify(&csr(&rcgen::PKCS_ECDSA_P256_SHA256).1).unwrap();
+    let issued = own.issue(&request, &id(Role::Node, "1"), NOW).unwrap();
+    assert!(chain::is_issued_by(&issued.der, own.certificate()));
+    assert!(!chain::is_issued_by(&issued.der, other.certificate()));
+}

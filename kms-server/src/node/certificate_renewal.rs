@@ -18,7 +18,7 @@ use crate::api::error::ApiError;
 use crate::api::forwarded_write::IssueRequest;
 use crate::api::identities::issue::renew;
 use crate::api::request::RequestContext;
-use crate::ca::ServerNames;
+use crate::ca::{ServerNames, chain};
 use crate::listener::configs::TlsConfigs;
 use crate::node::NodeError;
 use crate::state::Role;
@@ -74,6 +74,16 @@ fn is_due(node: &NodeContext) -> bool {
         .is_due_for_renewal(node.replica.agreed_ms())
         || lacks_names(node, &identity)
         || lacks_authority_step(node, &identity)
+        || has_retired_issuer(node, &identity)
+}
+
+/// A crash between the writes of `ca.pem` and `cert.pem` leaves the former certificate.
+fn has_retired_issuer(node: &NodeContext, identity: &Identity) -> bool {
+    let signer = node.replica.read(|index| {
+        let cluster = index.cluster().filter(|_| index.authority_steps() > 0)?;
+        cluster.ca_certificates.first().cloned()
+    });
+    signer.is_some_and(|signer| !chain::is_issued_by(identity.certificate(), &signer))
 }
 
 /// Whether the authorities have changed since the certificate was issued. The listeners trust those

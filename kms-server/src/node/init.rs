@@ -187,15 +187,7 @@ impl FirstIdentities {
         };
         let node = authority.issue_marked(&request, &id, &marks, now_ms)?;
         tls.store_certificate(&node.der, &[authority.certificate().clone()])?;
-        let operator_id = SpiffeId::new(authority.trust_domain(), Role::Operator, &operator.id)?;
-        let operator_request = CertificateRequest::verify(&operator.csr_der)?;
-        let issued = authority.issue(&operator_request, &operator_id, now_ms)?;
-        let identity = |id: &SpiffeId, issued: &Issued| FirstIdentity {
-            role: id.role().into(),
-            id: id.id().to_owned(),
-            spki_sha256: issued.spki_sha256,
-            not_after_ms: issued.not_after_ms,
-        };
+        let (operator, operator_der) = issue_operator(authority, operator, now_ms)?;
         Ok(Self {
             node: NodeRecord {
                 node_id,
@@ -203,9 +195,30 @@ impl FirstIdentities {
                 public_key: request.public_key_der().to_vec(),
                 replaces: None,
             },
-            identities: vec![identity(&id, &node), identity(&operator_id, &issued)],
-            operator_der: issued.der.to_vec(),
+            identities: vec![first_identity(&id, &node), operator],
+            operator_der,
         })
+    }
+}
+
+/// Returns an operator's identity, and its certificate in DER.
+pub(super) fn issue_operator(
+    authority: &Authority,
+    operator: &Operator,
+    now_ms: u64,
+) -> Result<(FirstIdentity, Vec<u8>), NodeError> {
+    let id = SpiffeId::new(authority.trust_domain(), Role::Operator, &operator.id)?;
+    let request = CertificateRequest::verify(&operator.csr_der)?;
+    let issued = authority.issue(&request, &id, now_ms)?;
+    Ok((first_identity(&id, &issued), issued.der.to_vec()))
+}
+
+fn first_identity(id: &SpiffeId, issued: &Issued) -> FirstIdentity {
+    FirstIdentity {
+        role: id.role().into(),
+        id: id.id().to_owned(),
+        spki_sha256: issued.spki_sha256,
+        not_after_ms: issued.not_after_ms,
     }
 }
 

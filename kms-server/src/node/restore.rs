@@ -9,7 +9,7 @@ use crate::backup::{Backup, BackupError};
 use crate::config::Config;
 use crate::node::error::file_error;
 use crate::node::identity_file::IdentityFile;
-use crate::node::init::{FirstIdentities, open_or_create, store_erase_key};
+use crate::node::init::{FirstIdentities, issue_operator, open_or_create, store_erase_key};
 use crate::node::layout::Layout;
 use crate::node::{Initialized, NodeError, Operator};
 use crate::raft::{self, Member};
@@ -26,6 +26,8 @@ pub struct RestoreOptions {
     pub secret: SealSecret,
     /// An operator who gets a new key, or is new.
     pub operator: Operator,
+    /// One more with another id, for changes that take two.
+    pub second_operator: Option<Operator>,
     /// Whether it is restored although something newer is next to it.
     pub allow_older: bool,
     /// The lowest number of the new generation, for when the folder does not show all former ones.
@@ -36,6 +38,8 @@ pub struct RestoreOptions {
 pub struct Restored {
     /// The cluster, its node and its operator.
     pub initialized: Initialized,
+    /// The certificate of the second operator, DER.
+    pub second_operator_der: Option<Vec<u8>>,
     pub generation: Generation,
     /// The last index that the backup had. Later writes are lost.
     pub index: u64,
@@ -72,7 +76,11 @@ fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
     let now_ms = sys::clock::wall_ms();
     let node_id = first_node_id(&state, generation);
     let node = (node_id, &options.config);
-    let first = FirstIdentities::issue(&opened.authority, node, &options.operator, now_ms)?;
+    let mut first = FirstIdentities::issue(&opened.authority, node, &options.operator, now_ms)?;
+    let second = options.second_operator.as_ref();
+    let second = second.map(|it| issue_operator(&opened.authority, it, now_ms));
+    let (second, second_operator_der) = second.transpose()?.unzip();
+    first.identities.extend(second);
     let mut key_ring = state
         .key_ring()
         .ok_or(BackupError::Damaged("it has no cluster"))?;
@@ -110,6 +118,7 @@ fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
             operator_certificate_der: first.operator_der,
             ca_der: vec![opened.authority.certificate().to_vec()],
         },
+        second_operator_der,
         generation,
         index: backup.last().index,
         time_ms: backup.last().created_ms,

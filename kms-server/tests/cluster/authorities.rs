@@ -12,7 +12,7 @@ use kms_client::model::{AuthorityState, AuthorityStep};
 use kms_server::audit::AnchorsDocument;
 use kms_server::backup::Backup;
 use kms_server::node::Undone;
-use net::identity::{Role, certificates_pem};
+use net::identity::{NodeId, Role, certificates_pem};
 use net::tls::pem_file;
 
 use crate::approvals::approve_only;
@@ -72,6 +72,14 @@ async fn pending(client: &Client) -> Vec<String> {
     marked.collect()
 }
 
+/// While node 3 lacks the next authority.
+async fn assert_only_a_replacement_is_invited(admin: &Client) {
+    let invited = admin.create_join_token(Role::Node, None, TTL).await;
+    assert_refused(invited, Reason::Conflict, "node/3");
+    let replacing = admin.create_replacement_token(NodeId(3), TTL).await;
+    replacing.unwrap();
+}
+
 #[track_caller]
 fn assert_refused<T>(answer: Result<T, Error>, reason: Reason, part: &str) {
     let error = answer.err().unwrap();
@@ -105,6 +113,7 @@ async fn clients_and_nodes_follow_a_rotation_and_who_was_off_is_named() {
         Reason::Conflict,
         "node/3",
     );
+    assert_only_a_replacement_is_invited(admin).await;
     operators.take(Activate, 1).await;
     // It has missed both steps, and still trusts the nodes.
     renew(&late).await;
@@ -200,6 +209,24 @@ async fn the_next_key_is_rewrapped_and_a_backup_of_each_stage_restores() {
         }
         host.node.stop().await;
     }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_forced_retirement_leaves_an_approver() {
+    let cluster = Cluster::of_one().await;
+    let operators = Operators::of(&cluster).await;
+    let (admin, bob) = (&operators.admin, &operators.bob);
+    operators.take(Prepare, 0).await;
+    bob.rotate_authority(Activate, true).await.unwrap_err();
+    approve_only(admin).await;
+    bob.rotate_authority(Activate, true).await.unwrap();
+    nodes_follow(admin, 0).await;
+    renew(bob).await;
+    let refused = bob.rotate_authority(Retire, true).await;
+    assert_refused(refused, Reason::Conflict, "none would remain");
+    renew(admin).await;
+    operators.take(Retire, 0).await;
     cluster.stop().await;
 }
 

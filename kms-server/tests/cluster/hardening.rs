@@ -6,11 +6,13 @@ use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, NewDevice, OperatorRole};
+use kms_server::Operator;
 use kms_server::policy::hardening::{POLICY_ID, RULES};
-use net::identity::Role;
+use net::identity::{IdentityDir, Role};
 
 use crate::approvals::approve_only;
 use crate::harness::Cluster;
+use crate::recovery::{NewHost, file_secret, save};
 
 const TTL: Duration = Duration::from_secs(60);
 
@@ -116,5 +118,37 @@ async fn an_application_learns_nothing_of_the_weaknesses() {
     let review = app.security_review().await.unwrap();
     assert!(matches!(&review.warnings[..], [only] if only.unknown));
     assert!(review.administrators.is_empty());
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_two_administrators_of_a_restore_approve_for_each_other() {
+    let cluster = Cluster::of_one().await;
+    let first = cluster.operator();
+    // In the backup, one of the two has invited the other.
+    let invited = invite(&cluster, &first, "rescuer").await.unwrap();
+    drop(invite(&cluster, &first, "bob").await.unwrap());
+    invited.put_policy(POLICY_ID, RULES).await.unwrap();
+    let backup = save(&cluster, "hardened").await;
+    let folder = IdentityDir::new(cluster.dir.path().join("second"));
+    let second = Operator {
+        id: "admin".into(),
+        csr_der: folder.create_csr().unwrap(),
+    };
+    let restored = NewHost::restore_with(&backup, file_secret(&cluster), false, Some(second));
+    let mut host = Box::pin(restored).await.unwrap();
+    let one = host.operator();
+    let der = host.restored.second_operator_der.clone().unwrap();
+    let stored = folder.store_certificate(&der.into(), one.identity().ca());
+    stored.unwrap();
+    let other = host.client(folder.path());
+    for (asks, approves, id) in [(&one, &other, "a"), (&other, &one, "b")] {
+        let alone = asks.create_join_token(Role::App, Some(id), TTL).await;
+        assert_eq!(reason(alone), Some(Reason::ApprovalRequired));
+        approve_only(approves).await;
+        let approved = asks.create_join_token(Role::App, Some(id), TTL).await;
+        approved.unwrap();
+    }
+    host.node.stop().await;
     cluster.stop().await;
 }

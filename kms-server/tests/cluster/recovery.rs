@@ -159,6 +159,15 @@ impl NewHost {
         secret: SealSecret,
         allow_older: bool,
     ) -> Result<Self, NodeError> {
+        Self::restore_with(backup, secret, allow_older, None).await
+    }
+
+    pub(crate) async fn restore_with(
+        backup: &Path,
+        secret: SealSecret,
+        allow_older: bool,
+        second_operator: Option<Operator>,
+    ) -> Result<Self, NodeError> {
         let dir = tempfile::tempdir().unwrap();
         let file = config_file(dir.path(), 1);
         let operator = IdentityDir::new(dir.path().join("operator"));
@@ -170,6 +179,7 @@ impl NewHost {
                 id: "rescuer".into(),
                 csr_der: operator.create_csr().unwrap(),
             },
+            second_operator,
             allow_older,
             generation_min: Generation::FIRST,
         })

@@ -10,9 +10,9 @@ use kms_client::model::{Approval, ApprovalRequest};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
-use crate::client::client;
+use crate::client::{client, identity_dir};
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print, prompt};
+use crate::output::{Output, print, print_note, prompt};
 use crate::screen;
 use crate::text::Table;
 use crate::time::local;
@@ -94,6 +94,11 @@ pub(super) async fn approve(
     let (shown, effects) = find(&client, &arguments.which.id).await?;
     if !arguments.yes {
         confirm(&RequestView::of(shown.clone(), effects)?)?;
+    }
+    // The step locks out whoever has not renewed. A login is repeated instead.
+    if shown.approval.resource == "authority/retire" && !identity_dir(global)?.is_login() {
+        client.renew_certificate().await?;
+        print_note("your certificate is renewed, so that it works after `ward ca retire`");
     }
     let approved = client.approve_request(&shown).await?;
     print(global.format(), &Approved(approved))

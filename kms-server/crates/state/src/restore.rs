@@ -58,6 +58,8 @@ impl NewGeneration {
             .iter()
             .filter(|it| it.role == Role::Operator)
         {
+            let inviters = RecordId::Inviters(Role::Operator, identity.id.clone());
+            index.put(inviters, None);
             index.put(RecordId::OperatorRoles(identity.id.clone()), None);
             index.put(RecordId::OperatorKey(identity.id.clone()), None);
         }

@@ -4,15 +4,19 @@ use common::reason::Reason;
 use ward_proto::admin::v1::{AuthorityStep, ChangeAuthorityRequest, ChangeAuthorityResponse};
 
 use super::obstacles;
+use crate::api::approval_draft::approval_attributes;
+use crate::api::cluster::security::is_fit;
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::identities::authority;
 use crate::api::propose::{OnConflict, WriteIntent, execute};
-use crate::api::request::RequestContext;
+use crate::api::request::{RequestContext, principal_named};
 use crate::ca::{Authority, chain};
-use crate::policy::Action;
+use crate::policy::{Action, PrincipalKind, Resource};
 use crate::state::commands::{AuthorityChange, ChangeAuthority, Command};
-use crate::state::{AuthorityStage, ImportedChain, Index, RecordPath, check_format};
+use crate::state::{
+    AuthorityStage, IdentityState, ImportedChain, Index, RecordPath, Role, check_format,
+};
 
 pub(crate) async fn change(
     call: &RequestContext,
@@ -83,26 +87,62 @@ fn prepare(call: &RequestContext) -> Result<AuthorityChange, ApiError> {
 }
 
 fn retire(call: &RequestContext) -> Result<AuthorityChange, ApiError> {
-    let (node, caller) = (&call.node, &call.caller);
-    let (has_renewed, revision) = node.replica.read(|index| {
-        let has_renewed = index.has_renewed(caller.role, caller.id.id(), &caller.spki_sha256);
-        (
-            has_renewed,
-            index.cluster().map_or(0, |it| it.ca_key.revision),
-        )
-    });
-    // Also with `force`: somebody must be left who can invite the others.
-    if !has_renewed {
-        let message = "only an operator whose key was certified since `activate` can retire, so \
-                       that one remains; `ward ca status` renews your certificate";
-        return Err(ApiError::new(Reason::Conflict, message));
-    }
+    check_two_remain(call)?;
+    let node = &call.node;
+    let revision = node
+        .replica
+        .read(|index| index.cluster().map_or(0, |it| it.ca_key.revision));
     let (next, path) = (authority::open_newest(node)?, RecordPath::ca_key());
     let key = next.key().expose();
     let sealed = node
         .crypto
         .seal_record(&path, revision + 1, call.now_ms(), key)?;
     Ok(AuthorityChange::Retire { sealed })
+}
+
+/// Also with `force`: two must be left who can invite the others.
+fn check_two_remain(call: &RequestContext) -> Result<(), ApiError> {
+    let (replica, caller) = (&call.node.replica, &call.caller);
+    let (id, key) = (caller.id.id(), &caller.spki_sha256);
+    let message = if replica.read(|index| index.session(id, key).is_some()) {
+        "a login cannot retire, so that an operator with a key remains; let one with a key run it"
+    } else if !replica.read(|index| index.has_renewed(caller.role, id, key)) {
+        "only an operator whose key was certified since `activate` can retire, so that one \
+         remains; `ward ca status` renews your certificate"
+    } else if !has_remaining_approver(call) {
+        "nobody who can approve for you has renewed since `activate`, so none would remain; let \
+         one run `ward ca status`, which renews their certificate"
+    } else {
+        return Ok(());
+    };
+    Err(ApiError::new(Reason::Conflict, message))
+}
+
+/// Whether somebody who can approve for the caller has renewed, or can log in again.
+fn has_remaining_approver(call: &RequestContext) -> bool {
+    let (node, own, now_ms) = (&call.node, call.caller.id.id(), call.now_ms());
+    let remaining: Vec<_> = node.replica.read(|index| {
+        let all = index.identities(Role::Operator);
+        let others = all.filter(|it| it.state == IdentityState::Active && it.id != own);
+        let fit = others.filter(|it| is_fit(index, &it.id, own, now_ms));
+        fit.filter_map(|it| {
+            let mut keys = it.keys.iter().map(|key| &key.spki_sha256);
+            let has_renewed = keys.any(|key| index.has_renewed(it.role, &it.id, key));
+            let logs_in = index.is_listed(&it.id) && !index.is_listed_by(&it.id, own);
+            let person = index.person(&it.id).filter(|_| !has_renewed);
+            let roles = person.map_or_else(|| index.operator_roles(&it.id), |person| person.roles);
+            (has_renewed || logs_in).then(|| (it.id.clone(), roles, logs_in))
+        })
+        .collect()
+    });
+    remaining.iter().any(|(id, roles, logs_in)| {
+        let mut other = principal_named(node, Role::Operator, id);
+        other.kind = PrincipalKind::Operator(*roles);
+        let facts = approval_attributes(node, own, id);
+        let permitted = call.authorize_as(&other, Action::ApproveRequest, Resource::Cluster, facts);
+        // How they will log in is not known now.
+        permitted.is_ok() || (*logs_in && node.policies.decides_by_login())
+    })
 }
 
 fn import(

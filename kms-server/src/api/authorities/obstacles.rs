@@ -42,7 +42,7 @@ pub(super) fn of_next_step(index: &Index, now_ms: u64) -> Vec<String> {
     }
     let has_step = |backup: &BackupRecord| {
         backup.is_usable()
-            && backup.verified_ms > 0
+            && backup.verified_ms >= record.step_ms.max(1)
             && backup.through.changes >= record.step_changes
     };
     if is_retirement && !index.backups().any(has_step) {
@@ -140,6 +140,17 @@ mod tests {
         check(&with_backup(state(2, None), 7, 0), DAY_MS, &["backup"]);
         let off = with_backup(state(2, Some(1)), 7, 1);
         check(&off, DAY_MS, &["gateway/box", "must enrol again"]);
+    }
+
+    #[test]
+    fn a_verification_before_the_step_does_not_cover_later_increments() {
+        for (verified_ms, expected) in [(4, &["backup"][..]), (5, &[][..])] {
+            let mut index = with_backup(state(2, None), 7, verified_ms);
+            let mut record = Box::new(index.authorities());
+            record.step_ms = 5;
+            index.put(RecordId::Authorities, Some(Record::Authorities(record)));
+            check(&index, 2 * DAY_MS, expected);
+        }
     }
 
     #[test]

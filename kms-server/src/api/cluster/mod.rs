@@ -6,7 +6,7 @@ pub(crate) mod fitness;
 mod health;
 pub(crate) mod node_status;
 pub(crate) mod remove_node;
-mod security;
+pub(crate) mod security;
 pub(crate) mod status;
 pub(crate) mod transfer;
 pub(crate) mod watch;

@@ -129,7 +129,7 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
 }
 
 /// Whether the approver has a key or can have a session with which apply accepts its approval.
-fn is_fit(index: &Index, approver: &str, requester: &str, now_ms: u64) -> bool {
+pub(crate) fn is_fit(index: &Index, approver: &str, requester: &str, now_ms: u64) -> bool {
     let is_listed = index.is_listed(approver);
     let by_key = index.has_key(approver) && !index.has_key_ended(approver, now_ms);
     let by_login = is_listed && !index.is_listed_by(approver, requester);

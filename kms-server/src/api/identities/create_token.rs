@@ -1,5 +1,6 @@
 //! CreateJoinToken: makes a token with which a program joins. The cluster stores only its hash.
 
+use common::reason::Reason;
 use envelope::secret::SecretKey;
 use envelope::token::JoinToken;
 use net::identity::{Role, SpiffeId, spki_sha256};
@@ -19,7 +20,7 @@ use crate::policy::{Action, Authorized, RequestAttributes, Resource, SpecialCase
 use crate::state::commands::{
     Command, CreateJoinToken, InviteMember, InviteOperator, InviteOperatorUntil,
 };
-use crate::state::{NodeId, OperatorRoles, is_id};
+use crate::state::{Index, NodeId, OperatorRoles, is_id};
 
 /// Serves CreateJoinToken.
 ///
@@ -103,12 +104,28 @@ fn authorize(
     record.order = invitation.note();
     let authorized = authorized?;
     invitation.check_end(call)?;
+    if role == Role::Node {
+        check_members_prepared(call, NodeId(request.replaces))?;
+    }
     invitation.check_approved(call)?;
     if request.replaces != 0 {
         // The cluster will remove the replaced member without another request.
         drop(call.authorize_on_cluster(Action::RemoveNode)?);
     }
     Ok(authorized)
+}
+
+/// A member that knows neither the new node nor the newest authority would refuse it as a leader.
+fn check_members_prepared(call: &RequestContext, replaces: NodeId) -> Result<(), ApiError> {
+    let members = call.node.replica.read(Index::unprepared_nodes);
+    let Some(member) = members.first().filter(|_| !members.contains(&replaces)) else {
+        return Ok(());
+    };
+    let message = format!(
+        "node/{member} has not renewed since `ward ca prepare`, and would refuse a new node; \
+         start it, remove it, or invite its replacement"
+    );
+    Err(ApiError::new(Reason::Conflict, message))
 }
 
 fn invitation(

@@ -35,7 +35,8 @@ pub(crate) enum AuthorityVerb {
     /// Step 3 of 3: let it sign for the nodes, and delete the former key.
     ///
     /// It is refused for 24 hours after `activate`, without a verified backup since, and while
-    /// somebody has not renewed since. All join tokens end.
+    /// somebody has not renewed since. All join tokens end. It needs an operator with a key, and
+    /// even with --force an approver who has renewed since, or logs in.
     Retire(StepArguments),
     /// Print a signing request for the newest authority, for your own CA.
     Csr,

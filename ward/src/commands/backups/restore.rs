@@ -8,7 +8,7 @@ use common::time::rfc3339_or_unknown;
 use kms_server::backup::{Backup, BackupError};
 use kms_server::node::Undone;
 use kms_server::seal::{SealSecret, SealSettings};
-use kms_server::{Config, NodeError, RestoreOptions};
+use kms_server::{Config, NodeError, Operator, RestoreOptions};
 use net::identity::IdentityDir;
 use serde::Serialize;
 
@@ -39,12 +39,15 @@ pub(crate) async fn run(
     };
     let undone = Undone::find(&backup, &arguments.audit);
     let (marker, undone_file) = (home.join(MARKER), home.join("undone.txt"));
+    let second = IdentityDir::new(home.join("second-operator"));
     let (node, config) = FirstNode::prepare(home, &arguments.node)?;
+    let with_key = |id| second.create_csr().map(|csr_der| Operator { id, csr_der });
     let options = RestoreOptions {
         config,
         backup,
         secret,
         operator: node.operator(&arguments.node.operator)?,
+        second_operator: arguments.second_operator.map(with_key).transpose()?,
         allow_older: arguments.allow_older,
         generation_min: arguments
             .generation
@@ -54,6 +57,10 @@ pub(crate) async fn run(
     sys::file::write_atomic(&marker, b"", 0o600).map_err(failed)?;
     let restored = kms_server::restore(options).await;
     let restored = restored.inspect_err(|_| drop(std::fs::remove_file(&marker)))?;
+    let has_second = restored.second_operator_der.is_some();
+    if let Some(der) = restored.second_operator_der {
+        node.store_operator(&second, der, &restored.initialized)?;
+    }
     let node = node.finish(restored.initialized)?;
     std::fs::remove_file(&marker).map_err(failed)?;
     let account = undone::text(&undone, usize::MAX);
@@ -61,6 +68,7 @@ pub(crate) async fn run(
     let view = RestoredView {
         node,
         operator_id: arguments.node.operator,
+        second_operator: has_second.then(|| second.path().to_owned()),
         generation: restored.generation.number(),
         index: restored.index,
         through: rfc3339_or_unknown(restored.time_ms),
@@ -106,6 +114,10 @@ fn check(
     if arguments.node.host.is_none() && !home.join("node.toml").exists() {
         return Err(no_host(home));
     }
+    if arguments.second_operator.as_ref() == Some(&arguments.node.operator) {
+        let sentence = "give --second-operator another id than --operator";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
     for dir in &arguments.audit {
         let failed = |error| Failure::io(format!("cannot read --audit {}", dir.display()), &error);
         std::fs::read_dir(dir).map_err(failed)?;
@@ -145,6 +157,9 @@ struct RestoredView {
     #[serde(flatten)]
     node: FirstNodeView,
     operator_id: String,
+    /// The folder of --second-operator.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    second_operator: Option<PathBuf>,
     generation: u32,
     /// The last index that the backup had, and its time.
     index: u64,
@@ -177,6 +192,12 @@ impl Output for RestoredView {
             self.node.summary(),
             self.operator_id
         );
+        if let Some(folder) = &self.second_operator {
+            text += &format!(
+                "{} has the second administrator's key: move it to another person.\n",
+                folder.display()
+            );
+        }
         if let Some(seal) = &self.added_seal {
             text += &format!(
                 "The root seal is a new seal, {seal}: every other node needs the same file.\n\

@@ -1,6 +1,6 @@
 //! `ward identity passphrase`. It works without the cluster.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use net::identity::{CertificateInfo, Role};
@@ -39,6 +39,11 @@ pub(super) async fn run(
         );
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
+    if is_of_stack(dir.path()) {
+        let sentence = "`ward up` needs this key to start unattended: invite yourself with `ward \
+                        token add NAME --role administrator`, and enrol with --protect";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
     let (present, new) = (global.passphrase_file.as_deref(), arguments.file.as_deref());
     protected_key::set_passphrase(&dir, present, new)?;
     let key = dir.path().join("key.pem");
@@ -47,6 +52,12 @@ pub(super) async fn run(
         print_note(format_args!("warning: {warning}"));
     }
     Ok(())
+}
+
+/// Whether this is the operator's folder of `ward up`.
+fn is_of_stack(folder: &Path) -> bool {
+    let folder = folder.canonicalize();
+    folder.is_ok_and(|it| it.ends_with("operator") && it.with_file_name("cluster.toml").exists())
 }
 
 #[derive(Serialize)]
@@ -60,5 +71,21 @@ impl Output for PassphraseView {
             "{} is under the new passphrase; earlier copies of it still work\n",
             self.key.display()
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_operator_next_to_a_cluster_file_is_that_of_a_stack() {
+        let dir = tempfile::tempdir().unwrap();
+        let [operator, eve] = ["operator", "eve"].map(|name| dir.path().join(name));
+        std::fs::create_dir(&operator).unwrap();
+        std::fs::create_dir(&eve).unwrap();
+        assert!(!is_of_stack(&operator));
+        std::fs::write(dir.path().join("cluster.toml"), "").unwrap();
+        assert!(is_of_stack(&operator) && !is_of_stack(&eve));
     }
 }

@@ -37,6 +37,9 @@ pub(crate) struct InitArguments {
     /// With --restore: also list the undone changes from this former node's folder or target.
     #[arg(long, value_name = "DIR", requires = "restore")]
     audit: Vec<PathBuf>,
+    /// With --restore: also create this administrator, in DIR/second-operator.
+    #[arg(long, value_name = "ID", requires = "restore")]
+    second_operator: Option<String>,
 }
 
 impl InitArguments {
@@ -49,6 +52,7 @@ impl InitArguments {
             allow_older: self.allow_older,
             generation: self.generation,
             audit: self.audit.clone(),
+            second_operator: self.second_operator.clone(),
         })
     }
 }

@@ -1,8 +1,8 @@
 //! Reads of the certificate authorities, and of who has not followed their rotation.
 
 use crate::{
-    AuthoritiesRecord, AuthorityStage, IdentityRecord, IdentityState, Index, NextAuthority, Record,
-    RecordId, Renewal, Role, SpkiHash,
+    AuthoritiesRecord, AuthorityStage, IdentityRecord, IdentityState, Index, NextAuthority, NodeId,
+    Record, RecordId, Renewal, Role, SpkiHash,
 };
 
 /// An identity that has not renewed its certificate since the last step of a rotation.
@@ -77,6 +77,16 @@ impl Index {
             })
         });
         pending.collect()
+    }
+
+    /// The members that have not renewed since the last `prepare`, and so lack its authority.
+    pub fn unprepared_nodes(&self) -> Vec<NodeId> {
+        let prepared = self.authorities().prepared_steps();
+        let lacks = |id: &NodeId| {
+            let renewals = self.renewals(Role::Node, &id.to_string());
+            prepared > 0 && renewals.iter().all(|it| it.steps < prepared)
+        };
+        self.nodes().map(|it| it.node_id).filter(lacks).collect()
     }
 
     pub(crate) fn renewals(&self, role: Role, id: &str) -> &[Renewal] {

@@ -71,6 +71,11 @@ impl AuthoritiesRecord {
         self.steps - self.steps % ROTATION_STEPS
     }
 
+    /// The steps up to and with the last `prepare`; 0 if there was none.
+    pub fn prepared_steps(&self) -> u64 {
+        self.steps - self.steps.saturating_sub(1) % ROTATION_STEPS
+    }
+
     /// Whether a retired authority has signed a client's certificate that was issued after `steps`.
     pub fn is_retired_at(&self, steps: u64) -> bool {
         // The activation is the step before the retirement.
