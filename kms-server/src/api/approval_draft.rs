@@ -123,15 +123,12 @@ pub(crate) fn has_void_approval(call: &RequestContext, request: &ApprovalRecord)
     };
     let is_accepted = call.node.replica.read(|index| index.is_accepted(approver));
     // A requester who also has a key shows only now that it acts in a session.
-    let is_listed_by_approver = call.node.replica.read(|index| {
-        let session = index.session(&request.proposer, &call.caller.spki_sha256);
-        session.is_some() && index.is_listed_by(&request.proposer, &approver.id)
+    let logins = call.node.replica.read(|index| {
+        let requester = index.session(&request.proposer, &call.caller.spki_sha256);
+        let approver = index.session(&approver.id, &approver.spki_sha256);
+        [requester.is_some(), approver.is_some()]
     });
-    let facts = if is_listed_by_approver {
-        SpecialCase::ByInviter.attributes_if(true)
-    } else {
-        approval_attributes(&call.node, &request.proposer, &approver.id)
-    };
+    let facts = approval_attributes(&call.node, &request.proposer, &approver.id, logins);
     let approver = RequestContext::on_behalf(&call.node, caller, None);
     let permitted = approver.authorize(Action::ApproveRequest, Resource::Cluster, facts);
     !is_accepted || permitted.is_err()
@@ -139,18 +136,27 @@ pub(crate) fn has_void_approval(call: &RequestContext, request: &ApprovalRecord)
 
 /// What policies see of an approval. Only who made an invitation has had its token, so the operator
 /// who approved that invitation does not count as the inviter here. Those who listed a requester
-/// without a key do count.
+/// who acts with a login do count. A requester without a key always does that.
 pub(crate) fn approval_attributes(
     node: &NodeContext,
     requester: &str,
     approver: &str,
+    [requests_by_login, approves_by_login]: [bool; 2],
 ) -> RequestAttributes<'static> {
-    let is_inviter = node.replica.read(|index| {
+    let (is_inviter, are_logins) = node.replica.read(|index| {
+        let is_login = requests_by_login || !index.has_key(requester);
         let inviter = index.inviters(requester).first();
-        inviter.is_some_and(|inviter| inviter == approver)
-            || (!index.has_key(requester) && index.is_listed_by(requester, approver))
+        let is_inviter = inviter.is_some_and(|inviter| inviter == approver)
+            || (is_login && index.is_listed_by(requester, approver));
+        (is_inviter, is_login && approves_by_login)
     });
-    SpecialCase::ByInviter.attributes_if(is_inviter)
+    if is_inviter && are_logins {
+        RequestAttributes::Special(SpecialCase::ByInviterAndLogins)
+    } else if are_logins {
+        RequestAttributes::Special(SpecialCase::ByLogins)
+    } else {
+        SpecialCase::ByInviter.attributes_if(is_inviter)
+    }
 }
 
 /// Tells the caller how to get the approval that the cluster now waits for.

@@ -1,8 +1,10 @@
 //! Verifies ID tokens by the keys of the login provider, and fetches those keys. Only Login waits
 //! for the provider, and callers without an identity cannot make a node flood it.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use arc_swap::ArcSwapOption;
 use common::error::Error;
 use common::login::LoginKind;
 use common::reason::Reason;
@@ -14,8 +16,11 @@ use crate::state::{LoginProvider, ProviderRecord};
 
 pub(crate) struct ProviderKeys {
     waiting: Semaphore,
-    /// Locked during a fetch, so that all who wait share its result.
-    latest: Mutex<Option<Fetch>>,
+    /// The revision and beginning of the latest fetch. Locked during it, so that all who wait share
+    /// its result.
+    attempt: Mutex<Option<(u64, Instant)>>,
+    /// The latest fetch that has succeeded.
+    cached: ArcSwapOption<Fetch>,
 }
 
 /// A token, and the login that it must be for.
@@ -30,15 +35,17 @@ struct Fetch {
     /// Of the provider's settings.
     revision: u64,
     began: Instant,
-    /// The issuer as its tokens name it, and its keys; none if the fetch has failed.
-    keys: Option<(String, KeySet)>,
+    /// As its tokens name it.
+    issuer: String,
+    keys: KeySet,
 }
 
 impl ProviderKeys {
     pub(crate) fn new() -> Self {
         Self {
             waiting: Semaphore::new(LOGINS_WAITING_MAX),
-            latest: Mutex::default(),
+            attempt: Mutex::default(),
+            cached: ArcSwapOption::empty(),
         }
     }
 
@@ -53,36 +60,55 @@ impl ProviderKeys {
         check: &TokenCheck<'_>,
     ) -> Result<IdToken, ApiError> {
         let arrived = sys::clock::monotonic();
+        let by_cache = || self.by_cache(provider, check, arrived);
+        if let Some(verified) = by_cache() {
+            return result(Some(verified));
+        }
         let _permit = self.waiting.try_acquire().map_err(|_| {
             let message = "too many logins wait for the provider; try again";
             ApiError::new(Reason::Overloaded, message)
         })?;
-        let mut latest = self.latest.lock().await;
-        if let Some(fetch) = latest
-            .as_ref()
-            .filter(|it| it.revision == provider.revision)
-        {
-            let age = sys::clock::monotonic().duration_since(fetch.began);
-            let verified = fetch.verify(&provider.settings, check);
-            let needs_keys = matches!(verified, None | Some(Err(TokenError::Signature)));
-            if fetch.began >= arrived || (age < KEYS_AGE_MAX && !needs_keys) {
+        let mut attempt = self.attempt.lock().await;
+        if let Some((_, began)) = (*attempt).filter(|it| it.0 == provider.revision) {
+            let verified = by_cache();
+            if verified.is_some() || began >= arrived {
                 return result(verified);
             }
+            let age = sys::clock::monotonic().duration_since(began);
             tokio::time::sleep(FETCH_INTERVAL_MIN.saturating_sub(age)).await;
         }
         // Stored first: a caller that gives up must not lift the limit on fetches.
-        let fetch = latest.insert(Fetch {
-            revision: provider.revision,
-            began: sys::clock::monotonic(),
-            keys: None,
-        });
+        let (revision, began) = (provider.revision, sys::clock::monotonic());
+        *attempt = Some((revision, began));
         let fetching = Box::pin(fetch_keys(&provider.settings));
         match tokio::time::timeout(FETCH_TIMEOUT, fetching).await {
-            Ok(Ok(keys)) => fetch.keys = Some(keys),
+            Ok(Ok((issuer, keys))) => self.cached.store(Some(Arc::new(Fetch {
+                revision,
+                began,
+                issuer,
+                keys,
+            }))),
             Ok(Err(error)) => tracing::warn!(%error, "cannot fetch the login provider's keys"),
             Err(_) => tracing::warn!("the login provider did not return its keys in time"),
         }
-        result(fetch.verify(&provider.settings, check))
+        result(by_cache())
+    }
+
+    /// None if the cached keys are outdated, or have not signed the token and are older than it.
+    fn by_cache(
+        &self,
+        provider: &ProviderRecord,
+        check: &TokenCheck<'_>,
+        arrived: Instant,
+    ) -> Option<Result<IdToken, TokenError>> {
+        let fetch = self.cached.load_full()?;
+        let age = arrived.saturating_duration_since(fetch.began);
+        if fetch.revision != provider.revision || age >= KEYS_AGE_MAX {
+            return None;
+        }
+        let verified = fetch.verify(&provider.settings, check);
+        let needs_keys = fetch.began < arrived && matches!(verified, Err(TokenError::Signature));
+        (!needs_keys).then_some(verified)
     }
 }
 
@@ -91,17 +117,16 @@ impl Fetch {
         &self,
         settings: &LoginProvider,
         check: &TokenCheck<'_>,
-    ) -> Option<Result<IdToken, TokenError>> {
-        let (issuer, keys) = self.keys.as_ref()?;
+    ) -> Result<IdToken, TokenError> {
         let expected = Expected {
-            issuer,
+            issuer: &self.issuer,
             audiences: &[settings.client_id(check.kind)],
             nonce: check.nonce,
             // Only the device flow may drop it. No console has the client id of the tool.
             requires_nonce: settings.require_nonce || check.kind != LoginKind::Tool,
             now_ms: check.now_ms,
         };
-        Some(oidc::verify(check.token, keys, &expected))
+        oidc::verify(check.token, &self.keys, &expected)
     }
 }
 

@@ -117,6 +117,7 @@ impl From<Refusal> for ApiError {
             | Refusal::GroupFull
             | Refusal::GroupFixed
             | Refusal::CoreInGroup | Refusal::PeopleFull | Refusal::RolesFromGroups
+            | Refusal::RevokedListed
             | Refusal::ArchivesFull => Reason::InvalidArgument,
             Refusal::SecretNotFound | Refusal::SecretVersionNotFound => Reason::ObjectNotFound,
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,

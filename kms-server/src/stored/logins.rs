@@ -95,4 +95,5 @@ pub(super) const REFUSALS: &[Refusal] = &[
     Refusal::ApproverUnlisted,
     Refusal::TwoConsoles,
     Refusal::RolesFromGroups,
+    Refusal::RevokedListed,
 ];

@@ -10,9 +10,11 @@ use kms_client::login_nodes::LoginNodes;
 use kms_client::model::AuthorityStep::{Activate, Prepare, Retire};
 use kms_client::model::LoginProvider;
 use kms_client::model::OperatorRole::{Administrator, Viewer};
+use kms_server::policy::hardening::RULES;
 use net::identity::{IdentityDir, Role, spki_sha256};
 use serde_json::json;
 
+use crate::approvals::approve_only;
 use crate::audit::records;
 use crate::authorities::Operators;
 use crate::harness::{Cluster, TTL, eventually};
@@ -228,9 +230,12 @@ async fn a_new_key_of_the_provider_works_and_a_provider_that_is_away_stops_only_
     let withdrawn = login::log_in(hospital.node(), &old_token, &old_key, Tool).await;
     assert_eq!(reason(withdrawn), Some(Reason::TokenInvalid));
 
+    let (key, token) = hospital.token("3", "staff", Tool, "tool").await;
     hospital.provider.fail();
     let away = login::log_in(hospital.node(), &old_token, &old_key, Tool).await;
     assert_eq!(reason(away), Some(Reason::Unavailable));
+    let by_cached_keys = login::log_in(hospital.node(), &token, &key, Tool).await;
+    assert_eq!(reason(by_cached_keys), None);
     assert_eq!(invite(&lena).await, None);
     hospital
         .cluster
@@ -309,5 +314,70 @@ async fn setting_the_provider_takes_two_wherever_inviting_an_operator_does() {
     bob.set_login_provider(&settings).await.unwrap();
     let stored = admin.describe_login_provider().await.unwrap().unwrap();
     assert_eq!(stored.subjects, settings.subjects);
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hardening_takes_a_key_for_one_half_of_an_approval() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let (admin, waits) = (hospital.cluster.operator(), Some(Reason::ApprovalRequired));
+    let warns = async || {
+        let warnings = admin.security_review().await.unwrap().warnings;
+        warnings.iter().any(|it| it.id == "alone-logins")
+    };
+    assert!(warns().await);
+    let bob = hospital.cluster.enlist(Role::Operator, "bob").await;
+    let rule = RULES.split("\n\n").find(|it| it.contains("harden-logins"));
+    admin.put_policy("logins", rule.unwrap()).await.unwrap();
+    let two = r#"@id("two") forbid (principal, action == Ward::Action::"CreateJoinToken", resource)
+        when { context.role == "app" } unless { context.approved };"#;
+    admin.put_policy("two", two).await.unwrap();
+    assert!(!warns().await);
+
+    let lena = hospital.client("1", "admins", Tool).await;
+    let session = hospital.client("2", "admins", Tool).await;
+    assert_eq!(invite(&lena).await, waits);
+    let id = session.list_approvals().await.unwrap()[0].id;
+    let shown = session.describe_approval(&id).await.unwrap();
+    let by_login = session.approve_request(&shown).await;
+    assert_eq!(reason(by_login), Some(Reason::Denied));
+    approve_only(&admin).await;
+    assert_eq!(invite(&lena).await, None);
+
+    // A requester who also has a key shows only in the repetition that it uses a login.
+    let mut settings = hospital.settings();
+    settings.subjects[0] = ("4".into(), "max".into());
+    bob.set_login_provider(&settings).await.unwrap();
+    let max = hospital.client("4", "admins", Tool).await;
+    assert_eq!(invite(&session).await, waits);
+    approve_only(&max).await;
+    assert_eq!(invite(&session).await, waits);
+    approve_only(&max).await;
+    assert_eq!(invite(&admin).await, None);
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_review_decides_people_as_logins_and_forgets_unlisted_administrators() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let admin = hospital.cluster.operator();
+    let approvers = async |id: &str| {
+        let all = admin.security_review().await.unwrap().administrators;
+        all.into_iter()
+            .find(|it| it.id == id)
+            .map(|it| it.approvers)
+    };
+    hospital.cluster.enlist(Role::Operator, "bob").await;
+    hospital.log_in("1", "admins", Tool).await.unwrap();
+    assert_eq!(approvers("bob").await.unwrap(), ["lena"]);
+    let keys = r#"@id("keys") forbid (
+        principal is Ward::Operator, action == Ward::Action::"ApproveRequest", resource
+    ) when { principal has login };"#;
+    admin.put_policy("keys", keys).await.unwrap();
+    assert!(approvers("bob").await.unwrap().is_empty());
+
+    assert!(approvers("lena").await.is_some());
+    admin.delete_login_provider().await.unwrap();
+    assert_eq!(approvers("lena").await, None);
     hospital.cluster.stop().await;
 }

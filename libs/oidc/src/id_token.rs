@@ -194,9 +194,10 @@ fn check_claims(claims: &Value, expected: &Expected<'_>) -> Result<(), TokenErro
         is_expected && audiences.contains(party),
         TokenError::Audience,
     )?;
-    match &claims["nonce"] {
-        Value::Null => require(!expected.requires_nonce, TokenError::NoNonce)?,
-        nonce => require(*nonce == expected.nonce, TokenError::Nonce)?,
+    if claims["nonce"].is_null() {
+        require(!expected.requires_nonce, TokenError::NoNonce)?;
+    } else {
+        require(claims["nonce"] == expected.nonce, TokenError::Nonce)?;
     }
     let (now, skew) = (expected.now_ms as f64 / 1e3, CLOCK_SKEW_MAX.as_secs_f64());
     let time = |name: &str| claims[name].as_f64();

@@ -327,7 +327,7 @@ mod tests {
     fn what_policies_do_not_depend_on_is_not_in_the_fingerprint() {
         let blind = RelevantAttributes {
             archive_reads: true,
-            login: false,
+            login: true,
             clock: false,
             key: false,
             encryption: false,

@@ -197,16 +197,19 @@ fn context(
     if request.action.is_change() {
         pairs.push(("approved".to_owned(), Expression::new_bool(approved)));
     }
-    pairs.extend(special_case(request));
+    pairs.extend(special_cases(request));
     Context::from_pairs(pairs).map_err(|_| DenialReason::Evaluation)
 }
 
-/// The attribute that says whether a request is the special case of its action, if that has one.
-fn special_case(request: &Request<'_>) -> Option<(String, Expression)> {
-    let mut all = SpecialCase::ALL.into_iter();
-    let (case, _, name) = all.find(|(_, action, _)| *action == request.action)?;
-    let applies = matches!(request.facts, RequestAttributes::Special(it) if it == case);
-    Some((name.to_owned(), Expression::new_bool(applies)))
+/// The attributes that say whether a request is a special case of its action.
+fn special_cases(request: &Request<'_>) -> Vec<(String, Expression)> {
+    let all = SpecialCase::ALL.into_iter();
+    let own = all.filter(|(_, action, _)| *action == request.action);
+    own.map(|(case, _, name)| {
+        let applies = matches!(request.facts, RequestAttributes::Special(it) if it.includes(case));
+        (name.to_owned(), Expression::new_bool(applies))
+    })
+    .collect()
 }
 
 fn text(name: &str, value: &str) -> (String, Expression) {

@@ -55,7 +55,6 @@ const CONSOLE_ACTIONS: &[Action] = &[
     Action::ReleaseDevice,
     Action::EndPlain,
     Action::PutRoutes,
-    Action::ImportObservations,
     Action::RotateKey,
     Action::ApproveRequest,
     Action::RejectRequest,

@@ -183,6 +183,10 @@ pub enum SpecialCase {
     WithoutRoles,
     /// An approval by the operator who invited the requester.
     ByInviter,
+    /// An approval in which requester and approver both act with a login.
+    ByLogins,
+    /// Both of these.
+    ByInviterAndLogins,
     /// A rejection by the operator whom the request is about.
     BySubject,
     /// The removal of a reverse route.
@@ -191,12 +195,19 @@ pub enum SpecialCase {
 
 impl SpecialCase {
     /// Each with its action and the name of its attribute.
-    pub(super) const ALL: [(Self, Action, &'static str); 4] = [
+    pub(super) const ALL: [(Self, Action, &'static str); 5] = [
         (Self::WithoutRoles, Action::CreateJoinToken, "without_roles"),
         (Self::ByInviter, Action::ApproveRequest, "by_inviter"),
+        (Self::ByLogins, Action::ApproveRequest, "by_logins"),
         (Self::BySubject, Action::RejectRequest, "by_subject"),
         (Self::Removal, Action::PutReverseRoutes, "removal"),
     ];
+
+    pub(super) fn includes(self, case: Self) -> bool {
+        self == case
+            || (self == Self::ByInviterAndLogins
+                && matches!(case, Self::ByInviter | Self::ByLogins))
+    }
 
     /// The attributes of a request that has no others.
     #[must_use]

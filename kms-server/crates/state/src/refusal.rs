@@ -197,4 +197,9 @@ pub enum Refusal {
     TwoConsoles,
     #[error("this operator has no key, and its roles come from its groups at the login provider")]
     RolesFromGroups,
+    #[error(
+        "this id is revoked, and its listed subject could log in again; invite another id, or \
+         first remove the subject with `ward provider edit`"
+    )]
+    RevokedListed,
 }

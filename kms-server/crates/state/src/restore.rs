@@ -27,6 +27,7 @@ pub struct NewGeneration {
 impl NewGeneration {
     /// Changes the state of a backup.
     pub fn apply(mut self, index: &mut Index) {
+        restart_unused_periods(index, self.now_ms);
         let mut counters = index.counters();
         counters.time_ms = counters.time_ms.max(self.now_ms);
         counters.identity_epoch += 1;
@@ -98,6 +99,22 @@ fn withdraw_sessions(index: &mut Index) {
         let id = RecordId::Person(person.operator.clone());
         index.put(id, Some(Record::Person(Box::new(person))));
     }
+}
+
+/// The backup lacks the uses of operators' keys since it was saved. Keys that had ended stay so.
+fn restart_unused_periods(index: &mut Index, now_ms: u64) {
+    let (saved_ms, mut writes) = (index.counters().time_ms, Vec::new());
+    for operator in index.identities(Role::Operator) {
+        let mut key = index.operator_key(&operator.id).clone();
+        let limit_ms = key.own_unused_ms.unwrap_or_else(|| index.unused_limit_ms());
+        let restarted_ms = now_ms.saturating_add(limit_ms);
+        if restarted_ms > key.unused_ends_ms && !index.has_key_ended(&operator.id, saved_ms) {
+            key.unused_ends_ms = restarted_ms;
+            let id = RecordId::OperatorKey(operator.id.clone());
+            writes.push((id, Some(Record::OperatorKey(Box::new(key)))));
+        }
+    }
+    index.put_all(writes);
 }
 
 /// Corrects the time of a backup that is from the future, before the first request is dated by it.

@@ -44,11 +44,17 @@ pub(crate) async fn approve(
         spki_sha256: call.caller.spki_sha256,
     };
     let made = execute(call, &intent, OnConflict::Refuse, record, |_barrier| {
+        let (own, key) = (call.caller.id.id(), &call.caller.spki_sha256);
+        let is_login = call.node.replica.read(|it| it.session(own, key).is_some());
         let facts = unexpired(call, &approval_id).map_or(RequestAttributes::None, |stored| {
-            approval_attributes(&call.node, &stored.proposer, call.caller.id.id())
+            approval_attributes(&call.node, &stored.proposer, own, [false, is_login])
         });
-        let advice =
-            "a policy forbids approving for somebody whom you invited; ask another operator";
+        let advice = if matches!(facts, RequestAttributes::Special(SpecialCase::ByInviter)) {
+            "a policy forbids approving for somebody whom you invited; ask another operator"
+        } else {
+            "a policy forbids this approval of one login by another; ask an operator with a key \
+             who has not invited or listed the requester"
+        };
         let facts = [facts, RequestAttributes::None];
         let authorized = special_case::authorize(call, action, facts, advice)?;
         verify(call, &command, &request)?;

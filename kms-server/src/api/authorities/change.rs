@@ -124,7 +124,10 @@ fn has_remaining_approver(call: &RequestContext) -> bool {
     let remaining: Vec<_> = node.replica.read(|index| {
         let all = index.identities(Role::Operator);
         let others = all.filter(|it| it.state == IdentityState::Active && it.id != own);
-        let fit = others.filter(|it| is_fit(index, &it.id, own, now_ms));
+        let fit = others.filter(|it| {
+            let by_key = index.has_key(&it.id) && !index.has_key_ended(&it.id, now_ms);
+            is_fit(index, &it.id, by_key, own)
+        });
         fit.filter_map(|it| {
             let mut keys = it.keys.iter().map(|key| &key.spki_sha256);
             let has_renewed = keys.any(|key| index.has_renewed(it.role, &it.id, key));
@@ -138,7 +141,7 @@ fn has_remaining_approver(call: &RequestContext) -> bool {
     remaining.iter().any(|(id, roles, logs_in)| {
         let mut other = principal_named(node, Role::Operator, id);
         other.kind = PrincipalKind::Operator(*roles);
-        let facts = approval_attributes(node, own, id);
+        let facts = approval_attributes(node, own, id, [false, *logs_in]);
         let permitted = call.authorize_as(&other, Action::ApproveRequest, Resource::Cluster, facts);
         // How they will log in is not known now.
         permitted.is_ok() || (*logs_in && node.policies.decides_by_login())

@@ -9,23 +9,19 @@ use ward_proto::v1::{Administrator, DataFolder, NodeStatus, SecurityReview, Secu
 
 use crate::api::approval_draft::approval_attributes;
 use crate::api::context::NodeContext;
-use crate::api::request::{RequestContext, principal_named};
+use crate::api::request::RequestContext;
 use crate::policy::hardening::{PROBES, Verdict};
 use crate::policy::{
-    Action, PolicySet, Principal, Request, RequestAttributes, RequestEnvironment, Resource,
+    Action, LoginAttributes, PolicySet, Principal, PrincipalKind, Request, RequestAttributes,
+    RequestEnvironment, Resource,
 };
-use crate::state::{IdentityState, Index, Role};
+use crate::state::{IdentityState, Index, OperatorRoles, Role};
 
 /// Reviews the policies of the caller's last decision, and what the `nodes` have reported.
 pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityReview {
     let node = &*call.node;
-    let ids: Vec<_> = node.replica.read(|index| {
-        let all = index.identities(Role::Operator);
-        let active = all.filter(|it| it.state == IdentityState::Active);
-        active.map(|it| it.id.clone()).collect()
-    });
-    let named = |id: &String| principal_named(node, Role::Operator, id);
-    let operators: Vec<_> = ids.iter().map(named).collect();
+    let now_ms = node.replica.agreed_ms();
+    let operators = node.replica.read(|index| principals(index, now_ms));
     let mut warnings = alone(node, &operators);
     let (mut administrators, is_one_stuck) = administrators(node, &operators);
     if is_one_stuck {
@@ -39,7 +35,7 @@ pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityRev
     let identity = node.identity.load();
     let ends = identity.ca().iter().map(net::identity::not_after_ms);
     let end_ms = ends.map(Result::ok).min().flatten();
-    warnings.extend(authority_end(end_ms, node.replica.agreed_ms()));
+    warnings.extend(authority_end(end_ms, now_ms));
     if call.authorize_on_cluster(Action::ReadIdentities).is_err() {
         administrators.clear();
     }
@@ -49,21 +45,86 @@ pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityRev
     }
 }
 
+/// Each operator as policies see its key, unless that has ended, and then as they would see its
+/// next login.
+fn principals(index: &Index, now_ms: u64) -> Vec<Principal> {
+    let (mut all, identities) = (Vec::new(), index.identities(Role::Operator));
+    for operator in identities.filter(|it| it.state == IdentityState::Active) {
+        let id = operator.id.as_str();
+        if index.has_key(id) && !index.has_key_ended(id, now_ms) {
+            all.push(principal(id, index.operator_roles(id), None));
+        }
+        all.extend(next_login(index, id, now_ms));
+    }
+    all
+}
+
+/// With the groups and factors of the latest login, under the present settings.
+fn next_login(index: &Index, id: &str, now_ms: u64) -> Option<Principal> {
+    let (settings, person) = (&index.login_provider()?.settings, index.person(id)?);
+    let session = person.sessions.last()?;
+    let listed = index.is_listed(id);
+    let is_own = match settings.subjects.get(&person.subject) {
+        Some(operator) => operator == id,
+        None => !listed && !index.has_key(id),
+    };
+    let login = LoginAttributes {
+        console: false,
+        listed,
+        amr: session.amr.clone(),
+        acr: session.acr.clone(),
+        // Rounded, so that decisions can be cached.
+        authenticated_ms: now_ms - now_ms % 60_000,
+    };
+    let roles = settings.roles(&person.subject, &person.groups);
+    is_own.then(|| principal(id, roles, Some(login)))
+}
+
+/// The listed subjects, in every group: the provider's administrator can arrange that.
+fn listed_subjects(index: &Index) -> Vec<Principal> {
+    let Some(settings) = index.login_provider().map(|it| &it.settings) else {
+        return Vec::new();
+    };
+    let roles: OperatorRoles = settings.groups.values().flat_map(|it| it.iter()).collect();
+    let login = LoginAttributes {
+        listed: true,
+        ..LoginAttributes::default()
+    };
+    let ids = settings.subjects.values();
+    ids.filter(|id| !index.is_revoked_operator(id))
+        .map(|id| principal(id, roles, Some(login.clone())))
+        .collect()
+}
+
+fn principal(id: &str, roles: OperatorRoles, login: Option<LoginAttributes>) -> Principal {
+    Principal {
+        kind: PrincipalKind::Operator(roles),
+        id: id.to_owned(),
+        login,
+    }
+}
+
 /// What at least one of the operators can do alone.
 fn alone(node: &NodeContext, operators: &[Principal]) -> Vec<SecurityWarning> {
-    // Operators whom no policy names differ only in their roles.
+    // Operators whom no policy names differ only in their roles and logins.
     let naming = node.policies.with_current(PolicySet::by_identity);
     let mut kinds = HashSet::new();
     let distinct = operators.iter().filter(|it| {
-        naming.contains_key(&(Role::Operator, it.id.clone())) || kinds.insert(it.kind)
+        naming.contains_key(&(Role::Operator, it.id.clone()))
+            || kinds.insert((it.kind, it.login.clone()))
     });
-    let distinct: Vec<_> = distinct.collect();
+    let distinct: Vec<_> = distinct.cloned().collect();
+    let subjects = node.replica.read(listed_subjects);
     let now_ms = node.replica.agreed_ms();
     let (mut warnings, mut unknown) = (Vec::new(), Vec::new());
     for probes in PROBES.chunk_by(|one, next| one.warning == next.warning) {
         let mut permitted = Vec::new();
         for probe in probes {
-            let verdicts = distinct.iter();
+            let verdicts = match (probe.takes_two_logins(), subjects.len()) {
+                (false, _) => distinct.iter(),
+                (true, 2..) => subjects.iter(),
+                (true, _) => continue,
+            };
             let verdicts = verdicts.map(|it| probe.verdict(&node.policies, it, now_ms));
             match verdicts.max() {
                 Some(Verdict::Permitted) => permitted.push(probe.phrase),
@@ -102,17 +163,23 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
         };
         node.policies.authorize(&request).is_ok()
     };
-    let (mut all, mut is_one_stuck) = (Vec::new(), false);
+    let (mut all, mut is_one_stuck) = (Vec::<Administrator>::new(), false);
     for requester in operators {
-        let roles = node.replica.read(|it| it.operator_roles(&requester.id));
-        if !roles.contains(OperatorRole::Administrator) {
+        let is_administrator = matches!(
+            requester.kind,
+            PrincipalKind::Operator(roles) if roles.contains(OperatorRole::Administrator)
+        );
+        // Who has a key and a login can ask with the key.
+        if !is_administrator || all.last().is_some_and(|it| it.id == requester.id) {
             continue;
         }
         let (mut approvers, mut has_approver) = (Vec::new(), false);
         for other in operators.iter().filter(|it| it.id != requester.id) {
+            let by_key = other.login.is_none();
             let may_approve =
-                (node.replica).read(|it| is_fit(it, &other.id, &requester.id, now_ms));
-            let facts = approval_attributes(node, &requester.id, &other.id);
+                (node.replica).read(|it| is_fit(it, &other.id, by_key, &requester.id));
+            let logins = [requester.login.is_some(), other.login.is_some()];
+            let facts = approval_attributes(node, &requester.id, &other.id, logins);
             if may_approve && permits(other, Action::ApproveRequest, facts) {
                 has_approver = true;
                 if matches!(facts, RequestAttributes::None) {
@@ -120,6 +187,7 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
                 }
             }
         }
+        approvers.dedup();
         is_one_stuck |=
             !has_approver && !permits(requester, Action::PutPolicy, RequestAttributes::None);
         let id = requester.id.clone();
@@ -128,10 +196,9 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
     (all, is_one_stuck)
 }
 
-/// Whether the approver has a key or can have a session with which apply accepts its approval.
-pub(crate) fn is_fit(index: &Index, approver: &str, requester: &str, now_ms: u64) -> bool {
+/// Whether apply accepts the approval, given with the approver's key or else with a session.
+pub(crate) fn is_fit(index: &Index, approver: &str, by_key: bool, requester: &str) -> bool {
     let is_listed = index.is_listed(approver);
-    let by_key = index.has_key(approver) && !index.has_key_ended(approver, now_ms);
     let by_login = is_listed && !index.is_listed_by(approver, requester);
     let are_two_people = is_listed || index.is_listed(requester) || index.has_key(requester);
     let is_invited = index.inviters(approver).iter().any(|by| by == requester);

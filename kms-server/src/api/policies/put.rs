@@ -269,7 +269,7 @@ fn has_approver(call: &RequestContext, engine: &Engine, author: &str) -> bool {
             principal: &principal,
             action: Action::ApproveRequest,
             resource: Resource::Cluster,
-            facts: approval_attributes(&call.node, author, &principal.id),
+            facts: approval_attributes(&call.node, author, &principal.id, [false; 2]),
             circumstances: now(false),
         });
         decision.is_ok()

@@ -47,6 +47,12 @@ enum Sample {
 }
 
 impl Probe {
+    /// Whether it takes two listed subjects, instead of one operator.
+    #[must_use]
+    pub fn takes_two_logins(&self) -> bool {
+        self.sample == Sample::Special(SpecialCase::ByLogins)
+    }
+
     /// Decides the probe's requests for an operator.
     #[must_use]
     pub fn verdict(&self, engine: &Engine, principal: &Principal, now_ms: u64) -> Verdict {
@@ -202,7 +208,7 @@ fn reads_only_samples(policy: &Policy) -> bool {
 }
 
 const SAMPLED_ATTRIBUTES: &str =
-    "approved role kind reason app device without_roles by_inviter by_subject removal";
+    "approved role kind reason app device without_roles by_inviter by_logins by_subject removal";
 
 /// One of an application, one of a device, and another.
 const KEYS: &[Resource<'static>] = &[
@@ -238,7 +244,7 @@ pub const PROBES: &[Probe] = {
     use Action as A;
     use Sample::{AnyKey, ApplicationKey, Archive, Cluster, Document};
     use Sample::{Invite, Roles, Secret, Special};
-    use SpecialCase::{ByInviter, BySubject, WithoutRoles};
+    use SpecialCase::{ByInviter, ByLogins, BySubject, WithoutRoles};
     const INVITE: &[Action] = &[A::CreateJoinToken];
     const OPEN: &[Action] =
         &[A::Decrypt, A::UnwrapDataKey, A::ReEncryptFrom, A::Sign, A::GenerateMac];
@@ -255,6 +261,8 @@ pub const PROBES: &[Probe] = {
             &[A::ApproveRequest], Special(ByInviter)),
         probe("alone-approvals", "reject their own revocation",
             &[A::RejectRequest], Special(BySubject)),
+        probe("alone-logins", "be both halves of an approval, by controlling the login provider",
+            &[A::ApproveRequest], Special(ByLogins)),
         probe("alone-policies", "change policies", &[A::PutPolicy, A::DeletePolicy], Cluster),
         probe("alone-policies", "change quotas", &[A::PutQuota, A::DeleteQuota], Cluster),
         probe("alone-seals", "add a seal that opens every key", &[A::AddSeal], Cluster),

@@ -25,6 +25,13 @@ when { context.without_roles };
 forbid (principal, action == Ward::Action::"ApproveRequest", resource)
 when { context.by_inviter };
 
+// One half of an approval uses a key of their own: whoever controls the login provider can log in
+// as any two people.
+// Cost: two people who both use `ward login` or the console cannot approve for each other.
+@id("harden-logins")
+forbid (principal, action == Ward::Action::"ApproveRequest", resource)
+when { context.by_logins };
+
 // Nobody rejects a request about their own identity, such as its revocation.
 // Cost: another operator rejects it, or it expires.
 @id("harden-rejections")

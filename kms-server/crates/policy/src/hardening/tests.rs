@@ -48,6 +48,7 @@ fn every_rule_refuses_one_person_and_admits_two() {
         "leave out an invitation's role",
         "approve for somebody whom they invited",
         "reject their own revocation",
+        "be both halves of an approval, by controlling the login provider",
         "use the keys of applications",
         "read archives without a reason",
     ];

@@ -76,7 +76,7 @@ fn no_permit_lifts_the_limits_of_a_login() {
     let names = "CreateJoinToken PutPolicy DeletePolicy SetOperatorRoles SetLoginProvider \
         DeleteLoginProvider RevokeIdentity ReadSecret PutSecret ReadArchive ReplayArchive Decrypt \
         UnwrapDataKey GenerateDataKey ReEncryptFrom Sign SaveBackup AddSeal PutServices \
-        PutReverseRoutes ScheduleDestruction RevokeDevice RetireDevice";
+        PutReverseRoutes ScheduleDestruction RevokeDevice RetireDevice ImportObservations";
     for action in names
         .split_whitespace()
         .map(|it| Action::named(it).unwrap())

@@ -226,6 +226,13 @@ impl CreateJoinToken {
         if self.role == Role::Gateway {
             groups::check(context.index, &self.id, None)?;
         }
+        // Its join would also admit the revoked person's logins again.
+        if self.role == Role::Operator
+            && context.index.is_revoked_operator(&self.id)
+            && context.index.is_listed(&self.id)
+        {
+            return Err(Refusal::RevokedListed);
+        }
         self.store(context)
     }
 

@@ -55,7 +55,7 @@ impl Login {
             Some(listed) => listed.clone(),
             None => self.unlisted_operator(index, settings, &known)?,
         };
-        if is_revoked(index, &operator) {
+        if index.is_revoked_operator(&operator) {
             return Err(Refusal::IdentityRevoked);
         }
         let identity = index.identity(Role::Operator, &operator);
@@ -66,7 +66,7 @@ impl Login {
     }
 
     fn is_of(&self, settings: &LoginProvider, person: &PersonRecord) -> bool {
-        person.issuer == settings.issuer && person.subject == self.subject
+        person.issuer == settings.bare_issuer() && person.subject == self.subject
     }
 
     /// The account's name at the first login, and a hash of the subject. The provider chooses the
@@ -78,10 +78,13 @@ impl Login {
         known: &[&PersonRecord],
     ) -> Result<String, Refusal> {
         // Removing a revoked person from the list must not admit them under a new name.
-        if known.iter().any(|it| is_revoked(index, &it.operator)) {
+        if known
+            .iter()
+            .any(|it| index.is_revoked_operator(&it.operator))
+        {
             return Err(Refusal::IdentityRevoked);
         }
-        let name = format!("{}\0{}", settings.issuer, self.subject);
+        let name = format!("{}\0{}", settings.bare_issuer(), self.subject);
         let hash = digest(&SHA256, name.as_bytes());
         let suffix = format!(".{}", hex::encode(&hash.as_ref()[..4]));
         let former = known.iter().find(|it| it.operator.ends_with(&suffix));
@@ -114,7 +117,7 @@ impl Login {
         }
         let mut person = PersonRecord {
             operator: operator.clone(),
-            issuer: settings.issuer.clone(),
+            issuer: settings.bare_issuer().to_owned(),
             subject: self.subject.clone(),
             groups: self.groups.clone(),
             roles: given,
@@ -172,8 +175,9 @@ fn remove_idle_person(context: &mut ApplyContext<'_>) -> Result<(), Refusal> {
     let (index, now_ms) = (context.index, context.now_ms);
     let idle = index.people().filter(|person| {
         let operator = &person.operator;
-        let is_stored =
-            index.is_listed(operator) || index.has_key(operator) || is_revoked(index, operator);
+        let is_stored = index.is_listed(operator)
+            || index.has_key(operator)
+            || index.is_revoked_operator(operator);
         !is_stored && !person.sessions.iter().any(|it| is_retained(it, now_ms))
     });
     let oldest = idle.min_by_key(|person| person.token_issued_ms);
@@ -189,11 +193,6 @@ fn remove_idle_person(context: &mut ApplyContext<'_>) -> Result<(), Refusal> {
 
 fn is_retained(session: &Session, now_ms: u64) -> bool {
     session.ends_ms.saturating_add(APPROVAL_TTL_MS) > now_ms
-}
-
-fn is_revoked(index: &Index, operator: &str) -> bool {
-    let identity = index.identity(Role::Operator, operator);
-    identity.is_some_and(|identity| identity.state == IdentityState::Revoked)
 }
 
 /// Sessions of one person, with those that ended within a day. A further one ends the oldest.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{approvals, sessions};
+use super::{approvals, identities, sessions};
 use crate::context::ApplyContext;
 use crate::names::is_id;
 use crate::{
@@ -95,12 +95,16 @@ impl DeleteLoginProvider {
 }
 
 /// Ends a person's sessions, and deletes their requests: under another name, the same person could
-/// approve them. Those of an operator with a key stay, for that name is still theirs.
+/// approve them. Their join tokens go too, as one could give the rights back. Those of an operator
+/// with a key stay, for that name is still theirs.
 fn end_rights(context: &mut ApplyContext<'_>, person: &PersonRecord) {
     let (index, operator) = (context.index, &person.operator);
     sessions::withdraw(context, operator);
     if index.has_key(operator) {
         return;
+    }
+    for token in index.tokens_made_by(operator) {
+        identities::remove_token(context, token);
     }
     let requests = index.approvals(context.now_ms);
     for request in requests.filter(|request| request.proposer == *operator) {

@@ -43,12 +43,18 @@ impl SetOperatorEnd {
         let index = context.index;
         let operator = index.identity(Role::Operator, id);
         operator.ok_or(Refusal::IdentityUnknown)?;
+        if index.is_revoked_operator(id) {
+            return Err(Refusal::IdentityRevoked);
+        }
         let mut key = index.operator_key(id).clone();
         if let Some(ends_ms) = self.ends_ms {
             key.ends_ms = ends_ms;
-            // An earlier invitation would bring its own end back.
+            // An earlier invitation must not bring a later end back, nor lose a nearer one.
             for token in index.tokens_for(Role::Operator, id) {
-                remove_token_end(context, token);
+                if index.token_key_end_ms(token).is_some_and(|it| it > ends_ms) {
+                    let end = Record::TokenKeyEnd(ends_ms);
+                    context.writes.put(RecordId::TokenKeyEnd(token), end);
+                }
             }
         }
         if let Some(unused_ms) = self.unused_ms {

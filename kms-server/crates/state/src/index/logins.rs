@@ -2,7 +2,9 @@
 
 use std::ops::Bound::{Included, Unbounded};
 
-use crate::{Index, PersonRecord, ProviderRecord, Record, RecordId, Role, Session, SpkiHash};
+use crate::{
+    IdentityState, Index, PersonRecord, ProviderRecord, Record, RecordId, Role, Session, SpkiHash,
+};
 
 impl Index {
     pub fn login_provider(&self) -> Option<&ProviderRecord> {
@@ -53,6 +55,11 @@ impl Index {
     pub fn has_key(&self, operator: &str) -> bool {
         let identity = self.identity(Role::Operator, operator);
         identity.is_some_and(|identity| !identity.keys.is_empty())
+    }
+
+    pub fn is_revoked_operator(&self, operator: &str) -> bool {
+        let identity = self.identity(Role::Operator, operator);
+        identity.is_some_and(|identity| identity.state == IdentityState::Revoked)
     }
 
     /// Whether `by` invited the operator or, if this key is a session's, listed its subject.

@@ -46,9 +46,14 @@ impl LoginProvider {
             .collect()
     }
 
+    /// Discovery ignores a trailing slash, so it does not make another provider.
+    pub(crate) fn bare_issuer(&self) -> &str {
+        self.issuer.trim_end_matches('/')
+    }
+
     /// Whether both accept the same tokens.
     pub(crate) fn has_same_trust(&self, other: &Self) -> bool {
-        self.issuer == other.issuer
+        self.bare_issuer() == other.bare_issuer()
             && self.ca_pem == other.ca_pem
             && self.tool_client_id == other.tool_client_id
             && self.console_client_id == other.console_client_id

@@ -251,3 +251,52 @@ fn an_approval_takes_two_people_and_at_most_one_console() {
             .all(|it| it.proposer != unlisted.0)
     );
 }
+
+#[test]
+fn a_revoked_id_is_not_invited_while_it_is_listed() {
+    let mut state = operators(&["alice"]);
+    set_provider(&mut state, "alice", &["lena"]);
+    log_in(&mut state, "lena", &["staff"], Tool);
+    state.run(revoke("lena")).unwrap();
+    let invitation = token(1, Role::Operator, "lena", u64::MAX);
+    state.refuse(invitation.clone(), Refusal::RevokedListed);
+    set_provider(&mut state, "alice", &[]);
+    state.run(invitation).unwrap();
+}
+
+#[test]
+fn join_tokens_end_with_the_listing_or_the_provider_of_their_maker() {
+    let mut state = operators(&["alice"]);
+    set_provider(&mut state, "alice", &["lena", "max"]);
+    for (secret, subject) in [(1, "lena"), (2, "max")] {
+        let maker = log_in(&mut state, subject, &["admins"], Tool);
+        let invitation = token(secret, Role::Operator, "eve", u64::MAX);
+        run_as(&mut state, &maker, invitation).unwrap();
+    }
+    set_provider(&mut state, "alice", &["max"]);
+    state.refuse(consume(1, 1, Role::Operator), Refusal::TokenInvalid);
+    assert_eq!(state.index.tokens().count(), 1);
+    let deletion = Command::DeleteLoginProvider(DeleteLoginProvider);
+    state.run(deletion).unwrap();
+    state.refuse(consume(2, 2, Role::Operator), Refusal::TokenInvalid);
+}
+
+#[test]
+fn a_trailing_slash_of_the_issuer_makes_nobody_another_person() {
+    let mut state = operators(&["alice"]);
+    set_provider(&mut state, "alice", &[]);
+    let name = |state: &State| login(state, "max", &["staff"], Tool).decide(&state.index);
+    let before = name(&state).unwrap();
+    let (uma, _) = log_in(&mut state, "uma", &["staff"], Tool);
+    state.run(revoke(&uma)).unwrap();
+    let mut settings = state.index.login_provider().unwrap().settings.clone();
+    settings.issuer.push('/');
+    let command = Command::SetLoginProvider(Box::new(SetLoginProvider {
+        settings,
+        expected_revision: None,
+    }));
+    by(&mut state, "alice", command).unwrap();
+    assert_eq!(name(&state), Ok(before));
+    let again = Command::Login(login(&state, "uma", &["staff"], Tool));
+    state.refuse(again, Refusal::IdentityRevoked);
+}

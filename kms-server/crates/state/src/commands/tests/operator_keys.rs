@@ -7,6 +7,7 @@ use super::*;
 use crate::commands::{
     InviteOperator, InviteOperatorUntil, RevokeIdentity, SetOperatorEnd, SetTimeBack,
 };
+use crate::restore::NewGeneration;
 use crate::{NEVER, OperatorRoles};
 
 const NOW: u64 = 1_795_000_000_000;
@@ -65,8 +66,12 @@ fn neither_a_renewal_nor_a_plain_invitation_lifts_an_end() {
 }
 
 #[test]
-fn an_invitation_gives_its_end_unless_another_was_set_since() {
-    for (later_ms, expected_ms) in [(None, NOW + 9 * DAY), (Some(NOW + DAY), NOW + DAY)] {
+fn an_invitation_gives_its_end_unless_a_nearer_one_was_set_since() {
+    for (later_ms, expected_ms) in [
+        (None, NOW + 9 * DAY),
+        (Some(NOW + DAY), NOW + DAY),
+        (Some(NOW + 99 * DAY), NOW + 9 * DAY),
+    ] {
         let mut state = two();
         let Command::CreateJoinToken(token) = token(1, Role::Operator, "bob", NEVER) else {
             panic!("not a token");
@@ -149,5 +154,35 @@ fn a_change_only_shortens_if_each_of_its_parts_does() {
     ] {
         let command = limits(id, ends_ms, unused_ms);
         assert_eq!(command.only_shortens(&state.index), expected, "{command:?}");
+    }
+}
+
+#[test]
+fn a_revoked_id_gets_no_end() {
+    let mut state = two();
+    let (role, id) = (Role::Operator, "bob".to_owned());
+    let revocation = Command::RevokeIdentity(RevokeIdentity { role, id });
+    state.run(revocation).unwrap();
+    let end = Command::SetOperatorEnd(limits(Some("bob"), Some(NOW + DAY), None));
+    state.refuse(end, Refusal::IdentityRevoked);
+}
+
+#[test]
+fn a_restore_restarts_the_unused_period_of_keys_that_had_not_ended() {
+    for (saved_days, expected) in [(29, vec![]), (31, vec!["bob"])] {
+        let mut state = two();
+        change(&mut state, Some("bob"), None, Some(30 * DAY));
+        renew(&mut state, "alice", NOW + saved_days * DAY);
+        let generation = NewGeneration {
+            generations_after: 1,
+            node: state.index.nodes().next().unwrap().clone(),
+            identities: Vec::new(),
+            key_ring: state.index.key_ring().unwrap(),
+            backups: Vec::new(),
+            now_ms: NOW + 100 * DAY,
+        };
+        generation.apply(&mut state.index);
+        assert_eq!(ended(&state, NOW + 129 * DAY), expected);
+        assert_eq!(ended(&state, NOW + 130 * DAY), ["bob"]);
     }
 }
