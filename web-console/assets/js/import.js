@@ -124,7 +124,10 @@ function readBase64(file) {
  */
 function showColumns(target, { columns }) {
   const rows = columns.map(({ name, implied, example }) => {
-    const targets = [["ignore", implied ? `(${implied})` : "(ignored)"], ["device", "Device id"]];
+    const targets = [
+      ["ignore", implied ? `(${implied})` : "(ignored)"],
+      ["device", "Device id"],
+    ];
     const options = [...targets, ...entries(FIELDS)].map(([value, text]) =>
       h("option", { value }, text),
     );
