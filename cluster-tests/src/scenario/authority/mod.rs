@@ -260,8 +260,8 @@ impl Hospital<'_> {
             "--ca-sha256",
             retired,
         ];
-        assert_eq!(admin.json(&exported)["intact"], true);
-        assert_eq!(admin.json(&["audit", "verify"])["intact"], true);
+        assert_eq!(admin.json(&exported)["sound"], true);
+        assert_eq!(admin.json(&["audit", "verify"])["sound"], true);
         assert_eq!(
             admin.json(&["backup", "show", backup])["same_cluster"],
             true
