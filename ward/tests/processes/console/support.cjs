@@ -153,7 +153,9 @@ async function request(url, headers, body) {
 
 /** Runs the steps in order with a browser, then ends all that was started. */
 async function run(...steps) {
-  const executablePath = execFileSync("sh", ["-c", "command -v chromium"]).toString().trim();
+  // The shell has no windows of its own, and takes half the CPU time.
+  const find = "command -v chromium-headless-shell || command -v chromium";
+  const executablePath = execFileSync("sh", ["-c", find]).toString().trim();
   const browser = await chromium.launch({ executablePath });
   const shared = { browser };
   let step;
