@@ -58,6 +58,8 @@ impl Console {
         access: Access,
         session_lifetime: Duration,
     ) -> Result<Self, Error> {
+        // A browser may be in another time zone, so sentences name theirs.
+        inventory::phrases::show_whole_times();
         let is_network = matches!(access, Access::Network(_));
         let privileges = Arc::new(Privileges::new(client.clone(), is_network));
         privileges.check().await?;

@@ -6,10 +6,12 @@ import { h, onAction, update } from "./dom.js";
 import { dateTime, sentence } from "./format.js";
 import { card, none, note, simpleTable } from "./labels.js";
 
+const NOT_TOLD = "The requester is not told; they can ask again.";
+
 /** The label of each action, and its effect. */
 const ACTIONS = {
   approve: ["Approve", "You sign exactly this request. Its author can then complete it, once."],
-  reject: ["Reject", "The request ends, and changes nothing."],
+  reject: ["Reject", `The request ends, and changes nothing. ${NOT_TOLD}`],
   complete: ["Complete", "This makes the change now."],
 };
 
@@ -85,7 +87,7 @@ async function review(id, action, done) {
     title: `${label} a request`,
     verb: label,
     change: () => ({ [action]: action === "reject" ? {} : digest }),
-    done: () => done(`The request is ${result}.`),
+    done: () => done(`The request is ${result}.${action === "reject" ? ` ${NOT_TOLD}` : ""}`),
   });
   /** @type {ShownApproval | null} */
   const shown = await dialog.load(get("approval", { id }));

@@ -4,7 +4,8 @@
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice, setShown, textField } from "./fields.js";
-import { DAY_MS, count, date, number } from "./format.js";
+import { DAY_MS, count, date, number, sentence } from "./format.js";
+import { note } from "./labels.js";
 import { PATCH_STATES, QUESTION, modelOf } from "./ratings.js";
 
 /**
@@ -71,9 +72,11 @@ export function openDecision(draft, done) {
       sent = Object.fromEntries([...form].map(([name, value]) => [name, String(value)]));
       return { scope: scopeOf(draft, sent.scope), action: actionOf(action, sent) };
     },
-    done() {
+    /** @param {collector.Occurrence[] | null} affected */
+    async done(affected) {
       waitingDecisions.delete(data.finding.number);
-      return done(`It is recorded for ${id}.`);
+      await done(`It is recorded for ${id}.`);
+      if (affected?.length) dialog.finish(stillAffected(id, affected));
     },
     waiting(message) {
       waitingDecisions.set(data.finding.number, { draft: { ...draft, values: sent }, message });
@@ -87,6 +90,17 @@ export function openDecision(draft, done) {
   scopes.addEventListener("change", showProducts);
   showProducts();
   fields[0]?.querySelector("input")?.focus();
+}
+
+/**
+ * @param {string} id
+ * @param {collector.Occurrence[]} devices
+ */
+function stillAffected(id, devices) {
+  const reasons = [...new Set(devices.map((it) => sentence(it.missing_evidence || it.why)))];
+  const where = count(devices.length, "device");
+  const text = `The version is recorded, but ${id} stays open on ${where}`;
+  return note("warn", `${text}. ${reasons.slice(0, PRODUCTS_SHOWN).join(" ")}`);
 }
 
 /**

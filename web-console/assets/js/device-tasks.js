@@ -66,7 +66,10 @@ export function taskButtons(data) {
  * @param {DeviceData} data
  */
 export function adviceForBrowser(data) {
-  return data.diagnosis.advice.replace(/\((ward [^)]+)\)/g, (text, command) => {
+  let instead = data.findings ? "$&" : "Its findings are not known.";
+  if (data.findings?.some((it) => it.state === "open")) instead = "Review its open findings.";
+  const advice = data.diagnosis.advice.replace("Nothing to do.", instead);
+  return advice.replace(/\((ward [^)]+)\)/g, (text, command) => {
     if (command.startsWith("ward device release ") && data.buttons.release) return "(“Release”)";
     const action = COMMANDS.find(([pattern]) => pattern.test(command))?.[1];
     // The advice may be about a reverse route, which only the tool changes.

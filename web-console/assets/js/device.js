@@ -118,7 +118,7 @@ export function devicePage(id, refresh) {
 }
 
 /** @param {DeviceData} data */
-function heading({ row, buttons, now_ms: nowMs }) {
+function heading({ row, buttons, may_read_audit: mayReadAudit, now_ms: nowMs }) {
   const isInService = !["unknown", "revoked", "retired"].includes(row.state);
   const level = row.containment?.level ?? "none";
   const button = (/** @type {string} */ action, /** @type {string} */ label, className = "") =>
@@ -155,7 +155,7 @@ function heading({ row, buttons, now_ms: nowMs }) {
     h(
       "div",
       { class: "buttons" },
-      row.state !== "unknown" && h("a", { href: history }, "History"),
+      row.state !== "unknown" && mayReadAudit && h("a", { href: history }, "History"),
       isInService && buttons.edit && row.observed?.fingerprint && button("name", "Name model…"),
       isInService && buttons.edit && button("edit", "Edit…"),
       isInService && buttons.release && level !== "none" && button("release", "Release…"),
@@ -193,7 +193,7 @@ function diagnosis(data) {
     pending === null &&
       note("warn", "The order is recorded; how far it is carried out is not known."),
     firewall &&
-      note(firewall.state === "applied" ? "info" : "warn", `Firewall: ${firewall.message}.`),
+      note(firewall.state === "applied" ? "info" : "warn", `Firewall: ${plain(firewall.message)}.`),
     warnings.map((text) => note("warn", sentence(`${text}.`))),
     twins.length > 0 &&
       note(

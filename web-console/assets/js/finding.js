@@ -215,7 +215,7 @@ function devices(data, selected) {
     return [
       h("span", { class: "selectable" }, input, deviceLink(id)),
       [modelOf(it), !it.entry && detail(it.why)],
-      it.version || "–",
+      installed(it) ? [installed(it), detail(`was ${it.version || "–"}`)] : it.version || "–",
       [
         it.location,
         isCritical && [" ", h("small", {}, marked(["life-support", "heart", "plain"]))],
@@ -245,9 +245,19 @@ function devices(data, selected) {
   return card("Devices", "listed wide", summary, table, pager(data.devices));
 }
 
+/**
+ * The version that a resolved device has in place of the affected one, or "".
+ * @param {Occurrence} device
+ */
+function installed({ state, declared_version: declared, main_version: main, version }) {
+  return state === "resolved" && declared !== (main || version) ? declared : "";
+}
+
 /** @param {Occurrence} device */
-function patch({ patch: it }) {
+function patch(device) {
+  const it = device.patch;
   if (!it) return null;
+  if (device.state === "resolved") return installed(device) ? "Installed" : "–";
   const state = [PATCH_STATES[it.state] ?? it.state, it.due].filter(Boolean).join(" for ");
   return [state, detail([it.work_order, it.note].filter(Boolean).join(": "))];
 }

@@ -105,6 +105,8 @@ export function plain(text) {
  * @param {string} text
  */
 export function sentence(text) {
-  const capital = plain(text).replace(/^[a-z](?=[a-z]*[ ,:])/, (letter) => letter.toUpperCase());
+  // The evidence about a host follows a full stop; other words there may be ids, and stay.
+  const first = /^[a-z](?=[a-z]*[ ,:])|(?<=\. )(no|several|this)(?= (enrolled|is|may) )/g;
+  const capital = plain(text).replace(first, (it) => it.charAt(0).toUpperCase() + it.slice(1));
   return /[.?!]$/.test(capital) || capital === "" ? capital : `${capital}.`;
 }

@@ -4,7 +4,7 @@ import { get } from "./api.js";
 import { ChangeDialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { choice, selectField, textField } from "./fields.js";
-import { count, sentence } from "./format.js";
+import { count, plain, sentence } from "./format.js";
 import { STATES, deviceLink, icon, note } from "./labels.js";
 
 /** @typedef {(message: string) => Promise<void>} Done */
@@ -245,7 +245,7 @@ async function finish(dialog, id, answer, done) {
       ? h("p", { class: "note good" }, icon("check"), inForce)
       : note("info", "Stored."),
     errors.map(({ gateway, message }) =>
-      note("bad", `Not in force${gateway && ` at ${gateway}`}: ${message}.`),
+      note("bad", `Not in force${gateway && ` at ${gateway}`}: ${plain(message)}.`),
     ),
     warnings.map((text) => text && note("warn", text)),
     answer.enrolled > 0 && h("p", {}, `${id} is enrolled.`),

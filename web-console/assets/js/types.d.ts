@@ -225,6 +225,7 @@ interface DeviceData {
   warnings: string[];
   findings: Finding[] | null;
   buttons: Buttons;
+  may_read_audit: boolean;
   siblings: number;
   controls: {
     segments: { name: string; address: string; mode: Mode; is_left_out: boolean }[] | null;

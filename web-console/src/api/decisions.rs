@@ -81,6 +81,7 @@ struct Refused {
     message: String,
 }
 
+/// After an installation, answers with those of its devices that are still affected.
 pub(super) async fn apply(
     state: &State,
     session: &Session,
@@ -94,6 +95,8 @@ pub(super) async fn apply(
     let finding = Box::pin(findings.get(number)).await?;
     let scope = change.scope.check(&finding)?;
     let changes_devices = matches!(change.action, Action::Install(_));
+    let chosen = affected(&finding, &scope).unwrap_or_default();
+    let chosen = Scope::Devices(chosen.into_iter().map(|it| it.device_id.clone()).collect());
     let applied = Box::pin(change.action.apply(&actor.client, &finding, scope)).await;
     if changes_devices {
         state.cache.read_after_change(applied.is_ok()).await;
@@ -102,6 +105,10 @@ pub(super) async fn apply(
     // The next page shows the change.
     let cache = &state.cache.findings;
     cache.read(&findings.collector, true, COLLECTOR_WAIT).await;
+    // The change is made, so a failure to read its effect is no error.
+    if changes_devices && let Ok(after) = Box::pin(findings.get(number)).await {
+        return exchange::json(&affected(&after, &chosen).unwrap_or_default());
+    }
     exchange::json(&())
 }
 

@@ -6,6 +6,7 @@ use collector_api::finding::{FindingState, parse_number};
 use collector_api::v1::{self, Finding, FindingChange, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
+use inventory::Field;
 use serde::Serialize;
 
 use super::finding_list::Readable;
@@ -36,6 +37,8 @@ struct Device<'a> {
     #[serde(flatten)]
     occurrence: &'a Occurrence,
     location: &'a str,
+    /// A resolved occurrence has the version that was affected; this is the current one.
+    declared_version: &'a str,
     seen: String,
 }
 
@@ -71,7 +74,8 @@ pub(super) async fn describe(
     let (listed, history) = read(current.required_collector()?, request).await?;
     let finding = listed.findings.first().ok_or_else(missing)?;
     let rows = current.snapshot.rows.iter();
-    let locations: HashMap<_, _> = rows.map(|row| (&*row.id, &*row.place)).collect();
+    let rows: HashMap<_, _> = rows.map(|row| (&*row.id, row)).collect();
+    let row_of = |it: &Occurrence| rows.get(&*it.device_id).copied();
     let occurrences: Vec<_> = finding.occurrences.iter().collect();
     let (offset, limit) = (request.number("offset"), request.number("limit"));
     let last = history.changes.last();
@@ -80,7 +84,9 @@ pub(super) async fn describe(
         seen: seen::of_finding(finding),
         devices: Rows::of(&occurrences, offset, limit, |&occurrence| Device {
             occurrence,
-            location: locations.get(&*occurrence.device_id).unwrap_or(&""),
+            location: row_of(occurrence).map_or("", |row| &*row.place),
+            declared_version: row_of(occurrence)
+                .map_or("", |row| row.declared.get(Field::SoftwareVersion)),
             seen: seen::of_device(finding, occurrence),
         }),
         groups: groups(finding),

@@ -53,6 +53,15 @@ impl<T> Rows<T> {
     }
 }
 
+/// False if the session is known not to read the audit log. A key's roles are not known.
+pub(super) fn may_read_audit(session: &Session) -> bool {
+    let Some(login) = &session.login else {
+        return session.person.is_none();
+    };
+    let mut roles = login.roles.iter();
+    roles.any(|role| matches!(role.as_str(), "administrator" | "security" | "auditor"))
+}
+
 /// The actor for what only some roles may read. Whoever shares the console's identity is refused,
 /// since that may be an auditor's.
 pub(super) fn own_actor(state: &State, session: &Session) -> Result<Actor, Error> {

@@ -78,6 +78,7 @@ struct Device {
     findings: Option<Vec<Readable>>,
     controls: serde_json::Value,
     buttons: Buttons,
+    may_read_audit: bool,
     /// How many devices have its fingerprint.
     siblings: usize,
 }
@@ -173,6 +174,7 @@ pub(super) async fn device(
         orders,
         findings,
         buttons: state.actor(session)?.privileges.buttons(),
+        may_read_audit: super::page::may_read_audit(session),
         siblings: rows.filter(is_sibling).count(),
     };
     page(state, &current, device)

@@ -15,7 +15,7 @@ pub(super) struct FilterArguments {
     /// Only records about this device, its key, routes and secrets.
     #[arg(long, value_name = "ID")]
     device: Option<DeviceName>,
-    /// Only what this person or identity did: alice, operator:alice, or a login of the console.
+    /// Only what this person or identity did: alice, operator:alice, or the account of a login.
     #[arg(long, value_name = "WHO")]
     by: Option<String>,
     /// Only this action, in any case, such as ContainDevice; may be repeated.
@@ -30,6 +30,8 @@ pub(super) struct Filter {
     /// The names in the records that were examined, for hints.
     actions: BTreeSet<String>,
     people: BTreeSet<String>,
+    /// The ids that the selected person's logins gave, and that `--by` does not select.
+    other_ids: BTreeSet<String>,
     has_device: bool,
 }
 
@@ -58,6 +60,7 @@ impl Filter {
             arguments,
             actions: BTreeSet::new(),
             people: BTreeSet::new(),
+            other_ids: BTreeSet::new(),
             has_device: false,
         }
     }
@@ -70,9 +73,21 @@ impl Filter {
     pub(super) fn examine(&mut self, record: &Value) -> Matched {
         let field = |name: &str| record[name].as_str().unwrap_or_default();
         let (action, principal) = (field("action"), field("principal"));
-        let typed = identity(principal);
+        // A login is anonymous, and its resource is the identity that it gives.
+        let is_login = action == "Login" && field("resource").starts_with("spiffe://");
+        let typed = identity(if is_login {
+            field("resource")
+        } else {
+            principal
+        });
         let id = typed.split_once(':').map_or(typed.as_str(), |(_, id)| id);
-        let people = [&typed, id, field("subject"), field("account")];
+        let people = [
+            &typed,
+            id,
+            without_hash(id),
+            field("subject"),
+            field("account"),
+        ];
         note(&mut self.actions, action);
         people.iter().for_each(|name| note(&mut self.people, name));
 
@@ -88,9 +103,11 @@ impl Filter {
         let is_own_reading = self.reader.as_deref() == Some(principal)
             && action == Action::ReadAudit.name()
             && field("outcome") == "allowed";
-        let is_by_person = by
-            .as_ref()
-            .is_none_or(|by| people.iter().any(|it| it.eq_ignore_ascii_case(by)));
+        let is_named = |name: &&str| by.as_ref().is_none_or(|by| name.eq_ignore_ascii_case(by));
+        let is_by_person = people.iter().any(is_named);
+        if is_login && is_by_person && ![&typed, id, without_hash(id)].iter().any(is_named) {
+            note(&mut self.other_ids, id);
+        }
         let is_action =
             actions.is_empty() || actions.iter().any(|it| it.eq_ignore_ascii_case(action));
         Matched {
@@ -99,7 +116,7 @@ impl Filter {
         }
     }
 
-    /// A sentence for each typed name that no examined record has.
+    /// A sentence for each typed name that no examined record has, and for each other id.
     pub(super) fn hints(&self) -> Vec<String> {
         let FilterArguments { device, by, action } = &self.arguments;
         let mut hints = Vec::new();
@@ -115,6 +132,11 @@ impl Filter {
             let meant = suggestion(typed, &self.people);
             hints.push(format!("no record is by {typed}{meant}"));
         }
+        for id in &self.other_ids {
+            hints.push(format!(
+                "this person logged in as {id}; `--by {id}` shows their changes"
+            ));
+        }
         if let Some(id) = device.as_ref().filter(|_| !self.has_device) {
             hints.push(format!(
                 "no record is about {id}; `ward device list` shows the ids"
@@ -122,6 +144,13 @@ impl Filter {
         }
         hints
     }
+}
+
+/// `erin` of `erin.7eacb0a0`, the id that a login gives.
+fn without_hash(id: &str) -> &str {
+    let is_hash = |text: &str| text.len() == 8 && text.bytes().all(|it| it.is_ascii_hexdigit());
+    let parts = id.rsplit_once('.').filter(|(_, end)| is_hash(end));
+    parts.map_or(id, |(name, _)| name)
 }
 
 fn is_about(record: &Value, id: &str) -> bool {
@@ -222,6 +251,24 @@ mod tests {
         assert!(filter("", "alice", "").selects(&contained));
         assert!(!filter("mon-1", "bob", "").selects(&contained));
         assert!(!filter("", "alice", "ReleaseDevice").selects(&contained));
+    }
+
+    #[test]
+    fn a_person_is_found_by_account_and_by_the_id_of_their_login() {
+        let id = "spiffe://ward.local/operator/erin.7eacb0a0";
+        let login = json!({
+            "principal": "anonymous", "action": "Login", "resource": id, "account": "erin@x.org"
+        });
+        let change = json!({"principal": id, "action": "UpdateDevice"});
+        for by in ["erin", "erin.7eacb0a0", "operator:erin.7eacb0a0"] {
+            let mut filter = filter("", by, "");
+            assert!(filter.selects(&login) && filter.selects(&change), "{by}");
+            assert!(filter.hints().is_empty(), "{by}");
+        }
+        assert!(!filter("", "erin.00000000", "").selects(&change));
+        let mut filter = filter("", "erin@x.org", "");
+        assert!(filter.selects(&login));
+        assert!(filter.hints().concat().contains("--by erin.7eacb0a0"));
     }
 
     #[test]

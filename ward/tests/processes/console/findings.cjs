@@ -226,6 +226,14 @@ async function anAnsweredQuestionIsAFindingOnTheDevicesPage({ page }) {
   const findings = page.getByRole("region", { name: "Findings" });
   await findings.getByRole("link", { name: "CVE-2024-1003 (ACME-3)" }).waitFor();
   await checkAccessibility(page);
+  const advice = await page.evaluate(async () => {
+    const { adviceForBrowser } = await import(
+      document.querySelector("script[type=module]").src.replace("main.js", "device-tasks.js")
+    );
+    const diagnosis = { advice: "Nothing to do." };
+    return [[], [{ state: "open" }]].map((findings) => adviceForBrowser({ diagnosis, findings }));
+  });
+  assert.deepEqual(advice, ["Nothing to do.", "Review its open findings."]);
 }
 
 async function advisoriesLeadToTheirFindings({ page, id }) {
@@ -378,12 +386,20 @@ async function aViewerSeesOnlyTheSummaryOfTheCase({ browser, caseId: id }) {
 
 async function anInstalledPatchResolvesTheFindingOfItsDevice({ page, id }) {
   await open(page, "ACME-2");
-  await page.getByRole("checkbox", { name: "Select pump-3" }).check();
-  await page.getByRole("button", { name: "Set patch state…" }).click();
-  await page.getByRole("radio", { name: "Installed" }).check();
-  await page.getByLabel("Version that the devices show now").fill("3.1");
+  const enter = async (version) => {
+    await page.getByRole("checkbox", { name: "Select pump-3" }).check();
+    await page.getByRole("button", { name: "Set patch state…" }).click();
+    await page.getByRole("radio", { name: "Installed" }).check();
+    await page.getByLabel("Version that the devices show now").fill(version);
+  };
+  await enter("2.95");
+  await page.getByRole("dialog").getByRole("button", { name: "Save" }).click();
+  await page.getByText(/stays open on 1 device\..*2\.95/).waitFor();
+  await submit(page, "Close");
+  await enter("3.1");
   await submit(page, "Save");
   assert.equal(await states(id), "accepted accepted resolved");
+  await page.getByRole("row", { name: /pump-3.*3\.1.*Resolved.*Installed/ }).waitFor();
 }
 
 async function severalFindingsAreAcceptedExceptOneThatHasChanged({ page }) {

@@ -176,7 +176,7 @@ async function containByClickEndsTheConnection({ page, monitor, listeners }) {
   await dialog.getByLabel("I know what stops").check();
   await dialog.getByRole("button", { name: "Isolate mon-1" }).click();
   await waitFor("the end of the HL7 connection", () => monitor.destroyed);
-  await page.getByText(/Contained since .* \(case INC_7\)/).waitFor();
+  await page.getByText(/Contained since .*:\d\d [A-Z+-][A-Z\d]+.* \(case INC_7\)/).waitFor();
   await page.locator(".diagnosis .bad .advice", { hasText: "release it" }).waitFor();
   assert.equal(await level(), "isolate");
 
@@ -251,6 +251,8 @@ async function aDeviceShowsItsSegmentFirmwareAlarmsAndRules({ page, listeners, r
 async function anUnknownHostIsIdentifiedAndGetsThrough({ page, listeners, running }) {
   const dialog = page.getByRole("dialog");
   await page.goto(`${running.origin}/#/device?id=${encodeURIComponent("?127.0.0.1")}`);
+  const why = page.getByRole("region", { name: "Diagnosis" }).getByText("is not enrolled");
+  assert.doesNotMatch(await why.innerText(), /traffic\. [a-z]/);
   await page.getByRole("button", { name: "This is a known device…" }).click();
   await dialog.getByLabel("Find the device").fill("ct-2");
   await dialog.getByText("1 of 1 device").waitFor();

@@ -193,6 +193,9 @@ async function theConsoleShowsEachPersonTheirOwnButtons(shared) {
   assert.equal(await nina.getByRole("button", { name: /^(Contain|Edit)/ }).count(), 0);
   assert.equal(await support.statusOf(nina, "change", CONTAIN), 403);
   shared.sam = await logInAtTheConsole(shared, "sam");
+  const history = (page) => page.getByRole("link", { name: "History", exact: true });
+  await history(shared.sam).waitFor();
+  assert.equal(await history(nina).count(), 0);
   await shared.sam.getByRole("button", { name: "Contain" }).click();
   await shared.sam.getByText("Revoking it for good needs the tool").waitFor();
   assert.equal(await shared.sam.getByRole("radio", { name: /^Revoke/ }).count(), 0);

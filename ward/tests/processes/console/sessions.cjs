@@ -217,7 +217,7 @@ async function aRequestIsApprovedAndCompletedInTheBrowser({ browser, security })
   await press(security.page, "Read again");
   await press(security.page, "Reject…");
   await press(security.page, "Reject");
-  await security.page.getByText("The request is rejected").waitFor();
+  await security.page.getByText("The request is rejected. The requester is not told").waitFor();
   assert.deepEqual(await support.wardJson("approval list"), []);
 }
 
