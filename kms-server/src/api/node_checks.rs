@@ -98,7 +98,7 @@ impl NodeChecks {
                 "stop its nodes: what is written there does not reach this cluster",
             ),
             None => Status::observed(
-                "the backups showed no other generation",
+                "the backups were checked for a second, restored cluster",
                 searched.map(|(at, _)| at.elapsed()),
                 SELF_CHECK_AGE_MAX,
             ),

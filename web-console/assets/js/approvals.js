@@ -58,9 +58,8 @@ function table({ rows, buttons }) {
       const attributes = { "data-action": action, "data-value": it.id, "data-key": action };
       return isOffered ? [h("button", attributes, `${ACTIONS[action][0]}…`)] : [];
     });
-    const request = [sentence(it.sentence), h("small", {}, it.resource)];
     const tasks = h("div", { class: "tasks" }, offered);
-    return [request, it.proposer, stateOf(it), dateTime(it.expires_ms), tasks];
+    return [sentence(it.sentence), it.proposer, stateOf(it), dateTime(it.expires_ms), tasks];
   });
   const headings = ["Request", "By", "State", "Ends", "Actions"];
   return simpleTable("Requests for approval", headings, cells, (index) => rows[index]?.id);

@@ -8,7 +8,7 @@ import { choice } from "./fields.js";
 import { count, sentence } from "./format.js";
 import { note } from "./labels.js";
 import { pageQuery } from "./lists.js";
-import { QUESTION } from "./ratings.js";
+import { QUESTION, findingTitle, rating } from "./ratings.js";
 
 const ACTIONS = { accepted: "Accept the risk", not_affected: "Not affected" };
 
@@ -59,8 +59,13 @@ async function open(parameters, refresh) {
     update(products, ...shown.map((data) => appliesTo(action, data)));
   }
   const undecided = list.rows.filter((it) => it.open_devices + it.accepted_devices > 0);
-  const boxes = undecided.map(({ number, title }) => {
-    const box = choice({ type: "checkbox" }, `F-${number}: ${title}`);
+  const boxes = undecided.map((it) => {
+    const { number, device_ids: ids } = it;
+    const devices = count(it.open_devices + it.accepted_devices, "device");
+    const more = it.open_devices + it.accepted_devices > ids.length ? ", …" : "";
+    const where = h("small", {}, ` ${devices}`, ids.length > 0 && `: ${ids.join(", ")}${more}`);
+    const about = h("span", { class: "advice" }, rating(it), where);
+    const box = choice({ type: "checkbox" }, h("span", {}, findingTitle(it), about));
     box.addEventListener("change", () => {
       if (!ticked.delete(number)) ticked.set(number, get("finding", { id: `F-${number}` }));
       showProducts();

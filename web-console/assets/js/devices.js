@@ -195,7 +195,8 @@ function table(parameters, { rows, total, status, has_findings: hasFindings }) {
       return h(isId ? "th" : "td", { scope: isId && "row", title }, content);
     });
     const why = reason(row);
-    const note = h("td", { class: "why", colspan: Math.max(1, columns.length - 1) }, why);
+    const colspan = Math.max(1, columns.length - 1);
+    const note = h("td", { class: "why", colspan }, h("div", {}, why));
     const second = why && h("tr", {}, columns.length > 1 && h("td"), note);
     return h("tbody", { "data-key": row.id }, h("tr", {}, cells), second);
   });

@@ -40,13 +40,13 @@ export class ChangeDialog {
     this.#conflict = conflict;
     this.submit.textContent = verb;
     const cancel = this.#cancel;
+    const buttons = h("div", { class: "buttons" }, cancel, this.submit);
     const form = h(
       "form",
       {},
       h("h2", { id: "dialog-title" }, title),
       this.fields,
-      this.#message,
-      h("div", { class: "buttons" }, cancel, this.submit),
+      h("div", { class: "end" }, this.#message, buttons),
     );
     cancel.addEventListener("click", () => this.#isBusy || this.#dialog.close());
     form.addEventListener("submit", (event) => {

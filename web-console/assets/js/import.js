@@ -21,8 +21,8 @@ const OPTIONS = {
 
 /** The heading of the rows of each outcome, in the preview and afterwards. */
 const OUTCOMES = {
-  failed: ["Failed", "Failed"],
-  unreadable: ["Unreadable", "Unreadable, left out"],
+  failed: ["Refused by the cluster", "Refused by the cluster"],
+  unreadable: ["Refused", "Refused"],
   differs: ["To update", "Updated"],
   new: ["To enrol", "Enrolled"],
   skipped: ["Skipped", "Skipped"],
@@ -158,7 +158,9 @@ function account(answer, enroll, isImported) {
     return rows.length > 0 && h("details", { open }, summary, table);
   });
   const others = answer.not_in_file;
-  const missing = h("summary", {}, `Not in the file: ${count(others.length, "device")}`);
+  // Somebody may enrol a device between the preview and the import.
+  const when = isImported ? ", counted again now" : "";
+  const missing = h("summary", {}, `Not in the file${when}: ${count(others.length, "device")}`);
   const lines = answer.account.map((it) => h("span", { class: "advice" }, forBrowser(it)));
   return [
     answer.failure && note("bad", sentence(forBrowser(answer.failure))),
@@ -185,8 +187,11 @@ function detail(row) {
  * @param {string} text
  */
 function forBrowser(text) {
+  const labels = new Map(Object.entries(FIELDS));
+  const labelOf = (/** @type {string} */ name) => labels.get(name)?.toLowerCase() ?? name;
   return text
     .replace(/--map '([^']*)=(\w+)'/g, "“Is read as” ($1: $2)")
+    .replace(/(?<=^|\s)[a-z]+(_[a-z]+)+\b/g, labelOf)
     .replace(/--[a-z-]+( NAME)?/g, (found) => {
       const option = Object.values(OPTIONS).find(([, it]) => it === found.split(" ")[0]);
       return option ? `the option “${option[0]}”` : found;

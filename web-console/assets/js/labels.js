@@ -247,6 +247,15 @@ export function withCode(text) {
 }
 
 /**
+ * A line about Ward itself, with a link to its device.
+ * @param {SystemItem} item
+ */
+export function systemLine({ name, text, device }) {
+  const link = device ? [deviceLink(device), ", "] : [];
+  return [...link, name && h("b", {}, `${name}: `), ...withCode(sentence(text))];
+}
+
+/**
  * What a card shows instead of a list.
  * @param {import("./dom.js").Child} text
  */

@@ -15,6 +15,7 @@ import {
   devicesUrl,
   icon,
   marked,
+  systemLine,
 } from "./labels.js";
 import { noDevices } from "./lists.js";
 
@@ -105,9 +106,11 @@ function share(counts) {
 }
 
 /** @param {OverviewData} data */
-function attention({ attention: items, status, totals: counts, findings }) {
-  const open = findings && openFindings(findings);
-  if (items.length === 0) return card("Needs attention", "attention", open || calm(status, counts));
+function attention({ attention: items, status, totals: counts, findings, failed_routes: failed }) {
+  const open = [failedRoutes(failed), findings && openFindings(findings)].filter(Boolean);
+  if (items.length + open.length === 0) {
+    return card("Needs attention", "attention", calm(status, counts));
+  }
   // What is new comes directly after what is urgent; the rest can wait.
   const rank = (/** @type {Attention} */ it) => (it.urgent ? 0 : it.kind === "new" ? 1 : 2);
   const sorted = items.toSorted((a, b) => rank(a) - rank(b));
@@ -122,6 +125,19 @@ function attention({ attention: items, status, totals: counts, findings }) {
     return attentionGroup(item, isBrief, status.now_ms);
   });
   return card("Needs attention", "attention", open, groups);
+}
+
+/** @param {SystemItem[]} items */
+function failedRoutes(items) {
+  if (items.length === 0) return null;
+  const heading = h("h3", {}, icon("alert"), "Routes that are not in force");
+  const lines = items.map((it) => h("li", {}, h("p", {}, systemLine(it))));
+  return h(
+    "div",
+    { class: "group bad", "data-key": "routes" },
+    h("header", {}, heading, h("a", { href: "#/system" }, "Show all routes")),
+    h("ul", {}, lines),
+  );
 }
 
 /** @param {collector.FindingTotals} totals */

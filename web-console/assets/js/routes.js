@@ -99,7 +99,7 @@ export function identifyHost(host, done) {
   async function find() {
     effects.replaceChildren();
     /** @type {TableData | null} */
-    const table = await dialog.load(findDevices(String(dialog.values().get("search"))));
+    const table = await dialog.load(findDevices(host, String(dialog.values().get("search"))));
     if (!table) return;
     dialog.submit.disabled = true;
     const radios = table.rows.map((row) => {
@@ -118,11 +118,13 @@ export function identifyHost(host, done) {
   return find();
 }
 
-/** @param {string} search */
-function findDevices(search) {
-  const states = Object.keys(STATES).filter((it) => !/^(unknown|revoked|retired)$/.test(it));
-  const query = { search, states, sort: "state", reverse: false };
-  const selection = JSON.stringify({ query, offset: 0, limit: DEVICES_OFFERED });
+/**
+ * @param {Row} host
+ * @param {string} search
+ */
+function findDevices(host, search) {
+  const query = { search, states: [], sort: "state", reverse: false };
+  const selection = JSON.stringify({ query, candidates_for: host.id, limit: DEVICES_OFFERED });
   return get("devices", { selection });
 }
 

@@ -4,9 +4,10 @@ interface SystemItem {
   name: string;
   state: "good" | "bad" | "unknown";
   text: string;
+  device: string | null;
 }
 
-type SystemSection = "nodes" | "gateways" | "backups" | "seals" | "siem";
+type SystemSection = "nodes" | "gateways" | "routes" | "backups" | "seals" | "siem";
 
 interface SystemData extends Record<SystemSection, SystemItem[]> {
   status: Status;

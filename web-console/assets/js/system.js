@@ -4,8 +4,18 @@ import { ApiError, get } from "./api.js";
 import { approvalsSection } from "./approvals.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, onAction, update } from "./dom.js";
-import { date, duration, sentence } from "./format.js";
-import { ago, badge, card, marked, none, simpleTable, withCode } from "./labels.js";
+import { count, date, duration } from "./format.js";
+import {
+  ago,
+  badge,
+  card,
+  entries,
+  marked,
+  none,
+  note,
+  simpleTable,
+  systemLine,
+} from "./labels.js";
 import { changer, pageQuery, pager, searchField } from "./lists.js";
 import { RestrictedRead, unavailable } from "./restricted.js";
 import { warningNotes } from "./warnings.js";
@@ -18,6 +28,16 @@ const HEALTH = {
   good: ["OK", "check", "good"],
   bad: ["Problem", "alert", "bad"],
   unknown: ["Unknown", "question", "warn"],
+};
+
+/** @type {Record<SystemSection, string>} */
+const SECTIONS = {
+  nodes: "Nodes",
+  gateways: "Gateways",
+  routes: "Routes",
+  backups: "Backups",
+  seals: "Seals",
+  siem: "SIEM",
 };
 
 /** @type {Record<string, string>} */
@@ -36,7 +56,14 @@ export function systemPage(parameters, refresh) {
   const announcement = h("p", { class: "foot", role: "status" });
   const keysCard = card("Keys", "listed keys", search, announcement, keys);
   const title = h("h1", {}, "System");
-  const element = h("div", { class: "stack" }, title, approvalsSection(), sections, keysCard);
+  const [top, last] = [h("div", { class: "verdict" }), h("div", { class: "security" })];
+  const parts = [title, top, approvalsSection(), sections, keysCard, last];
+  const element = h("div", { class: "stack" }, parts);
+  const showHealth = (/** @type {Shown} */ data, /** @type {boolean} */ isCurrent) => {
+    update(top, verdict(data, isCurrent));
+    update(sections, health(data, isCurrent));
+    update(last, card("Security", "", security(isCurrent ? data.warnings : null)));
+  };
   const change = changer("system", parameters, refresh);
   /** @type {RestrictedRead<KeysData>} */
   const keysRead = new RestrictedRead("keys", AUDITED_AGE_MS);
@@ -69,11 +96,32 @@ export function systemPage(parameters, refresh) {
     },
     show(data) {
       shown = data;
-      update(sections, health(data, true));
+      showHealth(data, true);
       update(keys, keyTable(data));
     },
-    setOutdated: () => shown && update(sections, health(shown, false)),
+    setOutdated: () => shown && showHealth(shown, false),
   };
+}
+
+/**
+ * The worst of all sections. Warnings count also when they are put away.
+ * @param {Shown} data
+ * @param {boolean} isCurrent
+ */
+function verdict(data, isCurrent) {
+  const [bad, unknown] = ["bad", "unknown"].map((state) => {
+    const found = entries(SECTIONS).filter(([key]) => data[key].some((it) => it.state === state));
+    return found.map(([, title]) => title).join(", ");
+  });
+  const warnings = data.warnings?.length ?? 0;
+  const text = [
+    bad && `Problems: ${bad}.`,
+    unknown && `Not known: ${unknown}.`,
+    !isCurrent && "Nothing here is current.",
+    warnings > 0 && `${count(warnings, "warning")} about security, at the end of this page.`,
+  ].filter(Boolean);
+  if (text.length > 0) return note(bad ? "bad" : "warn", h("b", {}, text.join(" ")));
+  return h("p", { class: "note good" }, marked(["All is well.", "check", "good"]));
 }
 
 /**
@@ -82,22 +130,16 @@ export function systemPage(parameters, refresh) {
  */
 function health(data, isCurrent) {
   const list = (/** @type {SystemItem[]} */ items) => {
-    const lines = items.map(({ name, state, text }) => {
-      const label = HEALTH[state === "good" && !isCurrent ? "unknown" : state];
+    const lines = items.map((item) => {
+      const label = HEALTH[item.state === "good" && !isCurrent ? "unknown" : item.state];
       const mark = label === HEALTH.good ? marked(label) : badge(label);
-      const about = [name && h("b", {}, `${name}: `), ...withCode(sentence(text))];
-      return h("li", {}, mark, h("span", {}, about));
+      return h("li", {}, mark, h("span", {}, systemLine(item)));
     });
     return h("ul", {}, lines);
   };
-  return [
-    card("Nodes", "events", list(data.nodes)),
-    card("Gateways", "events", list(data.gateways)),
-    card("Backups", "events", list(data.backups)),
-    card("Seals", "events", list(data.seals), sealTable(data)),
-    card("SIEM", "events", list(data.siem)),
-    card("Security", "", security(isCurrent ? data.warnings : null)),
-  ];
+  return entries(SECTIONS).map(([key, title]) =>
+    card(title, "events", list(data[key]), key === "seals" && sealTable(data)),
+  );
 }
 
 /** @param {SystemData["warnings"]} warnings */
@@ -114,9 +156,9 @@ function sealTable({ listed, status }) {
   const rows = listed.map((it) => [
     it.name,
     SEAL_KINDS[it.kind] ?? "Unknown",
-    it.is_pending ? "Not in use before its first proof" : ago(it.proved_ms, status.now_ms),
+    it.is_pending ? "Not in use before its first test" : ago(it.proved_ms, status.now_ms),
   ]);
-  return simpleTable("Seals", ["Seal", "Kind", "Last proved"], rows);
+  return simpleTable("Seals", ["Seal", "Kind", "Last tested by a person"], rows);
 }
 
 /** @param {Shown} data */

@@ -175,6 +175,7 @@ interface Graph {
 }
 
 interface OverviewData {
+  failed_routes: SystemItem[];
   findings: collector.FindingTotals | null;
   status: Status;
   totals: Counts;

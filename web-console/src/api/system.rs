@@ -1,5 +1,5 @@
 //! The health of Ward itself. Nothing of it is audited, so it is read for each request; what
-//! cannot be read is unknown.
+//! cannot be read is unknown. Only the routes are those of the cache.
 
 use std::collections::HashMap;
 
@@ -8,9 +8,9 @@ use common::error::Error;
 use common::status::Status;
 use common::text::{counted, first_of, grouped};
 use common::time::rounded;
-use inventory::health;
 use inventory::phrases::clock;
-use kms_client::model::{ClusterReport, NodeStatus, SecurityWarning};
+use inventory::{Declared, health};
+use kms_client::model::{ClusterReport, EntryStatus, NodeStatus, SecurityWarning};
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -25,6 +25,7 @@ use crate::state::State;
 struct System {
     nodes: Vec<Item>,
     gateways: Vec<Item>,
+    routes: Vec<Item>,
     backups: Vec<Item>,
     seals: Vec<Item>,
     siem: Vec<Item>,
@@ -34,11 +35,13 @@ struct System {
 
 /// One line of a section. Without a name it is about the whole section.
 #[derive(Serialize)]
-struct Item {
+pub(super) struct Item {
     name: String,
     /// `good`, `bad` or `unknown`.
     state: &'static str,
     text: String,
+    /// The device that it is about.
+    device: Option<String>,
 }
 
 pub(super) async fn respond(state: &State, session: &Session) -> Result<Response, Error> {
@@ -57,6 +60,11 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
     let system = System {
         nodes: section(nodes),
         gateways: section(gateways),
+        routes: if report.is_some() {
+            routes(&current.declared)
+        } else {
+            unknown("the cluster does not answer")
+        },
         backups: section(backups),
         seals: section(seals),
         siem,
@@ -75,7 +83,11 @@ impl Item {
         Self {
             name: name.into(),
             state,
-            text: status.to_string(),
+            text: status
+                .to_string()
+                .trim_start_matches("warning: ")
+                .to_owned(),
+            device: None,
         }
     }
 }
@@ -143,6 +155,59 @@ fn gateways(report: &ClusterReport) -> Vec<Item> {
         items.truncate(SYSTEM_ITEMS_MAX);
         items.push(Item::new(format!("All {}", all.len()), &whole));
     }
+    items
+}
+
+/// The routes and services that a gateway cannot apply.
+pub(super) fn failed_routes(declared: &Declared) -> Vec<Item> {
+    let mut items = not_in_force(declared);
+    items.retain(|it| it.state == "bad");
+    items.truncate(SYSTEM_ITEMS_MAX);
+    items
+}
+
+fn routes(declared: &Declared) -> Vec<Item> {
+    let all = declared.routes.len() + declared.reverse_routes.len() + declared.services.len();
+    if declared.lacks_routes {
+        return unknown("the routes could not be read");
+    } else if all == 0 {
+        return unknown("the cluster has no route");
+    }
+    let mut items = not_in_force(declared);
+    let failed = items.iter().filter(|it| it.state == "bad").count();
+    let (pending, in_force) = (items.len() - failed, all - items.len());
+    let whole = Item {
+        name: "Routes and services".to_owned(),
+        state: items.first().map_or("good", |it| it.state),
+        text: format!("{failed} failed, {pending} pending, {in_force} in force"),
+        device: None,
+    };
+    items.truncate(SYSTEM_ITEMS_MAX);
+    items.insert(0, whole);
+    items
+}
+
+/// Those that have failed come first.
+fn not_in_force(declared: &Declared) -> Vec<Item> {
+    let item = |name: String, device: Option<&String>, status: &EntryStatus| Item {
+        device: device.cloned(),
+        ..Item::new(name, &status.status())
+    };
+    let mut items = Vec::new();
+    for (route, status) in declared.routes.iter().filter(|it| !it.1.is_in_force()) {
+        let name = format!("route to {}", route.service);
+        items.push(item(name, Some(&route.device), status));
+    }
+    for stored in &declared.reverse_routes {
+        if !stored.status.is_in_force() {
+            let name = format!("reverse route from {}", stored.route.service);
+            items.push(item(name, Some(&stored.route.device), &stored.status));
+        }
+    }
+    for (service, status) in declared.services.iter().filter(|it| !it.1.is_in_force()) {
+        items.push(item(format!("Service {}", service.name), None, status));
+    }
+    items.sort_by_key(|it| it.state != "bad");
     items
 }
 

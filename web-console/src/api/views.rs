@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use super::finding_list::Readable;
 use super::page::{Rows, page, record_download, record_view};
 use super::segments::controls_of;
+use super::system::{Item, failed_routes};
 use crate::cache::Current;
 use crate::cache::findings::{Devices, Listed, Worst};
 use crate::cache::progress::Orders;
@@ -37,6 +38,8 @@ struct Selection {
     finding: Option<String>,
     /// Whether the worst finding sorts before the query's column.
     sorts_by_finding: bool,
+    /// The id of an unknown host: only devices in service, first those whose port refused it.
+    candidates_for: Option<String>,
     offset: usize,
     limit: usize,
 }
@@ -47,6 +50,7 @@ struct OverviewData<'a> {
     overview: &'a Overview,
     /// `None` if the collector has not answered.
     findings: Option<&'a v1::FindingTotals>,
+    failed_routes: Vec<Item>,
 }
 
 #[derive(Serialize)]
@@ -96,6 +100,7 @@ pub(super) async fn overview(state: &State, session: &Session) -> Result<Respons
     let data = OverviewData {
         overview: &current.overview,
         findings: listed.response.totals.as_ref(),
+        failed_routes: failed_routes(&current.declared),
     };
     page(state, &current, data)
 }
@@ -237,6 +242,13 @@ impl Selection {
                 Some(_) => requested == "accepted",
                 None => requested == "none",
             });
+        }
+        if let Some(id) = &self.candidates_for {
+            let host = current.snapshot.row(id);
+            let peers = host.into_iter().flat_map(|it| &it.peers);
+            let ports: Vec<_> = peers.filter(|it| it.refused).map(|it| &it.name).collect();
+            rows.retain(|row| row.is_in_service());
+            rows.sort_by_key(|row| !row.routes.iter().any(|it| ports.contains(&&it.listen)));
         }
         if self.sorts_by_finding {
             let worst = |row: &Row| worst_of(listed.devices.as_deref(), row);

@@ -409,6 +409,8 @@ async function severalFindingsAreAcceptedExceptOneThatHasChanged({ page }) {
   await page.getByRole("link", { name: "Findings", exact: true }).click();
   await page.getByRole("button", { name: "Decide about several…" }).click();
   for (const id of [monitors, scanner]) await dialog.getByLabel(`${id}:`).check();
+  const line = dialog.locator(".choice", { hasText: `${scanner}:` });
+  assert.match(await line.innerText(), /1 device/);
   await dialog.getByText("1 × Acme Sonoline").waitFor();
   await dialog.getByText("60 × Acme Cardiovista").waitFor();
   await dialog.getByLabel("Reason").fill("behind the gateway");
@@ -432,6 +434,9 @@ async function aListIsImportedOnlyAsItsPreviewShowedIt({ page }) {
   await dialog.getByLabel("Read Zzz as").selectOption("location");
   await dialog.getByText("Location: Ward 4").waitFor();
   await dialog.getByText("3 rows read: 2 taken, 0 skipped, 1 refused").waitFor();
+  const button = await dialog.getByRole("button", { name: "Import" }).boundingBox();
+  const frame = await dialog.boundingBox();
+  assert(button.y + button.height <= frame.y + frame.height, "the button is in view");
   await checkAccessibility(page);
   await ward("device update us-1 --location", "Ward 9");
   await dialog.getByRole("button", { name: "Import" }).click();

@@ -254,6 +254,9 @@ async function anUnknownHostIsIdentifiedAndGetsThrough({ page, listeners, runnin
   const why = page.getByRole("region", { name: "Diagnosis" }).getByText("is not enrolled");
   assert.doesNotMatch(await why.innerText(), /traffic\. [a-z]/);
   await page.getByRole("button", { name: "This is a known device…" }).click();
+  await dialog.getByRole("radio").first().waitFor();
+  const offered = await dialog.locator(".choice").allInnerTexts();
+  assert(/^ct-2/.test(offered[0]) && !offered.join().includes("?127"), offered.join());
   await dialog.getByLabel("Find the device").fill("ct-2");
   await dialog.getByText("1 of 1 device").waitFor();
   await dialog.getByRole("radio", { name: /^ct-2/ }).check();
@@ -314,11 +317,29 @@ async function theSecondToChangeARouteIsWarnedAndLosesNothing({ page, listeners 
   await dialog.getByRole("button", { name: "Close" }).click();
 }
 
+async function aFailedRouteIsOnTheOverviewAndOnSystem({ page, running }) {
+  const taken = net.createServer();
+  await once(taken.listen(0, "127.0.0.1"), "listening");
+  const { port } = taken.address();
+  await ward(`route edit us-9 --listen 127.0.0.1:${port} --wait=60`).catch(() => {});
+  await page.goto(`${running.origin}/#/`);
+  await page.reload();
+  const group = page.locator(".group", { hasText: "Routes that are not in force" });
+  await group.getByRole("link", { name: "us-9" }).waitFor();
+  await group.getByRole("link", { name: "Show all routes" }).click();
+  await page.getByText("1 failed, 0 pending").waitFor();
+  await page.getByText(/^Problems: [^.]*Routes/).waitFor();
+  taken.close();
+  await page.goto(`${running.origin}/#/device?id=us-9`);
+}
+
 async function systemShowsWhatIsKnownAndRotatesAKeyOnce({ page, running }) {
   const region = (name) => page.getByRole("region", { name, exact: true });
   await page.getByRole("link", { name: "System", exact: true }).click();
   await region("Nodes").getByText("the cluster stops if one node fails").waitFor();
   await region("Gateways").getByText("reports that it serves its devices").first().waitFor();
+  await region("Routes").getByText("0 failed, 0 pending").waitFor();
+  await page.getByText(/Not known: [^.]*SIEM/).waitFor();
   await region("SIEM").getByText("Unknown", { exact: true }).waitFor();
   await checkAccessibility(page);
   await page.getByRole("button", { name: "Rotate device/mon-1" }).click();
@@ -371,6 +392,8 @@ async function pagesFitAPhone({ page, running }) {
     await page.goto(`${running.origin}/#/${path}`);
     await page.locator(ready).first().waitFor();
     assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), path);
+    const last = await page.getByRole("link", { name: "Search", exact: true }).boundingBox();
+    assert(last.x + last.width <= 390, "every page's link is in view");
   }
   await page.setViewportSize(size);
 }
@@ -448,6 +471,7 @@ support.run(
   theObservedVersionIsTakenOverAndAnAbsencePlannedAndEnded,
   theSecondToChangeARouteIsWarnedAndLosesNothing,
   pollsAreNotAudited,
+  aFailedRouteIsOnTheOverviewAndOnSystem,
   pageNamesANodeWithAProblem,
   pageSaysWhenItIsOutOfDateAndRecovers,
   noPatientIsNamed,
