@@ -3,21 +3,10 @@
 use std::time::Duration;
 
 use common::duration::UNITS;
-pub(super) use common::duration::read;
+pub(super) use common::duration::{read, written};
 use common::time::rounded;
 
 use crate::screen;
-
-/// Writes a duration in the largest of `units` of which it is a whole number, or else in seconds.
-pub(crate) fn written(duration: Duration, units: &str) -> String {
-    let seconds = duration.as_secs();
-    let fits = |unit_s: &u64| seconds >= *unit_s && seconds.is_multiple_of(*unit_s);
-    let mut taken = UNITS.iter().filter(|(unit, _)| units.contains(*unit));
-    match taken.find(|(_, unit_s)| fits(unit_s)) {
-        Some((unit, unit_s)) => format!("{}{unit}", seconds / unit_s),
-        None => format!("{seconds}s"),
-    }
-}
 
 /// Writes a duration in days, hours, minutes or seconds, rounded down to at least 2 of the unit:
 /// `2 min` on a screen, as the console does, and `2m` in a pipe.

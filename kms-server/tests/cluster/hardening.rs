@@ -77,6 +77,13 @@ async fn one_administrator_gets_no_second_identity() {
     approve_only(&bob).await;
     let dave = invite(&cluster, &alice, "dave").await.unwrap();
     assert_eq!(approvers(&bob, "dave").await, ["bob", "carol"]);
+    // bob has only approved the invitation of dave.
+    assert_eq!(reason(bob.delete_policy(POLICY_ID).await), waits);
+    let id = dave.list_approvals().await.unwrap()[0].id;
+    let request = dave.describe_approval(&id).await.unwrap();
+    let refused = dave.approve_request(&request).await.unwrap_err();
+    assert!(refused.message().contains("nor approved"), "{refused}");
+    bob.reject_request(&id).await.unwrap();
     assert_eq!(reason(dave.delete_policy(POLICY_ID).await), waits);
     let id = alice.list_approvals().await.unwrap()[0].id;
     let request = alice.describe_approval(&id).await.unwrap();

@@ -1,6 +1,9 @@
 //! What a request would do, in one sentence without a subject: "destroy a key".
 
+use std::time::Duration;
+
 use common::document::DocumentKind;
+use common::duration::written;
 use common::local_time::local;
 use common::text::first_of;
 use findings::{Decision, Outcome, Target, Who};
@@ -15,15 +18,20 @@ pub fn sentence(request: &ApprovalRequest) -> String {
     if let Some(decision) = document.and_then(|(_, body)| serde_json::from_slice(&body).ok()) {
         return of_decision(&decision);
     }
-    match request.route_changes() {
-        Some(changes) => of_routes(&changes),
-        None => title(request.approval.request_name(), &request.approval.resource),
+    if let Some(changes) = request.route_changes() {
+        return of_routes(&changes);
     }
+    let (name, resource) = (request.approval.request_name(), &request.approval.resource);
+    let fields = request.fields().unwrap_or_default();
+    of_fields(name, &fields).unwrap_or_else(|| title(name, resource))
 }
 
 /// Whether its [`sentence`] has more than its [`title`].
 pub(crate) fn needs_request(approval: &Approval) -> bool {
-    approval.request_name() == "ChangeRoutes" || approval.resource.starts_with("document/decision/")
+    matches!(
+        approval.request_name(),
+        "ChangeRoutes" | "CreateJoinToken" | "PutPolicy" | "SetLoginProvider" | "SetOperatorRoles"
+    ) || approval.resource.starts_with("document/decision/")
 }
 
 /// What a request would do, by its name and resource alone.
@@ -45,7 +53,13 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
         ("PutPolicy", _) => "add or replace a policy",
         ("ChangeRoutes", _) => "change routes or services",
         ("ChangeReverseRoute", _) => "change a reverse route",
-        ("ChangeAuthority", _) => "change the certificate authority",
+        ("ChangeAuthority", _) => match resource {
+            "authority/prepare" => "make the next certificate authority, which everybody trusts",
+            "authority/activate" => "let the next certificate authority sign",
+            "authority/retire" => "retire the former certificate authority, and delete its key",
+            "authority/import-chain" => "store another CA's chain for the certificate authority",
+            _ => "change the certificate authority",
+        },
         ("CreateJoinToken", _) => "invite into the cluster",
         ("SetOperatorEnd", _) => "change when keys of people end",
         ("SetLoginProvider", _) => "set the provider for single sign-on",
@@ -61,6 +75,41 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
         }
     };
     text.to_owned()
+}
+
+/// The sentence of a request whose [`ApprovalRequest::fields`] say more than its [`title`].
+fn of_fields(request: &str, lines: &[String]) -> Option<String> {
+    let pairs = || lines.iter().filter_map(|line| line.split_once(": "));
+    let field = |name: &str| pairs().find(|it| it.0 == name).map(|it| it.1);
+    let number = |name: &str| field(name)?.parse::<u64>().ok();
+    let roles = pairs().filter(|it| it.0.starts_with("operator_roles["));
+    let roles = roles.map(|it| it.1).collect::<Vec<_>>().join(", ");
+    let parts = match request {
+        "CreateJoinToken" => vec![
+            Some(match (field("role")?, field("id")) {
+                (role, Some(id)) => format!("invite the {role} {id}"),
+                (role, None) => format!("invite a new {role}"),
+            }),
+            (!roles.is_empty()).then(|| format!("as {roles}")),
+            number("key_ends_ms").map(|ms| format!("until {}", local(ms))),
+        ],
+        "PutPolicy" => vec![
+            Some(match field("policy_id")? {
+                id if id.starts_with(PLAIN_ORDER_PREFIX) => title(request, id),
+                id => format!("put the policy {id} in force"),
+            }),
+            number("ttl_ms").map(|ms| format!("for {}", written(Duration::from_millis(ms), "mhd"))),
+        ],
+        "SetOperatorRoles" if !roles.is_empty() => {
+            return Some(format!("change the roles of {} to {roles}", field("id")?));
+        }
+        "SetLoginProvider" => {
+            let issuer = field("provider.issuer")?;
+            return Some(format!("let people log in through {issuer}"));
+        }
+        _ => return None,
+    };
+    Some(parts.into_iter().flatten().collect::<Vec<_>>().join(" "))
 }
 
 fn of_decision(decision: &Decision) -> String {
@@ -123,6 +172,36 @@ mod tests {
             "decide about a finding"
         );
         assert_eq!(title("RotateKeyRing", "cluster"), "rotate key ring");
+    }
+
+    #[test]
+    fn a_sentence_names_who_gets_what_and_for_how_long() {
+        for (request, fields, expected) in [
+            (
+                "CreateJoinToken",
+                "role: operator\nid: eve\noperator_roles[0]: viewer\noperator_roles[1]: auditor",
+                "invite the operator eve as viewer, auditor",
+            ),
+            ("CreateJoinToken", "role: node", "invite a new node"),
+            (
+                "PutPolicy",
+                "policy_id: lab\ntext:\n  | ttl_ms: 1000\nttl_ms: 3600000",
+                "put the policy lab in force for 1h",
+            ),
+            (
+                "SetOperatorRoles",
+                "id: eve\noperator_roles[0]: viewer",
+                "change the roles of eve to viewer",
+            ),
+            (
+                "SetLoginProvider",
+                "provider.issuer: https://login.example",
+                "let people log in through https://login.example",
+            ),
+        ] {
+            let lines: Vec<_> = fields.lines().map(str::to_owned).collect();
+            assert_eq!(of_fields(request, &lines).unwrap(), expected);
+        }
     }
 
     #[test]

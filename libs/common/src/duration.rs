@@ -20,3 +20,15 @@ pub const UNITS: [(char, u64); 5] = [
     ('m', 60),
     ('s', 1),
 ];
+
+/// Writes a duration in the largest of `units` of which it is a whole number, or else in seconds.
+#[must_use]
+pub fn written(duration: Duration, units: &str) -> String {
+    let seconds = duration.as_secs();
+    let fits = |unit_s: &u64| seconds >= *unit_s && seconds.is_multiple_of(*unit_s);
+    let mut taken = UNITS.iter().filter(|(unit, _)| units.contains(*unit));
+    match taken.find(|(_, unit_s)| fits(unit_s)) {
+        Some((unit, unit_s)) => format!("{}{unit}", seconds / unit_s),
+        None => format!("{seconds}s"),
+    }
+}

@@ -155,6 +155,9 @@ struct RequestView {
     fields: Vec<String>,
     /// What it would do that the fields do not show.
     effects: Vec<String>,
+    /// What it would do, for a terminal.
+    #[serde(skip)]
+    sentence: String,
 }
 
 /// A request that this command has approved.
@@ -178,6 +181,7 @@ impl RequestView {
             request_sha256: hex::encode(shown.approval.request_sha256),
             fields: shown.fields()?,
             effects,
+            sentence: ::approvals::sentence(&shown),
             approval: shown.approval,
         })
     }
@@ -235,15 +239,24 @@ impl Output for RequestView {
             Some(approver) => format!("approved by operator {approver}"),
             None => "waits for a second operator".to_owned(),
         };
-        let mut text = format!(
-            "{}\n  operator {} asks: {} {}\n  {state}, until {}\n  of revision {} of what it \
-             changes\n",
-            hex::encode(approval.id),
-            approval.proposer,
-            approval.request_name(),
-            approval.resource,
-            local(approval.expires_ms),
-            self.target_revision,
+        let (id, proposer) = (hex::encode(approval.id), &approval.proposer);
+        let state = format!("{state}, until {}", local(approval.expires_ms));
+        let request = format!("{} {}", approval.request_name(), approval.resource);
+        let sentence = sys::terminal::visible_value(&self.sentence);
+        let revision = self.target_revision;
+        let of_revision = match revision {
+            0 => String::new(),
+            _ => format!(", revision {revision}"),
+        };
+        let mut text = screen::choose(
+            format!(
+                "{id}\n  operator {proposer} wants to {sentence}\n  {state}\n  the whole request \
+                 ({request}{of_revision}):\n"
+            ),
+            format!(
+                "{id}\n  operator {proposer} asks: {request}\n  {state}\n  of revision {revision} \
+                 of what it changes\n"
+            ),
         );
         for field in &self.fields {
             text += &format!("    {field}\n");
@@ -261,9 +274,8 @@ impl Output for Approved {
             proposer, resource, ..
         } = &self.0;
         let request = self.0.request_name();
-        format!(
-            "approved: operator {proposer} can {request} {resource} now, once, by the same command\n"
-        )
+        let what = screen::choose("do it".to_owned(), format!("{request} {resource}"));
+        format!("approved: operator {proposer} can {what} now, once, by the same command\n")
     }
 }
 

@@ -94,7 +94,8 @@ async function review(id, action, done) {
   if (action === "reject") dialog.submit.disabled = false;
   if (!shown) return;
   digest = shown.digest;
-  const about = `${shown.request_name} ${shown.resource}, revision ${shown.target_revision}`;
+  const revision = shown.target_revision ? `, revision ${shown.target_revision}` : "";
+  const about = `${shown.request_name} ${shown.resource}${revision}`;
   dialog.fields.classList.add("wide");
   dialog.fields.append(
     h("p", {}, h("b", {}, `${shown.proposer} wants to ${shown.sentence}.`)),

@@ -101,10 +101,10 @@ pub enum Refusal {
     /// No such request waits for a second operator, or it is not approved.
     #[error("no such request is pending, or it has expired; list the approvals to see which are")]
     ApprovalNotFound,
-    /// The requester, somebody whom they invited, or somebody who is no longer accepted.
+    /// The requester, somebody whose invitation they made or approved, or one no longer accepted.
     #[error(
-        "the approver must be an active operator who is not the requester and was not invited by \
-         them"
+        "the approver must be an active operator other than the requester, and the requester must \
+         have neither made nor approved the approver's invitation or listing; ask another operator"
     )]
     ApproverUnfit,
     #[error("64 requests wait for a second operator, or 16 of yours; let some be decided")]

@@ -1,6 +1,7 @@
 //! `ward cluster confirm-time`.
 
 use clap::Args;
+use common::reason::Reason as KmsReason;
 use common::time::{parse_rfc3339, rfc3339_or_unknown};
 use serde::Serialize;
 
@@ -40,8 +41,17 @@ pub(crate) async fn run(
             return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
         }
     }
-    client.confirm_time(time_ms).await?;
     let confirmed = rfc3339_or_unknown(time_ms);
+    client.confirm_time(time_ms).await.map_err(|error| {
+        let failure = Failure::from(error);
+        // The clock would give the repetition another time than the approved one.
+        if failure.reason().is(KmsReason::ApprovalRequired) {
+            return failure.and(format_args!(
+                "name its time: `ward cluster confirm-time {confirmed}`"
+            ));
+        }
+        failure
+    })?;
     print(global.format(), &ConfirmedView { confirmed })
 }
 

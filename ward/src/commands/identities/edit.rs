@@ -24,6 +24,8 @@ pub(crate) struct Changes {
           conflicts_with_all = ["ends", "expire_unused"])]
     roles: Vec<OperatorRole>,
     /// The last day on which the key works, such as 2031-03-31; or never.
+    ///
+    /// A date includes that day, so this end is shown as 2031-04-01 00:00.
     #[arg(long, value_name = "TIME", value_parser = key_limit::end)]
     ends: Option<KeyLimit>,
     /// How long the key may be unused, instead of the cluster's limit: 90d, or never. Unless that

@@ -196,7 +196,8 @@ struct IdentityList<'a> {
 
 impl Output for IdentityList<'_> {
     fn text(&self) -> String {
-        let mut table = Table::new(&["IDENTITY", "ROLES", "STATE", "CERTIFICATE AGE", "ENDS"]);
+        let ends = screen::choose("CERTIFICATE ENDS", "ENDS");
+        let mut table = Table::new(&["IDENTITY", "ROLES", "STATE", "CERTIFICATE AGE", ends]);
         for view in &self.identities {
             let end = view.known.not_after_ms.map(local).unwrap_or_default();
             table.row([

@@ -46,6 +46,8 @@ pub(crate) struct TokenArguments {
     pub(crate) roles: Vec<OperatorRole>,
     /// For a person: the last day on which the key works, such as 2031-03-31 [default: none, or the
     /// end that this operator has already].
+    ///
+    /// A date includes that day, so this end is shown as 2031-04-01 00:00.
     #[arg(long, value_name = "TIME", value_parser = key_limit::end_ms)]
     pub(crate) ends: Option<u64>,
     /// With --role edge: the group whose devices it serves, and the only ones that it sees. For a

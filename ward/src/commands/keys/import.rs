@@ -7,6 +7,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
+use common::error::Error;
+use common::reason::Reason as KmsReason;
 use common::signature::KeyType;
 use envelope::import::IMPORT_ID_BYTES;
 use envelope::secret::SecretBytes;
@@ -91,7 +93,19 @@ pub(super) async fn import(client: &Client, arguments: ImportArguments) -> Resul
     let parameters = parameters.await?;
     let wrapped = parameters.wrap(&material)?;
     drop(material);
-    Ok(client.import_key(&parameters.import_id, wrapped).await?)
+    let imported = client.import_key(&parameters.import_id, wrapped).await;
+    imported.map_err(import_failure)
+}
+
+/// Each run seals the material anew, so no approval fits the next run.
+fn import_failure(error: Error) -> Failure {
+    if error.reason() != KmsReason::ApprovalRequired {
+        return error.into();
+    }
+    let sentence = "an import takes two operators, and this command cannot be approved, since its \
+                    request differs each time: use `ward key import-parameters` and `ward key \
+                    import-wrapped`, and reject this request, which `ward approval list` shows";
+    Failure::new(Reason::parse(error.reason().as_str()), sentence)
 }
 
 /// Shows what another program seals with.
@@ -217,6 +231,14 @@ mod tests {
                 "{message}"
             );
         }
+    }
+
+    #[test]
+    fn an_import_that_takes_two_names_the_command_that_can_be_approved() {
+        let failure = |reason| import_failure(Error::new(reason, "no"));
+        let waits = failure(KmsReason::ApprovalRequired);
+        assert!(waits.sentence().contains("`ward key import-wrapped`"));
+        assert!(!failure(KmsReason::Denied).sentence().contains("wrapped"));
     }
 
     #[test]

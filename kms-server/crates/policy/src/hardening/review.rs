@@ -246,8 +246,10 @@ pub const PROBES: &[Probe] = {
     use Sample::{Invite, Roles, Secret, Special};
     use SpecialCase::{ByInviter, ByLogins, BySubject, WithoutRoles};
     const INVITE: &[Action] = &[A::CreateJoinToken];
-    const OPEN: &[Action] =
-        &[A::Decrypt, A::UnwrapDataKey, A::ReEncryptFrom, A::Sign, A::GenerateMac];
+    const USES: &[Action] = &[
+        A::Encrypt, A::GenerateDataKey, A::GenerateDataKeyWithoutPlaintext, A::ReEncryptTo,
+        A::Decrypt, A::UnwrapDataKey, A::ReEncryptFrom, A::Sign, A::GenerateMac,
+    ];
     &[
         probe("alone-invitations", "invite operators", INVITE, Invite("operator")),
         probe("alone-invitations", "invite nodes", INVITE, Invite("node")),
@@ -273,7 +275,7 @@ pub const PROBES: &[Probe] = {
         probe("alone-services", "add a server that devices send to", &[A::PutServices], Cluster),
         probe("alone-services", "open a device to servers", &[A::PutReverseRoutes], Cluster),
         probe("alone-services", "replace the collector", &[A::PutDocument], Document("collector")),
-        probe("alone-keys", "use the keys of applications", OPEN, ApplicationKey),
+        probe("alone-keys", "use the keys of applications", USES, ApplicationKey),
         probe("alone-keys", "import keys", &[A::ImportKey], AnyKey),
         probe("alone-keys", "change aliases", &[A::PutAlias, A::DeleteAlias], AnyKey),
         probe("alone-keys", "change labels", &[A::SetKeyLabels], AnyKey),

@@ -100,12 +100,16 @@ forbid (
   resource
 ) unless { context.approved };
 
-// No operator decrypts or signs with the key of an application.
+// No operator encrypts, decrypts or signs with the key of an application.
 // Cost: to recover an application's data, two people invite that application again.
 @id("harden-application-keys")
 forbid (
   principal is Ward::Operator,
   action in [
+    Ward::Action::"Encrypt",
+    Ward::Action::"GenerateDataKey",
+    Ward::Action::"GenerateDataKeyWithoutPlaintext",
+    Ward::Action::"ReEncryptTo",
     Ward::Action::"Decrypt",
     Ward::Action::"UnwrapDataKey",
     Ward::Action::"ReEncryptFrom",
@@ -115,7 +119,7 @@ forbid (
   resource
 ) when { resource has app };
 
-// Two people destroy keys, and delete secrets and backups.
+// Two people destroy keys, and delete secrets and backups. One can still overwrite a secret.
 // Cost: each of these waits for an approval.
 @id("harden-destruction")
 forbid (

@@ -1,5 +1,6 @@
 //! The rules refuse one person and admit two, and the review follows the decisions.
 
+use envelope::context::EncryptionContext;
 use kms_server_state::OperatorRoles;
 
 use super::{POLICY_ID, PROBES, RULES, Verdict};
@@ -116,6 +117,22 @@ fn containment_and_removals_wait_for_nobody() {
     }
     let removal = RequestAttributes::Special(SpecialCase::Removal);
     assert!(permits_one(Action::PutReverseRoutes, cluster, removal));
+}
+
+#[test]
+fn an_operator_neither_produces_nor_opens_the_data_of_an_application() {
+    let encryption = &EncryptionContext::new();
+    let facts = RequestAttributes::Use {
+        encryption,
+        count: 1,
+    };
+    let (own, other) = (Resource::key("lab"), Resource::key("app/portal/data"));
+    for &action in Action::ALL.iter().filter(|action| action.has_context()) {
+        assert!(!permits_one(action, other, facts), "{action}");
+    }
+    assert!(permits_one(Action::Encrypt, own, facts));
+    let none = RequestAttributes::None;
+    assert!(permits_one(Action::StartRewrap, other, none));
 }
 
 /// A new action that can take two gets a rule, or a line here and in docs/keys/harden.md.
