@@ -35,6 +35,9 @@ pub async fn identify_node(identity: &Identity, address: &str) -> Result<NodeId,
 fn not_connected(address: &str, error: &io::Error) -> Error {
     let fault = LastTlsError::default();
     fault.record(error);
+    if let Some(error) = fault.own_key_error() {
+        return error;
+    }
     match fault.verdict(None) {
         Some(problem) => Error::new(
             problem.reason(),

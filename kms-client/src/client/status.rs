@@ -121,6 +121,9 @@ fn broken(
     fault: &LastTlsError,
     own: Option<&CertificateInfo>,
 ) -> AttemptFailure {
+    if let Some(error) = fault.own_key_error() {
+        return AttemptFailure::from_error(error, RetryTarget::None);
+    }
     if let Some(verdict) = fault.verdict(own) {
         let remedy = if verdict.node_may_renew() {
             RetryTarget::Elsewhere

@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 
+use common::error::Error;
 use common::reason::Reason;
 use net::identity::CertificateInfo;
 use rustls::{AlertDescription, CertificateError};
@@ -30,6 +31,17 @@ impl LastTlsError {
             let mut cell = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             cell.get_or_insert_with(|| tls.clone());
         }
+    }
+
+    /// Why this client's own key has not signed, if that was the cause.
+    pub(super) fn own_key_error(&self) -> Option<Error> {
+        let cell = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(rustls::Error::Other(other)) = &*cell else {
+            return None;
+        };
+        let error = other.0.downcast_ref::<Error>()?;
+        let message = format!("this identity's key has not signed: {}", error.message());
+        Some(Error::new(error.reason(), message))
     }
 
     /// Why the node and this client do not trust each other, if that was the cause.
@@ -320,5 +332,16 @@ mod tests {
         );
         cell.clear();
         assert!(cell.verdict(Some(&own)).is_none());
+    }
+
+    #[test]
+    fn a_key_that_does_not_sign_is_no_outage() {
+        let key = net::identity::ProtectedKey::new(Vec::new(), |_| Err("no token".to_owned()));
+        let failed = rustls::sign::Signer::sign(&key, b"handshake").unwrap_err();
+        let cell = LastTlsError::default();
+        cell.record(&io::Error::new(io::ErrorKind::InvalidData, failed));
+        let error = cell.own_key_error().unwrap();
+        assert_eq!(error.reason(), Reason::Unauthenticated);
+        assert!(error.message().ends_with("no token"));
     }
 }

@@ -72,7 +72,8 @@ pub struct PendingIdentity {
     pub name: String,
     /// The end of its certificate, in milliseconds since 1970-01-01 UTC.
     pub not_after_ms: u64,
-    /// Whether its authority is retired, so that it needs a new join token.
+    /// Whether its last recorded certificate is of a retired authority. It then needs a new join
+    /// token, unless a restore has lost the record of a later renewal.
     pub must_enroll: bool,
 }
 

@@ -9,7 +9,8 @@ use common::reason::{IDENTITY_ENDED, IdentityRefusal, Reason};
 /// Why a request fails, as the caller learns it.
 ///
 /// # Security
-/// The message is text of this program, and never has bytes of the request.
+/// The message is text of this program, and never has bytes of the request. The one exception is
+/// a login without a role, which quotes groups that the provider has signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ApiError {
     pub(crate) reason: Reason,

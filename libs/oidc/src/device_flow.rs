@@ -23,8 +23,22 @@ pub struct DeviceLogin {
     /// What they enter there.
     pub user_code: String,
     device_code: String,
-    expires_in: u64,
-    interval: Option<u64>,
+    expires_in: Seconds,
+    interval: Option<Seconds>,
+}
+
+/// A number, or a string of digits as the v1 endpoint of Entra ID sends it.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(try_from = "Value")]
+struct Seconds(u64);
+
+impl TryFrom<Value> for Seconds {
+    type Error = &'static str;
+
+    fn try_from(value: Value) -> Result<Self, Self::Error> {
+        let seconds = value.as_u64().or_else(|| value.as_str()?.parse().ok());
+        seconds.map(Self).ok_or("expected a number of seconds")
+    }
 }
 
 impl Provider {
@@ -63,7 +77,7 @@ impl Provider {
         client_id: &str,
         login: &DeviceLogin,
     ) -> Result<Zeroizing<String>, Error> {
-        let lifetime = Duration::from_secs(login.expires_in).min(DEVICE_CODE_AGE_MAX);
+        let lifetime = Duration::from_secs(login.expires_in.0).min(DEVICE_CODE_AGE_MAX);
         let polled = timeout(lifetime, self.poll(client_id, login)).await;
         polled.unwrap_or_else(|_| Err(expired()))
     }
@@ -74,7 +88,7 @@ impl Provider {
             ("client_id", client_id),
             ("device_code", login.device_code.as_str()),
         ];
-        let interval = login.interval.map(|it| Duration::from_secs(it.max(1)));
+        let interval = login.interval.map(|it| Duration::from_secs(it.0.max(1)));
         let (mut pause, mut failures) = (interval.unwrap_or(POLL_PAUSE_DEFAULT), 0);
         loop {
             sleep(pause).await;
@@ -143,6 +157,14 @@ mod tests {
             let next = pause_after(&reply, Duration::from_secs(2));
             let next = next.map(|pause| pause.map(|it| it.as_secs()));
             assert_eq!(next.map_err(|error| error.reason()), expected, "{code}");
+        }
+    }
+
+    #[test]
+    fn seconds_are_numbers_or_strings_of_digits() {
+        for (json, expected) in [("5", Some(5)), (r#""900""#, Some(900)), (r#""soon""#, None)] {
+            let seconds = serde_json::from_str::<Seconds>(json).ok();
+            assert_eq!(seconds.map(|it| it.0), expected, "{json}");
         }
     }
 }

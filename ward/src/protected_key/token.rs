@@ -83,12 +83,14 @@ impl TokenKey {
     }
 
     fn settings(&self, dir: &Path, pin_file: Option<&Path>) -> Result<TokenSettings, Failure> {
-        // The library reads a file itself, and remembers one that the token has refused.
-        let typed_pin = if pin_file.is_some() {
+        // The library reads a file itself, and remembers one that the token has refused. It
+        // does so for each signature, and a pipe can be read only once.
+        let is_pipe = |path: &Path| path.metadata().is_ok_and(|it| !it.is_file());
+        let typed_pin = if pin_file.is_some_and(|path| !is_pipe(path)) {
             None
         } else {
             let what = format!("PIN of the token {}", self.token);
-            Some(TypedPin::new(passphrase::read(&what, None)?))
+            Some(TypedPin::new(passphrase::read(&what, pin_file)?))
         };
         Ok(TokenSettings {
             module: PathBuf::from(&self.module),
@@ -123,5 +125,19 @@ mod tests {
         assert_eq!(TokenKey::parse(&uri).unwrap(), key);
         let failure = TokenKey::parse("pkcs11:token=a;object=b").unwrap_err();
         assert!(failure.sentence().contains("module-path"));
+    }
+
+    #[test]
+    fn a_pin_from_a_pipe_is_read_once() {
+        use std::io::Write;
+        use std::os::fd::AsRawFd;
+
+        let (reader, mut writer) = std::io::pipe().unwrap();
+        writer.write_all(b"123456\n").unwrap();
+        let path = PathBuf::from(format!("/dev/fd/{}", reader.as_raw_fd()));
+        let key = TokenKey::new(Path::new("/p11.so"), "card", "eve").unwrap();
+        let settings = key.settings(Path::new("eve"), Some(&path)).unwrap();
+        let expected = TypedPin::new(b"123456".to_vec().into());
+        assert_eq!(settings.typed_pin, Some(expected));
     }
 }

@@ -181,7 +181,11 @@ pub enum Refusal {
     GroupFixed,
     #[error("this gateway belongs to an edge group and cannot be a core; enrol it with a new id")]
     CoreInGroup,
-    #[error("this ID token or key was used, or the person has logged in since; log in again")]
+    #[error(
+        "this ID token or key was used, or the person has logged in since; log in again. If that \
+         fails too, the provider's clock was ahead at an earlier login: compare the clocks, and \
+         wait 2 minutes"
+    )]
     LoginUsed,
     #[error("the name of this login is another operator's; let an administrator list its subject")]
     LoginNameTaken,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use common::login::LoginKind;
 use common::reason::Reason;
+use common::text::first_of;
 use net::identity::{Role, SpiffeId};
 use oidc::IdToken;
 use tonic::{Request, Response, Status};
@@ -62,7 +63,7 @@ async fn log_in(
     request: LoginRequest,
     peer: Option<SocketAddr>,
 ) -> Result<LoginResponse, ApiError> {
-    let verified = match verify(node, &request, peer).await {
+    let (verified, groups) = match verify(node, &request, peer).await {
         Ok(verified) => verified,
         Err(refused) => {
             let recorded = finish(node, new_record(node, peer), Err(refused)).await;
@@ -70,7 +71,14 @@ async fn log_in(
         }
     };
     let write = ForwardedWrite::Login(Box::new(verified));
-    let (ForwardedResult::LoggedIn(result), index) = forward::to_leader(node, write).await? else {
+    let forwarded = forward::to_leader(node, write).await.map_err(|mut error| {
+        // Only here, since the leader gets no groups but the mapped ones.
+        if error.message.contains(NO_ROLE) {
+            error.message = format!("{NO_ROLE}: {groups}; ask an administrator");
+        }
+        error
+    });
+    let (ForwardedResult::LoggedIn(result), index) = forwarded? else {
         return Err(ApiError::internal(
             "the leader returned the result of another verb",
         ));
@@ -94,11 +102,12 @@ async fn provider(node: &NodeContext) -> Result<ProviderRecord, ApiError> {
     })
 }
 
+/// Also returns what to say about the groups if they give no role.
 async fn verify(
     node: &NodeContext,
     request: &LoginRequest,
     peer: Option<SocketAddr>,
-) -> Result<VerifiedLogin, ApiError> {
+) -> Result<(VerifiedLogin, String), ApiError> {
     let kind = request
         .kind
         .parse::<LoginKind>()
@@ -139,7 +148,7 @@ async fn verify(
         state: SessionState::Active,
     };
     let account = token.account();
-    Ok(VerifiedLogin {
+    let verified = VerifiedLogin {
         command: Login {
             provider_revision: provider.revision,
             subject: token.subject().to_owned(),
@@ -152,7 +161,29 @@ async fn verify(
         account,
         csr_der: request.csr_der.to_vec(),
         peer,
-    })
+    };
+    Ok((verified, describe_groups(&settings.groups_claim, &claimed)))
+}
+
+/// Quotes the groups of a verified token: few, shortened and escaped.
+fn describe_groups(claim: &str, groups: &[String]) -> String {
+    let quoted = |text: &str| {
+        let end = text.floor_char_boundary(GROUP_BYTES_SHOWN);
+        let cut = if end < text.len() { "..." } else { "" };
+        format!("\"{}\"{cut}", text[..end].escape_debug())
+    };
+    let claim = quoted(claim);
+    if groups.is_empty() {
+        return format!(
+            "the ID token's claim {claim} is missing, empty, or neither text nor a list of texts"
+        );
+    }
+    let names: Vec<_> = groups.iter().map(|it| quoted(it)).collect();
+    format!(
+        "the claim {claim} has {}; none is mapped to a role, or only to `administrator`, which is \
+         for listed subjects",
+        first_of(&names, GROUPS_SHOWN)
+    )
 }
 
 fn check_claims(token: &IdToken, groups_claim: &str, now_ms: u64) -> Result<(), ApiError> {
@@ -273,11 +304,12 @@ fn new_record(node: &NodeContext, peer: Option<SocketAddr>) -> AuditRecord {
 }
 
 fn no_role() -> ApiError {
-    let message = "none of your groups gives a role in Ward, and `administrator` is only for \
-                   listed subjects; ask an administrator";
-    ApiError::new(Reason::Denied, message)
+    ApiError::new(Reason::Denied, NO_ROLE)
 }
 
+const NO_ROLE: &str = "you have no role in Ward";
+const GROUPS_SHOWN: usize = 5;
+const GROUP_BYTES_SHOWN: usize = 64;
 /// The groups of an older token may have been dropped since.
 const TOKEN_AGE_MAX_MS: u64 = 10 * 60 * 1_000;
 /// Until its first use, a token without a nonce is valid for any key.
@@ -304,5 +336,16 @@ mod tests {
         ] {
             assert_eq!(id_of_account(account), id);
         }
+    }
+
+    #[test]
+    fn a_missing_claim_is_told_from_groups_without_a_role() {
+        assert!(describe_groups("roles", &[]).contains(r#""roles" is missing"#));
+        let text = describe_groups("roles", &vec![format!("a\n{}", "ü".repeat(999)); 7]);
+        assert!(
+            text.contains(r#"has "a\nü"#) && text.contains("and 2 more"),
+            "{text}"
+        );
+        assert!(text.len() < 600, "{text}");
     }
 }

@@ -81,6 +81,12 @@ pub fn not_after_ms(certificate: &CertificateDer<'_>) -> Result<u64, Error> {
     Ok(ms(parse(certificate)?.validity().not_after.timestamp()))
 }
 
+/// Whether a certificate limits the names below it. False if it is malformed.
+#[must_use]
+pub fn has_name_constraints(certificate: &CertificateDer<'_>) -> bool {
+    parse(certificate).is_ok_and(|it| !matches!(it.name_constraints(), Ok(None)))
+}
+
 /// A certificate's SubjectPublicKeyInfo in DER.
 pub(super) fn spki(certificate: &CertificateDer<'_>) -> Result<Vec<u8>, Error> {
     Ok(parse(certificate)?.public_key().raw.to_vec())
@@ -134,4 +140,26 @@ fn ms(unix_seconds: i64) -> u64 {
     u64::try_from(unix_seconds)
         .unwrap_or(0)
         .saturating_mul(1000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn name_constraints_are_noticed() {
+        let key = rcgen::KeyPair::generate().unwrap();
+        let mut params = rcgen::CertificateParams::default();
+        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        assert!(!has_name_constraints(
+            params.self_signed(&key).unwrap().der()
+        ));
+        params.name_constraints = Some(rcgen::NameConstraints {
+            permitted_subtrees: vec![rcgen::GeneralSubtree::DnsName("a.example".to_owned())],
+            excluded_subtrees: Vec::new(),
+        });
+        assert!(has_name_constraints(
+            params.self_signed(&key).unwrap().der()
+        ));
+    }
 }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// The name of the first release.
 pub use certificate::CertificateInfo as CertificateFacts;
-pub use certificate::{CertificateInfo, not_after_ms, spki_sha256};
+pub use certificate::{CertificateInfo, has_name_constraints, not_after_ms, spki_sha256};
 pub use dir::{IDENTITY_FILE_BYTES_MAX, IdentityDir, LOGIN_FILE};
 pub use endpoints::{ENDPOINTS_MAX, Endpoint, NodeId};
 pub use incarnation::{FormerIncarnations, Incarnation, Lineage};

@@ -153,7 +153,11 @@ impl SigningKey for ProtectedKey {
 
 impl Signer for ProtectedKey {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, rustls::Error> {
-        (self.sign)(message).map_err(rustls::Error::General)
+        (self.sign)(message).map_err(|why| {
+            // Typed, so that a client can tell it from a failure of the network.
+            let error = Error::new(Reason::Unauthenticated, why);
+            rustls::Error::Other(rustls::OtherError(Arc::new(error)))
+        })
     }
 
     fn scheme(&self) -> SignatureScheme {

@@ -15,7 +15,33 @@ use common::reason::Reason;
 ///
 /// `INVALID_ARGUMENT` if the file cannot be read, has none, or has a malformed one.
 pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(path)?).collect();
+    parse_certificates(path, &read(path)?)
+}
+
+/// Reads certificates of which none may be lost.
+///
+/// # Errors
+///
+/// As [`certificates`], and if one begins on the last line of another, where the parser skips it.
+pub fn chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let bytes = read(path)?;
+    let is_joined = |line: &str| line.contains("-----END") && line.contains("-----BEGIN");
+    if String::from_utf8_lossy(&bytes)
+        .split(['\r', '\n'])
+        .any(is_joined)
+    {
+        let message = format!(
+            "{} has certificates that are joined without a line break: begin each \
+             `-----BEGIN CERTIFICATE-----` on a new line",
+            path.display()
+        );
+        return Err(Error::new(Reason::InvalidArgument, message));
+    }
+    parse_certificates(path, &bytes)
+}
+
+fn parse_certificates(path: &Path, bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(bytes).collect();
     let found = found.ok().filter(|all| !all.is_empty());
     found.ok_or_else(|| missing(path, "certificate"))
 }
@@ -66,5 +92,16 @@ mod tests {
             assert_eq!(certificates(file.path()).unwrap().len(), 2);
             assert_eq!(private_key(file.path()).unwrap().secret_der(), [7; 3]);
         }
+    }
+
+    #[test]
+    fn a_chain_needs_line_breaks_between_its_certificates() {
+        let block = "-----BEGIN CERTIFICATE-----\nBwcH\n-----END CERTIFICATE-----";
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, block.repeat(2)).unwrap();
+        let error = chain(file.path()).unwrap_err();
+        assert!(error.message().contains("without a line break"));
+        std::fs::write(&file, format!("{block}\n{block}\n")).unwrap();
+        assert_eq!(chain(file.path()).unwrap().len(), 2);
     }
 }

@@ -2,13 +2,13 @@
 
 mod status;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use kms_client::Client;
 use kms_client::model::{Authority, AuthorityRotation, AuthorityState, AuthorityStep};
-use net::identity::certificates_pem;
+use net::identity::{certificates_pem, has_name_constraints};
 use net::tls::pem_file;
 use serde::Serialize;
 
@@ -79,9 +79,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: AuthorityVerb) -> Result<(
         }
         AuthorityVerb::Retire(it) => take_step(&client, AuthorityStep::Retire, it.force).await?,
         AuthorityVerb::ImportChain { file } => {
-            client
-                .import_authority_chain(&pem_file::certificates(&file)?)
-                .await?;
+            import_chain(&client, &file).await?;
             client.describe_authority_rotation().await?
         }
         AuthorityVerb::Csr => {
@@ -92,6 +90,21 @@ pub(crate) async fn run(global: &GlobalOptions, verb: AuthorityVerb) -> Result<(
     };
     save(global, &rotation.authorities)?;
     print(global.format(), &StatusView::of(rotation)?)
+}
+
+async fn import_chain(client: &Client, file: &Path) -> Result<(), Failure> {
+    let chain = pem_file::chain(file)?;
+    if chain.iter().any(has_name_constraints) {
+        let own = client.identity();
+        let domain = own.id().trust_domain();
+        print_note(format_args!(
+            "warning: this chain has name constraints, which Ward does not check. They must permit \
+             the URIs spiffe://{domain}/..., the DNS names node-N.{domain}, and the host of each \
+             node's API address (also localhost, for a loopback address). Check a node's \
+             certificate: openssl verify -CAfile ROOT.pem -untrusted CHAIN.pem cert.pem"
+        ));
+    }
+    Ok(client.import_authority_chain(&chain).await?)
 }
 
 /// Takes a step, and lets the nodes and this operator follow it.

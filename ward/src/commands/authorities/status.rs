@@ -20,7 +20,7 @@ pub(super) struct StatusView {
     next_step: &'static str,
     /// Why it would be refused.
     obstacles: Vec<String>,
-    /// Who has not renewed since the last step.
+    /// For whom no renewal is recorded since the last step. A restore loses such records.
     pending: Vec<PendingView>,
     pending_devices: u64,
 }
@@ -78,10 +78,10 @@ impl StatusView {
         if self.pending.is_empty() {
             return text;
         }
-        let mut table = Table::new(&["NOT RENEWED SINCE", "CERTIFICATE ENDS", "CONSEQUENCE"]);
+        let mut table = Table::new(&["NO RENEWAL RECORDED", "CERTIFICATE ENDS", "CONSEQUENCE"]);
         for it in &self.pending {
             let consequence = match step {
-                _ if it.must_enroll => "is refused, and must enrol again",
+                _ if it.must_enroll => "must enrol again only if it is refused",
                 _ if it.identity.starts_with("node/") => "renews when it reaches the leader",
                 "retire" => "trusts the retired authority until it renews",
                 _ => "must enrol again unless it renews between `activate` and `retire`",
@@ -91,9 +91,11 @@ impl StatusView {
         }
         text += &format!("\n{}", table.text());
         if self.pending.iter().any(|it| it.must_enroll) {
-            text += "To enrol one again, run `ward token add` with its role, id and group. On its \
-                     host, delete cert.pem and key.pem, and run `ward enroll` with the same \
-                     --out.\n";
+            text += "No renewal is recorded for these, but one that renewed after a restored \
+                     backup still works. One is refused if its log or its commands show \
+                     CERTIFICATE_FOREIGN. Only then run `ward token add` with its role, id and \
+                     group; on its host, delete cert.pem and key.pem, and run `ward enroll` with \
+                     the same --out.\n";
         }
         text
     }
@@ -141,5 +143,30 @@ impl Output for StatusView {
             text += &format!("  {}\n", with_shown_times(obstacle));
         }
         text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_renewal_is_not_reported_as_a_refusal() {
+        let view = StatusView {
+            authorities: Vec::new(),
+            last_step: None,
+            last_step_at: None,
+            next_step: "prepare",
+            obstacles: Vec::new(),
+            pending: vec![PendingView {
+                identity: "gateway/edge-1".to_owned(),
+                not_after: rfc3339_or_unknown(0),
+                must_enroll: true,
+            }],
+            pending_devices: 0,
+        };
+        let text = view.pending_text("retire");
+        assert!(text.contains("only if it is refused"), "{text}");
+        assert!(text.contains("CERTIFICATE_FOREIGN. Only then"), "{text}");
     }
 }

@@ -55,9 +55,11 @@ pub(super) async fn log_in(
     }
     let described = Box::pin(nodes.describe_provider()).await;
     let info = described.map_err(|error| match Failure::from(error) {
-        failure if *failure.reason() == Reason::CERTIFICATE_FOREIGN => failure.and(
-            "if the cluster's authority was replaced, run `ward login --ca-sha256 HEX` with \
-                 the value that an administrator gets from `ward provider show`",
+        failure if *failure.reason() == Reason::CERTIFICATE_FOREIGN => Failure::new(
+            Reason::CERTIFICATE_FOREIGN,
+            "the server is not a node of the expected cluster; check --endpoint. If the cluster's \
+             authority was replaced, run `ward login --ca-sha256 HEX` with the value that an \
+             administrator gets from `ward provider show`",
         ),
         failure => failure,
     })?;
