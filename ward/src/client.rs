@@ -77,7 +77,7 @@ pub(crate) fn identity_dir(global: &GlobalOptions) -> Result<IdentityDir, Failur
     }
     let login = IdentityDir::new(dir.join(LOGIN_FOLDER));
     if !login.is_login() {
-        return Err(no_cluster(dir, "no identity"));
+        return Err(no_cluster(dir));
     }
     let ends_ms = login.has_certificate().then(|| login.load()).transpose()?;
     let ends_ms = ends_ms.map(|identity| identity.facts().not_after_ms);
@@ -114,11 +114,11 @@ fn is_there(path: &Path) -> Result<bool, Failure> {
     }
 }
 
-pub(crate) fn no_cluster(dir: &Path, lacks: &str) -> Failure {
+fn no_cluster(dir: &Path) -> Failure {
     let what = if dir.exists() {
-        format!("holds no cluster and {lacks}")
+        "holds no cluster and no identity"
     } else {
-        "does not exist".to_owned()
+        "does not exist"
     };
     let sentence = format!(
         "{} {what}: start `ward up` first, or name its directory with --data-dir or WARD_HOME",

@@ -40,6 +40,8 @@ pub enum AttentionKind {
     SameHardware,
     /// Devices are restricted or isolated.
     Contained,
+    /// Devices have a route, and have never connected.
+    NeverSeen,
     /// Devices have no recent traffic.
     Idle,
     /// Devices have traffic, and no answers that show its arrival.
@@ -128,13 +130,14 @@ impl Snapshot {
 impl AttentionKind {
     pub(crate) fn concerns(self, row: &Row, now_ms: u64) -> bool {
         if !row.is_in_service() {
-            return self == Self::Unknown && row.state == State::Unknown;
+            return self == Self::Unknown && row.is_open_unknown();
         }
         let observed = row.observed.as_ref();
         match self {
             Self::Gateway | Self::Collector | Self::Unknown => false,
             Self::Refused => row.state == State::Refused,
             Self::Failing => row.state == State::Failing,
+            Self::NeverSeen => row.state == State::NeverSeen && !row.routes.is_empty(),
             Self::Idle => row.state == State::Idle,
             Self::Unconfirmed => row.state == State::Unconfirmed,
             Self::Silent => row.state == State::Silent,
@@ -156,13 +159,14 @@ impl AttentionKind {
 }
 
 /// Each problem of rows, whether it is urgent, and its title.
-const OF_ROWS: [(AttentionKind, bool, &str); 15] = [
+const OF_ROWS: [(AttentionKind, bool, &str); 16] = [
     (AttentionKind::Refused, true, "Refused"),
     (AttentionKind::Failing, true, "Failing"),
     (AttentionKind::Silent, true, "Silent"),
     (AttentionKind::Plaintext, true, "In plain text"),
     (AttentionKind::SameHardware, true, "Same hardware number"),
     (AttentionKind::Contained, false, "Contained"),
+    (AttentionKind::NeverSeen, false, "Routed, but never seen"),
     (AttentionKind::Idle, false, "No recent traffic"),
     (AttentionKind::Unconfirmed, false, "Arrival not confirmed"),
     (AttentionKind::ArchiveGap, false, "Gaps in the archive"),

@@ -7,6 +7,7 @@
 mod attention;
 mod class;
 pub mod containment;
+mod corrected;
 mod current_refusal;
 mod declared;
 mod declared_mac;

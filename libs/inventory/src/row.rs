@@ -95,6 +95,10 @@ pub struct Row {
     /// What was observed before this time may be of a former device with its id; 0 if none was.
     #[serde(skip)]
     pub history_start_ms: u64,
+    /// Of an unknown host that was only refused: when that was corrected, if it has been silent
+    /// since; otherwise 0.
+    #[serde(skip)]
+    pub corrected_ms: u64,
     /// What an edit of this row must find.
     pub revisions: Revisions,
     /// All that a search finds, in lower case.

@@ -132,7 +132,7 @@ impl Snapshot {
         let devices = declared.devices.iter();
         let devices = devices.map(|device| join.device(device, &parts[&*device.id]));
         Self {
-            rows: devices.chain(unknown).collect(),
+            rows: crate::corrected::append_marked(devices.collect(), unknown),
             unlisted,
             ..without_rows
         }

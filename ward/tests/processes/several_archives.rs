@@ -106,6 +106,9 @@ fn check_missing_archive(stack: &Stack, both: &str) {
     let table = text(stack, &format!("{three} list --partial --output text"));
     assert!(table.ends_with("6 objects in 2 of 3 archives\n"), "{table}");
     assert!(failure(stack, &format!("{three} verify")).contains("no archive at"));
+    let elsewhere = stack.dir().join("none");
+    let unnamed = format!("--data-dir {} archive list", elsewhere.display());
+    assert!(failure(stack, &unnamed).contains("with --archive-dir"));
     let count = format!("{three} patients --device mon-1 --reason case --partial");
     let output = stack.ward(&count.split(' ').collect::<Vec<_>>());
     assert!(!output.status.success());

@@ -62,6 +62,7 @@ export const ATTENTION = {
   collector: ["Collector", "alert", "warn"],
   refused: STATES.refused,
   failing: STATES.failing,
+  never_seen: ["Routed, but never seen", "dash", "warn"],
   idle: STATES.idle,
   unconfirmed: STATES.unconfirmed,
   silent: STATES.silent,

@@ -72,9 +72,10 @@ function totals({ totals: counts, protections, status }) {
   const states = TOTALS.map(([state, meaning]) => {
     const [label, shape, tone] = STATES[state];
     const isKnown = status.is_observed || state === "contained";
+    const href = devicesUrl(state === "unknown" ? { attention: state } : { state });
     return h(
       "a",
-      { class: `total ${counts[state] ? tone : "zero"}`, href: devicesUrl({ state }) },
+      { class: `total ${counts[state] ? tone : "zero"}`, href },
       h("strong", {}, isKnown ? number(counts[state]) : "?"),
       h("span", {}, h("b", {}, icon(shape), label), h("small", {}, meaning)),
     );

@@ -99,7 +99,7 @@ pub(crate) fn nodes(report: &ClusterReport) -> Status {
     if health.told_by.is_none() {
         causes.push("no leader answers".to_owned());
     } else if health.failure_tolerance == 0 {
-        causes.push("no further node may fail".to_owned());
+        causes.push("one more failed node can stop it".to_owned());
     }
     let cause = format!("the cluster is not healthy: {}", causes.join("; "));
     Status::bad(cause, "see `ward cluster status`")

@@ -23,7 +23,7 @@ impl Counts {
         self.silent += usize::from(row.state == State::Silent);
         self.contained += usize::from(row.state == State::Contained);
         self.new += usize::from(row.is_new && row.is_in_service());
-        self.unknown += usize::from(row.state == State::Unknown);
+        self.unknown += usize::from(row.is_open_unknown());
     }
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn area(row: &Row) -> &str {
     parts.find(|part| !part.is_empty()).unwrap_or_default()
 }
 
-/// Whether it is neither revoked nor retired.
+/// Whether it is neither revoked nor retired, nor a mistaken address that was corrected.
 pub(super) fn is_in_use(row: &Row) -> bool {
-    row.is_in_service() || !row.is_enrolled()
+    row.is_in_service() || row.is_open_unknown()
 }

@@ -108,6 +108,9 @@ fn each_state_has_its_cause_and_a_quiet_site_needs_no_attention() {
     use AttentionKind::{Contained, New, Refused, Silent, Unknown};
     assert_eq!(kinds, [Refused, Silent, Contained, Unknown, New]);
     assert_eq!(attention[1].ids, ["silent"]);
+    site.route("never");
+    let routed = site.snapshot().attention().remove(3);
+    assert_eq!(routed.message, "Routed, but never seen: 1 device");
 
     site.observed = Observed::default();
     assert_eq!(site.row("never").state, State::Enrolled);
@@ -159,6 +162,29 @@ fn an_enrolment_that_is_dated_in_the_future_hides_no_observation() {
         let row = site.row("mon-1");
         assert_eq!((row.state, row.peers.len()), (State::Active, 1));
     }
+}
+
+#[test]
+fn a_refused_address_needs_no_attention_while_it_is_silent_after_a_correction() {
+    let is_listed = |site: &Site| {
+        let attention = site.snapshot().attention();
+        attention.iter().any(|it| it.kind == AttentionKind::Unknown)
+    };
+    let mut site = Site::new();
+    site.enroll("pump-1", &[]);
+    site.route("pump-1");
+    let peer = &mut site.host("10.3.0.88").peers[0];
+    (peer.address, peer.refused) = ("10.3.0.1:2575".into(), true);
+    assert!(is_listed(&site));
+    site.declared.routes[0].1.changed_ms = NOW_MS - 60_000;
+    assert!(!is_listed(&site));
+    assert_eq!(site.row("?10.3.0.88").state, State::Unknown);
+    site.observed.hosts[0].last_seen_ms = NOW_MS - 30_000;
+    assert!(is_listed(&site));
+    site.see("pump-1", "N").conversations[0].first_seen_ms = NOW_MS - 10_000;
+    assert!(!is_listed(&site));
+    site.observed.hosts[0].peers[0].refused = false;
+    assert!(is_listed(&site));
 }
 
 #[test]

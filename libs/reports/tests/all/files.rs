@@ -63,6 +63,22 @@ fn the_pdf_has_two_pages_a_title_and_no_jargon() {
 }
 
 #[test]
+fn the_board_sets_no_deadline_for_updates_that_are_scheduled_and_not_late() {
+    for (due, request) in [
+        ("2031-03-20", "Follow up the scheduled updates of the 2"),
+        ("2031-03-09", "Set a deadline for the 2"),
+    ] {
+        let mut hospital = Hospital::new();
+        for it in &mut hospital.listed.findings[0].occurrences {
+            let patch = it.patch.as_mut().unwrap();
+            (patch.state, patch.due) = ("planned".into(), due.into());
+        }
+        let html = hospital.report("2031-03").document().html();
+        assert!(html.contains(request), "{html}");
+    }
+}
+
+#[test]
 fn foreign_text_stays_text() {
     let mut hospital = Hospital::new();
     HOSTILE.clone_into(&mut hospital.name);

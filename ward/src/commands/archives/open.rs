@@ -9,7 +9,6 @@ use common::reason::Reason as KmsReason;
 use envelope::id::ObjectId;
 
 use crate::arguments::GlobalOptions;
-use crate::client::no_cluster;
 use crate::error::{Failure, Reason};
 
 /// Opens the archive of the data directory, or the folder or the store that is one itself.
@@ -68,7 +67,12 @@ pub(super) fn at(location: &Path) -> Result<Archive, Failure> {
 fn of_data_dir(dir: &Path) -> Result<Archive, Failure> {
     Archive::open(dir).map_err(|error| {
         if error.reason() == KmsReason::NotInitialised {
-            no_cluster(dir, "no archive")
+            let sentence = format!(
+                "{} holds no archive: name the core gateway's with --archive-dir, or the \
+                 directory of `ward up` with --data-dir or WARD_HOME",
+                dir.display()
+            );
+            Failure::new(Reason::NO_CLUSTER, sentence)
         } else {
             error.into()
         }

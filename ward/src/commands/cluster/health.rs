@@ -6,6 +6,8 @@ use std::time::Duration;
 use common::status::Status;
 use kms_client::model::{ClusterHealth, NodeStatus};
 
+use crate::screen;
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum State {
     Healthy,
@@ -61,14 +63,15 @@ pub(super) fn summary<'a>(
         return String::new();
     };
     if health.told_by.is_none() {
-        return "not healthy: no leader answers; no voter may fail\n".to_owned();
+        let tolerance = screen::choose("", "; no voter may fail");
+        return format!("not healthy: no leader answers{tolerance}\n");
     }
     let failing = nodes.filter(|(_, state)| matches!(state, State::Failing(_)));
     let failing: Vec<_> = failing
         .map(|(name, state)| format!("{name} {state}"))
         .collect();
     let may_fail = match health.failure_tolerance {
-        0 => "no voter may fail".to_owned(),
+        0 => screen::choose("one more failed voter can stop it", "no voter may fail").to_owned(),
         1 => "1 voter may fail".to_owned(),
         more => format!("{more} voters may fail"),
     };

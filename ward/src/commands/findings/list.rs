@@ -14,7 +14,7 @@ use kms_client::model::Device;
 use serde::Serialize;
 use strum::IntoEnumIterator;
 
-use super::values::{FindingView, day, shortened};
+use super::values::{FindingView, day, others, shortened};
 use crate::duration::span;
 use crate::error::{Failure, Reason};
 use crate::known_device::known;
@@ -168,7 +168,7 @@ impl Output for FindingList {
         }
         let mut table = Table::new(&heading);
         for FindingView { id, finding } in &self.findings {
-            let title = shortened(&finding.title, TITLE_CHARS_MAX);
+            let title = shortened(&finding.title, TITLE_CHARS_MAX) + &others(finding);
             let devices = match finding.open_devices + finding.accepted_devices {
                 0 => "-".to_owned(),
                 count => grouped(count),

@@ -5,7 +5,7 @@ use collector_api::v1::{FindingAdvisory, Occurrence};
 use findings::Findings;
 use sys::terminal::visible_value;
 
-use super::values::{FindingView, day, shortened};
+use super::values::{FindingView, day, others, shortened};
 use crate::error::Failure;
 use crate::listing::count_line;
 use crate::output::{Format, Output, print};
@@ -22,7 +22,12 @@ impl Output for FindingView {
         let mut lines = vec![
             (
                 "Finding",
-                format!("{id}, {}: {}", finding.worst, finding.title),
+                format!(
+                    "{id}, {}: {}{}",
+                    finding.worst,
+                    finding.title,
+                    others(finding)
+                ),
             ),
             ("Rule", finding.rule.clone()),
             (

@@ -1,7 +1,7 @@
 //! How findings are typed and shown, in all their commands.
 
 use clap::Args;
-use collector_api::finding::parse_number;
+use collector_api::finding::{QUESTION, parse_number};
 use collector_api::v1::Finding;
 use serde::Serialize;
 
@@ -33,6 +33,16 @@ impl From<Finding> for FindingView {
 
 pub(super) fn number(text: &str) -> Result<u64, &'static str> {
     parse_number(text).ok_or("write it as `ward finding list` does, such as F-31")
+}
+
+/// What follows a title on a screen, since that names only the worst vulnerability.
+pub(super) fn others(finding: &Finding) -> String {
+    let advisory = finding.advisory.as_ref();
+    let count = advisory.map_or(0, |it| it.vulnerabilities.len());
+    if count < 2 || finding.rule == QUESTION {
+        return String::new();
+    }
+    screen::choose(format!(" and {} more", count - 1), String::new())
 }
 
 /// The local day of a time.

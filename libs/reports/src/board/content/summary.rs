@@ -142,9 +142,8 @@ fn since_then(report: &Report, then: &Exposure) -> Option<String> {
 
 /// Of today, since that is when the board can act.
 pub(super) fn requests(report: &Report) -> Section {
-    let now = &report.today.exposure;
     let all = [
-        deadline(now),
+        deadline(report),
         updates(report),
         acceptances(report),
         gaps(report),
@@ -162,16 +161,24 @@ pub(super) fn requests(report: &Report) -> Section {
     }
 }
 
-fn deadline(now: &Exposure) -> Option<Text> {
+fn deadline(report: &Report) -> Option<Text> {
+    let now = &report.today.exposure;
     let others = devices(now.other_serious);
     if now.exploited == 0 {
         let strong = format!("Ask management for a plan with dates for the {others}");
         return (now.other_serious > 0).then(|| Text::new(strong, "with a serious weakness."));
     }
-    let strong = format!("Set a deadline for the {}", devices(now.exploited));
-    let mut rest = "with a weakness that attackers have already used: management should update, \
-                    replace or disconnect them first"
-        .to_owned();
+    let (request, task) = if report.today.is_exploited_scheduled {
+        ("Follow up the scheduled updates of", "keep their dates")
+    } else {
+        (
+            "Set a deadline for",
+            "update, replace or disconnect them first",
+        )
+    };
+    let strong = format!("{request} the {}", devices(now.exploited));
+    let mut rest =
+        format!("with a weakness that attackers have already used: management should {task}");
     if now.other_serious > 0 {
         rest += &format!(", and present a plan for the other {others} with a serious weakness");
     }

@@ -55,6 +55,9 @@ pub(super) struct Today {
     /// Without questions.
     pub(super) open_findings: u64,
     pub(super) worst: Vec<Weakness>,
+    /// Whether there are open exploited weaknesses, and all their patches are planned and not late.
+    #[serde(skip)]
+    pub(super) is_exploited_scheduled: bool,
     /// Of the devices that an advisory affects, open or accepted.
     pub(super) patches: PatchCounts,
     /// 0 without one.
@@ -128,6 +131,9 @@ impl Today {
         let open = Weakness::list_open(&listed.findings, listed.now_ms);
         let occurrences = listed.findings.iter().flat_map(|it| &it.occurrences);
         let dates = sources.feeds.iter().map(|it| it.newest_advisory_ms);
+        let exploited: Vec<_> = open.iter().filter(|it| it.is_exploited()).collect();
+        let is_exploited_scheduled =
+            !exploited.is_empty() && exploited.iter().all(|it| it.patches.planned == it.devices);
         Self {
             exposure: Exposure {
                 time_ms: listed.now_ms,
@@ -141,6 +147,7 @@ impl Today {
             safeguards: Safeguards::new(sources),
             open_findings: open.len() as u64,
             worst: open.into_iter().take(WORST_ROWS_MAX).collect(),
+            is_exploited_scheduled,
             patches: PatchCounts::new(occurrences, listed.now_ms),
             newest_advisory_ms: dates.max().unwrap_or(0),
             kev_ms: sources.feeds.iter().filter_map(|it| it.kev_ms).max(),
