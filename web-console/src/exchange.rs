@@ -91,3 +91,8 @@ pub(crate) fn failure(error: &Error) -> Response {
 }
 
 const JSON: &str = "application/json";
+
+/// With a byte order mark, without which Excel does not read it as UTF-8.
+pub(crate) fn csv(text: &str) -> Response {
+    content("text/csv; charset=utf-8", format!("\u{feff}{text}"))
+}

@@ -142,6 +142,9 @@ pub struct Vulnerability {
     pub cvss: Option<f64>,
     /// The vector of that score, or empty.
     pub cvss_vector: String,
+    /// What its publisher says is wrong, or empty.
+    #[serde(skip)]
+    pub description: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

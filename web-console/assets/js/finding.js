@@ -29,6 +29,15 @@ const VULNERABILITIES_SHOWN = 5;
 /** A decision names each selected device, and a request has a limit. */
 const SELECTED_MAX = 500;
 
+/** The commands in remedies, the privilege for the button that does the same, and its name. */
+/** @type {[RegExp, "edit" | "contain", string][]} */
+const BUTTONS = [
+  [/`ward device absence`/, "edit", "“Plan absence” on the device's page"],
+  [/(?<=(?:connect|Enrol) it with )`ward route add`/, "edit", "“Connect a device” in Devices"],
+  [/`ward route add`/, "edit", "“Add route” on the device's page"],
+  [/`ward device contain( --dry-run)?`/, "contain", "“Contain” on the device's page"],
+];
+
 /** @typedef {Map<string, Occurrence>} Selected */
 
 /**
@@ -147,7 +156,13 @@ function notes({ finding, warnings }) {
 function problem({ finding }) {
   const elsewhere = "Attackers have used it elsewhere. That does not say that they did here.";
   const texts = [weakness(finding) || sentence(finding.why), finding.worst === "KEV" && elsewhere];
-  return card("What is wrong", "", h("p", { class: "prose" }, texts.filter(Boolean).join(" ")));
+  const own = finding.advisory?.description;
+  return card(
+    "What is wrong",
+    "",
+    h("p", { class: "prose" }, texts.filter(Boolean).join(" ")),
+    own && h("p", { class: "prose" }, "The advisory says: ", h("q", {}, own)),
+  );
 }
 
 /** @param {FindingData} data */
@@ -171,9 +186,13 @@ function evidence({ finding: { why, advisory, rule }, devices: { rows } }) {
 }
 
 /** @param {FindingData} data */
-function remedy({ finding }) {
+function remedy({ finding, buttons }) {
+  let own = finding.remedy.replace("Run `ward device diagnose DEVICE`", "Read the device's page");
+  for (const [command, privilege, name] of BUTTONS) {
+    if (buttons[privilege]) own = own.replace(command, name);
+  }
   // An advisory's text has no commands of Ward.
-  const text = finding.advisory ? finding.remedy : withCode(finding.remedy);
+  const text = finding.advisory ? finding.remedy : withCode(own);
   return card("What to do", "", h("p", { class: "prose" }, text));
 }
 

@@ -1,6 +1,6 @@
 // The list of findings, the worst first, with reminders of acceptances that end.
 
-import { get } from "./api.js";
+import { ApiError, download, get } from "./api.js";
 import { decideSeveralButton } from "./decide-several.js";
 import { h, onAction, update } from "./dom.js";
 import { count, date, dateTime, number, sentence } from "./format.js";
@@ -31,12 +31,22 @@ export function findingsPage(parameters, refresh) {
   const [filters, notes] = [h("div", { class: "filters" }), h("div", { class: "notes" })];
   const results = h("div", { class: "card listed" });
   const toolbar = h("div", { class: "toolbar" }, h("h1", {}, "Findings"), summary, search);
-  toolbar.append(decideSeveralButton(parameters, refresh));
-  const element = h("div", {}, toolbar, filters, notes, results);
+  const csv = h("button", { "data-action": "csv" }, "Export patch work list");
+  toolbar.append(csv, decideSeveralButton(parameters, refresh));
+  const problem = h("p", { class: "problem", role: "alert" });
+  const element = h("div", {}, toolbar, filters, problem, notes, results);
   const change = changer("findings", parameters, refresh);
   let isPrinting = false;
   onFilter(search, filters, change);
-  onAction(element, { page: (offset) => change({ offset }) });
+  onAction(element, {
+    page: (offset) => change({ offset }),
+    csv() {
+      problem.textContent = "";
+      download("patches.csv", new URLSearchParams(), `ward-patches-${date(Date.now())}.csv`).catch(
+        (error) => (problem.textContent = sentence(ApiError.from(error).message)),
+      );
+    },
+  });
   return {
     title: "Findings",
     element,

@@ -126,8 +126,10 @@ export function marked([text, name, tone]) {
 /** @param {Row} row */
 export function stateBadge(row) {
   if (row.is_order_unconfirmed) return badge(["Contained, unconfirmed", "alert", "bad"]);
+  // In a hospital's first week all devices are new; only one that gets through has this state.
+  if (row.state === "new") return marked(["New, active", "check", "good"]);
   const label = STATES[row.state];
-  return row.state === "active" || row.state === "new" ? marked(label) : badge(label);
+  return row.state === "active" ? marked(label) : badge(label);
 }
 
 /** @param {Row} row */

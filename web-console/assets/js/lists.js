@@ -106,11 +106,15 @@ export function pager({ offset, rows, matching }) {
 
 /** What stands for the devices while there is none: the next steps. */
 export function noDevices() {
-  const commands = [
-    "ward service add SERVICE --protocol PROTOCOL --upstream HOST:PORT",
-    "ward route add DEVICE --service SERVICE --listen IP:PORT --from IP",
-  ];
-  const lines = commands.map((command) => [h("br"), h("code", {}, command)]);
-  const text = "There are no devices yet. Name a server, then connect a device to it:";
-  return h("p", { class: "empty" }, text, lines.flat());
+  return h(
+    "p",
+    { class: "empty" },
+    "There are no devices yet. Name a server:",
+    h("br"),
+    h("code", {}, "ward service add SERVICE --protocol PROTOCOL --upstream HOST:PORT"),
+    h("br"),
+    "Then a clinical engineer or administrator presses “Connect a device” or “Import a list” in ",
+    h("a", { href: "#/devices" }, "the list of devices"),
+    ".",
+  );
 }

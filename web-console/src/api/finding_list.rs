@@ -7,13 +7,14 @@ use collector_api::v1::{Finding, FindingTotals};
 use common::error::Error;
 use common::time::DAY_MS;
 use findings::limits::REMINDER_DAYS;
+use findings::patch::WorkList;
 use findings::plain;
 use inventory::{Query, Snapshot};
 use serde::Serialize;
 
-use super::page::{Rows, page, record_view};
+use super::page::{Rows, from_collector, page, record_download, record_view};
 use crate::cache::findings::Listed;
-use crate::exchange::{Request, Response};
+use crate::exchange::{self, Request, Response};
 use crate::limits::{FINDING_AREAS_MAX, NAMED_DEVICES_MAX, REMINDERS_MAX};
 use crate::overview::area;
 use crate::session::Session;
@@ -104,6 +105,14 @@ pub(super) async fn table(
         failure: listed.failure.as_deref(),
     };
     page(state, &current, table)
+}
+
+/// The file of `ward patch export`.
+pub(super) async fn work_list(state: &State, session: &Session) -> Result<Response, Error> {
+    record_download(state, session).await?;
+    let actor = state.actor(session)?;
+    let list = from_collector(Box::pin(WorkList::load(&actor.client))).await?;
+    Ok(exchange::csv(&list.csv()))
 }
 
 fn has_state(finding: &Finding, filter: &str, now_ms: u64) -> bool {

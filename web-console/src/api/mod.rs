@@ -53,6 +53,7 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         ("GET", "/api/devices.csv") => views::csv(state, &session, request).await,
         ("GET", "/api/device") => Box::pin(views::device(state, &session, request)).await,
         ("GET", "/api/findings") => finding_list::table(state, &session, request).await,
+        ("GET", "/api/patches.csv") => Box::pin(finding_list::work_list(state, &session)).await,
         ("GET", "/api/finding") => Box::pin(finding::describe(state, &session, request)).await,
         ("GET", "/api/advisories") => {
             Box::pin(advisory_list::table(state, &session, request)).await

@@ -137,10 +137,7 @@ pub(super) async fn csv(
     record_download(state, session).await?;
     let current = state.cache.get()?;
     let rows = Selection::of(request)?.rows(&current, &state.cache.findings.get())?;
-    let csv = inventory::export::csv(&rows);
-    // Without the byte order mark Excel does not read it as UTF-8.
-    let csv = format!("\u{feff}{csv}");
-    Ok(exchange::content("text/csv; charset=utf-8", csv))
+    Ok(exchange::csv(&inventory::export::csv(&rows)))
 }
 
 pub(super) async fn device(

@@ -87,6 +87,7 @@ fn vulnerabilities(root: &Value, id: &str, title: &str) -> Vec<Vulnerability> {
         cwe: text(&root["database_specific"]["cwe_ids"][0], ID_CHARS_MAX),
         cvss,
         cvss_vector: vector.clone().unwrap_or_default(),
+        description: text(&root["details"], LINE_CHARS_MAX),
     };
     ids.into_iter().map(vulnerability).collect()
 }

@@ -23,6 +23,7 @@ function advisory({ id, title, url, model, range, cve, score }) {
   const vulnerability = {
     cve,
     title,
+    notes: [{ category: "summary", text: `It trusts any sender. ${title}` }],
     product_status: { known_affected: ["P1"] },
     scores: [{ cvss_v3, products: ["P1"] }],
     remediations: [{ category: "vendor_fix", details: `Update. ${title}`, product_ids: ["P1"] }],
@@ -129,6 +130,10 @@ async function findingsSayWhatIsWrongAndWhere({ page }) {
   const shows = (text) =>
     waitFor(String(text), async () => text.test((await rows.allInnerTexts()).join("\n")));
   await shows(/^Critical.*Someone who reaches the device over the network could read its data/s);
+  const download = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Export patch work list" }).click();
+  const csv = fs.readFileSync(await (await download).path(), "utf8");
+  assert.match(csv, /^\ufeffworst,device,.*\nKEV,pump-2,A-4711,/s);
   await page.getByRole("searchbox").fill("a-4711");
   await shows(/^Exploited elsewhere(?!.*ACME-1).*ICU-2 \(1\).*pump-1, pump-2, pump-3/s);
   await page.getByRole("searchbox").fill("");
@@ -219,6 +224,8 @@ async function aPatchIsPlannedAndADecisionWithdrawn({ page, id }) {
 
 async function anAnsweredQuestionIsAFindingOnTheDevicesPage({ page }) {
   await open(page, "Sonoline");
+  await page.getByText("CVE-2024-1003: It trusts any sender.").waitFor();
+  await page.getByText(/If they are affected: .*Update\./).waitFor();
   await page.getByRole("button", { name: "Affected…", exact: true }).click();
   await page.getByLabel("Reason").fill("bought in Ghent");
   await submit(page, "Save");

@@ -127,12 +127,18 @@ fn vulnerability(listed: &Value, advisory: &str, number: usize) -> Vulnerability
     let (cvss, vector) = scored
         .max_by(|one, other| one.0.total_cmp(&other.0))
         .unzip();
+    let notes = items(&listed["notes"]);
+    let note = |category: &str| {
+        let found = notes.iter().find(|it| raw(&it["category"]) == category);
+        found.map_or_else(String::new, |it| text(&it["text"], LINE_CHARS_MAX))
+    };
     Vulnerability {
         id: id.unwrap_or_else(|| format!("{advisory}#{number}")),
         title: first(titles).unwrap_or_default(),
         cwe: text(&listed["cwe"]["id"], ID_CHARS_MAX),
         cvss,
         cvss_vector: vector.unwrap_or_default(),
+        description: first(["summary", "description"].map(note)).unwrap_or_default(),
     }
 }
 

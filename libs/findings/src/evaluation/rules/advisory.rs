@@ -103,6 +103,12 @@ fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
     let (catalog, advisory) = (input.catalog, &assessment.advisory);
     let positions = assessment.vulnerabilities.iter();
     let vulnerabilities = positions.filter_map(|at| advisory.vulnerabilities.get(*at));
+    let cvss = |it: &Vulnerability| it.cvss.unwrap_or(-1.0);
+    let described = vulnerabilities
+        .clone()
+        .filter(|it| !it.description.is_empty());
+    let worst = described.max_by(|one, other| cvss(one).total_cmp(&cvss(other)));
+    let description = worst.map(|it| format!("{}: {}", it.id, it.description));
     let vulnerabilities = vulnerabilities.map(|listed| with_scores(catalog, listed));
     let mut vulnerabilities: Vec<_> = vulnerabilities.collect();
     // An advisory may list one CVE twice; the higher score counts.
@@ -121,6 +127,7 @@ fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
         namespace: advisory.namespace.clone(),
         qualified_id: input.identities.qualified_id(advisory),
         url: advisory.url.clone(),
+        description: description.unwrap_or_default(),
         vulnerabilities,
     }
 }
@@ -161,7 +168,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
                 "" => format!("{model} without a version? ({})", advisory.id),
                 _ => format!("{model} \"{version}\"? ({})", advisory.id),
             };
-            remedy = ANSWER.to_owned();
+            remedy = format!("{ANSWER} If they are affected: {remedy}");
         }
     }
     Detection {
