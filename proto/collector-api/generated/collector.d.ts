@@ -160,6 +160,7 @@ declare namespace collector {
     vulnerabilities: FindingVulnerability[];
     namespace: string;
     qualified_id: string;
+    description: string;
   }
   interface FindingChange {
     id: number;

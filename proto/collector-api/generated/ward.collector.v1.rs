@@ -3126,6 +3126,10 @@ pub struct FindingAdvisory {
     /// `ID@NAMESPACE` if `id` names another publisher's advisory in decisions and patches; or empty.
     #[prost(string, tag = "7")]
     pub qualified_id: ::prost::alloc::string::String,
+    /// `ID: TEXT`, the publisher's description of the matched vulnerability with the highest CVSS
+    /// score among those that have one; or empty.
+    #[prost(string, tag = "8")]
+    pub description: ::prost::alloc::string::String,
 }
 /// A vulnerability with its scores.
 #[derive(serde::Serialize)]
