@@ -4,7 +4,7 @@ use std::ops::Bound::{Included, Unbounded};
 
 use envelope::id::KeyId;
 
-use crate::{DocumentKey, Index, KeyRotation, Record, RecordId};
+use crate::{DocumentKey, Index, KeyRotation, NEVER, Record, RecordId};
 
 impl Index {
     /// Whether something has ended at `now_ms` that an entry would delete or make unusable.
@@ -19,7 +19,8 @@ impl Index {
             // The state's time decides who the last administrator is.
             || self
                 .administrators_with_key()
-                .any(|id| unrecorded.contains(&self.operator_key(id).first_end_ms()))
+                .map(|id| self.operator_key(id).first_end_ms())
+                .any(|end_ms| end_ms != NEVER && unrecorded.contains(&end_ms))
     }
 
     pub(crate) fn key_rotations(&self) -> impl Iterator<Item = (KeyId, KeyRotation)> {
