@@ -336,7 +336,9 @@ mod tests {
 
     #[test]
     fn a_key_that_does_not_sign_is_no_outage() {
-        let key = net::identity::ProtectedKey::new(Vec::new(), |_| Err("no token".to_owned()));
+        let key = net::identity::ProtectedKey::new(Vec::new(), |_| {
+            Err(Error::new(Reason::Storage, "no token"))
+        });
         let failed = rustls::sign::Signer::sign(&key, b"handshake").unwrap_err();
         let cell = LastTlsError::default();
         cell.record(&io::Error::new(io::ErrorKind::InvalidData, failed));

@@ -101,10 +101,10 @@ pub(crate) fn authorities_from_wire(all: Vec<v1::Authority>) -> Result<Vec<Autho
 pub(crate) fn authority_rotation_from_wire(
     wire: admin::DescribeAuthorityRotationResponse,
 ) -> Result<AuthorityRotation, Error> {
-    let pending = wire.pending.into_iter().map(|it| PendingIdentity {
-        name: it.name,
-        not_after_ms: it.not_after_ms,
-        must_enroll: it.must_enroll,
+    let pending = wire.pending.into_iter().map(|identity| PendingIdentity {
+        name: identity.name,
+        not_after_ms: identity.not_after_ms,
+        must_enroll: identity.must_enroll,
     });
     Ok(AuthorityRotation {
         authorities: authorities_from_wire(wire.authorities)?,

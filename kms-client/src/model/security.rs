@@ -50,16 +50,19 @@ impl SecurityReview {
             }],
             administrators: Vec::new(),
         });
-        let warnings = review.warnings.into_iter().map(|it| SecurityWarning {
-            id: it.id,
-            text: it.text,
-            remedy: it.remedy,
-            unknown: it.unknown,
+        let warnings = review.warnings.into_iter().map(|warning| SecurityWarning {
+            id: warning.id,
+            text: warning.text,
+            remedy: warning.remedy,
+            unknown: warning.unknown,
         });
-        let administrators = review.administrators.into_iter().map(|it| Administrator {
-            id: it.id,
-            approvers: it.approvers,
-        });
+        let administrators = review
+            .administrators
+            .into_iter()
+            .map(|operator| Administrator {
+                id: operator.id,
+                approvers: operator.approvers,
+            });
         Self {
             warnings: warnings.collect(),
             administrators: administrators.collect(),

@@ -47,8 +47,12 @@ impl Operators {
 
 async fn nodes_follow(client: &Client, but: usize) {
     eventually("the nodes have renewed", || async {
-        client.describe_authority_rotation().await.is_ok_and(|it| {
-            let nodes = it.pending.iter().filter(|it| it.name.starts_with("node/"));
+        let described = client.describe_authority_rotation().await;
+        described.is_ok_and(|rotation| {
+            let nodes = rotation
+                .pending
+                .iter()
+                .filter(|it| it.name.starts_with("node/"));
             nodes.count() == but
         })
     })

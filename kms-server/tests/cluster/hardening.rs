@@ -149,11 +149,11 @@ async fn the_two_administrators_of_a_restore_approve_for_each_other() {
     let stored = folder.store_certificate(&der.into(), one.identity().ca());
     stored.unwrap();
     let other = host.client(folder.path());
-    for (asks, approves, id) in [(&one, &other, "a"), (&other, &one, "b")] {
-        let alone = asks.create_join_token(Role::App, Some(id), TTL).await;
+    for (requester, approver, id) in [(&one, &other, "a"), (&other, &one, "b")] {
+        let alone = requester.create_join_token(Role::App, Some(id), TTL).await;
         assert_eq!(reason(alone), Some(Reason::ApprovalRequired));
-        approve_only(approves).await;
-        let approved = asks.create_join_token(Role::App, Some(id), TTL).await;
+        approve_only(approver).await;
+        let approved = requester.create_join_token(Role::App, Some(id), TTL).await;
         approved.unwrap();
     }
     host.node.stop().await;

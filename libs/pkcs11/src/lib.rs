@@ -21,8 +21,7 @@ use std::time::Duration;
 use cryptoki::session::Session;
 use envelope::secret::SecretKey;
 pub use error::TokenError;
-pub use pin::TypedPin;
-pub use settings::TokenSettings;
+pub use settings::{TokenSettings, TypedPin};
 use zeroize::Zeroizing;
 
 type Answer = Result<cipher::Bytes, TokenError>;

@@ -1,33 +1,16 @@
 //! The PIN file. A token locks itself after a few wrong PINs, so each version of the file is
 //! refused by the token once at most, also across restarts.
 
-use std::fmt;
 use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 
 use cryptoki::types::RawAuthPin;
 use zeroize::Zeroizing;
 
 use super::error::TokenError;
-use super::settings::TokenSettings;
-
-/// A PIN that a person has entered. Its user must not repeat one that the token has refused.
-#[derive(Clone, PartialEq, Eq)]
-pub struct TypedPin(Arc<Zeroizing<Vec<u8>>>);
-
-impl TypedPin {
-    pub fn new(pin: Zeroizing<Vec<u8>>) -> Self {
-        Self(Arc::new(pin))
-    }
-}
-
-impl fmt::Debug for TypedPin {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("TypedPin(..)")
-    }
-}
+use super::settings::{TokenSettings, TypedPin};
 
 /// A PIN that the token has not refused.
 pub(super) struct Pin {

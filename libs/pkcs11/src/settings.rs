@@ -1,13 +1,15 @@
 //! `[seal.pkcs11]`, and the errors of a module in its terms.
 
+use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use cryptoki::error::{Error as ModuleError, RvError};
 use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
 
 use super::error::TokenError;
-use super::pin::TypedPin;
 
 /// How a node reaches its token. No secret is stored with it.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -58,11 +60,27 @@ impl TokenSettings {
         }
     }
 
-    pub(super) fn failed(&self, why: &dyn std::fmt::Display) -> TokenError {
+    pub(super) fn failed(&self, why: &dyn fmt::Display) -> TokenError {
         TokenError::Failed {
             token: self.token.clone(),
             why: why.to_string(),
         }
+    }
+}
+
+/// A PIN that a person has entered. Its user must not repeat one that the token has refused.
+#[derive(Clone, PartialEq, Eq)]
+pub struct TypedPin(pub(super) Arc<Zeroizing<Vec<u8>>>);
+
+impl TypedPin {
+    pub fn new(pin: Zeroizing<Vec<u8>>) -> Self {
+        Self(Arc::new(pin))
+    }
+}
+
+impl fmt::Debug for TypedPin {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("TypedPin(..)")
     }
 }
 

@@ -65,6 +65,7 @@ const RESERVED: &[Reserved] = &[
             "cluster-tests/",
             "gateway-proxy/tests/",
             "kms-client/src/client/testing/",
+            "kms-server/tests/cluster/login_provider.rs",
             "tools/bench/",
         ],
         why: "accept through `net::listener`, which limits connections and handshakes",

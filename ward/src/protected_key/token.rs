@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::error::Error;
+use common::reason::Reason as KmsReason;
 use net::identity::{IdentityDir, ProtectedKey};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use pkcs11::{TokenError, TokenSettings, TypedPin};
@@ -78,7 +80,7 @@ impl TokenKey {
     fn into_key(self, settings: TokenSettings, point: Vec<u8>) -> ProtectedKey {
         ProtectedKey::new(point, move |message| {
             let signature = settings.sign(&self.label, message);
-            signature.map_err(|error| error.to_string())
+            signature.map_err(|error| Error::new(KmsReason::Unauthenticated, error.to_string()))
         })
     }
 

@@ -92,8 +92,8 @@ pub(super) async fn table(
     ending.sort_by_key(|it| it.accepted_until_ms);
     let (offset, limit) = (request.number("offset"), request.number("limit"));
     let table = Table {
-        rows: Rows::of(&selected, offset, limit, |it| {
-            Located::new(it, listed.ids_of(it), &areas)
+        rows: Rows::of(&selected, offset, limit, |finding| {
+            Located::new(finding, listed.ids_of(finding), &areas)
         }),
         has_devices: listed.devices.is_some(),
         areas: &current.overview.filter_values.area,

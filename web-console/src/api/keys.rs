@@ -71,15 +71,15 @@ pub(super) async fn seals(state: &State, session: &Session) -> Result<Response, 
     let listed = timeout(CLUSTER_STATUS_WAIT, Box::pin(actor.client.list_seals())).await;
     let slow = || Error::new(Reason::Deadline, "the cluster is slow to answer");
     let listed = listed.map_err(|_| slow())??;
-    let seal = |it: &Seal| {
+    let row = |seal: &Seal| {
         json!({
-            "name": it.name,
-            "kind": it.kind.as_str(),
-            "proved_ms": it.proved_ms.unwrap_or(0),
-            "is_pending": it.pending,
+            "name": seal.name,
+            "kind": seal.kind.as_str(),
+            "proved_ms": seal.proved_ms.unwrap_or(0),
+            "is_pending": seal.pending,
         })
     };
-    exchange::json(&Value::from_iter(listed.seals.iter().map(seal)))
+    exchange::json(&Value::from_iter(listed.seals.iter().map(row)))
 }
 
 /// Of two people who rotate the version that both have seen, the second is refused.

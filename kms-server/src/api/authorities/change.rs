@@ -124,17 +124,18 @@ fn has_remaining_approver(call: &RequestContext) -> bool {
     let remaining: Vec<_> = node.replica.read(|index| {
         let all = index.identities(Role::Operator);
         let others = all.filter(|it| it.state == IdentityState::Active && it.id != own);
-        let fit = others.filter(|it| {
-            let by_key = index.has_key(&it.id) && !index.has_key_ended(&it.id, now_ms);
-            is_fit(index, &it.id, by_key, own)
+        let fit = others.filter(|other| {
+            let by_key = index.has_key(&other.id) && !index.has_key_ended(&other.id, now_ms);
+            is_fit(index, &other.id, by_key, own)
         });
-        fit.filter_map(|it| {
-            let mut keys = it.keys.iter().map(|key| &key.spki_sha256);
-            let has_renewed = keys.any(|key| index.has_renewed(it.role, &it.id, key));
-            let logs_in = index.is_listed(&it.id) && !index.is_listed_by(&it.id, own);
-            let person = index.person(&it.id).filter(|_| !has_renewed);
-            let roles = person.map_or_else(|| index.operator_roles(&it.id), |person| person.roles);
-            (has_renewed || logs_in).then(|| (it.id.clone(), roles, logs_in))
+        fit.filter_map(|other| {
+            let mut keys = other.keys.iter().map(|key| &key.spki_sha256);
+            let has_renewed = keys.any(|key| index.has_renewed(other.role, &other.id, key));
+            let logs_in = index.is_listed(&other.id) && !index.is_listed_by(&other.id, own);
+            let person = index.person(&other.id).filter(|_| !has_renewed);
+            let roles =
+                person.map_or_else(|| index.operator_roles(&other.id), |person| person.roles);
+            (has_renewed || logs_in).then(|| (other.id.clone(), roles, logs_in))
         })
         .collect()
     });

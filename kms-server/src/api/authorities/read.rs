@@ -41,10 +41,10 @@ pub(crate) async fn describe(
     Ok(call.node.replica.read(|index| {
         let all = index.pending_identities(now_ms).into_iter();
         let (devices, others): (Vec<_>, Vec<_>) = all.partition(|it| it.role == Role::Device);
-        let pending = others.iter().map(|it| PendingIdentity {
-            name: format!("{}/{}", it.role, it.id),
-            not_after_ms: it.not_after_ms,
-            must_enroll: it.must_enroll,
+        let pending = others.iter().map(|identity| PendingIdentity {
+            name: format!("{}/{}", identity.role, identity.id),
+            not_after_ms: identity.not_after_ms,
+            must_enroll: identity.must_enroll,
         });
         DescribeAuthorityRotationResponse {
             authorities: authorities(index),

@@ -109,9 +109,9 @@ fn alone(node: &NodeContext, operators: &[Principal]) -> Vec<SecurityWarning> {
     // Operators whom no policy names differ only in their roles and logins.
     let naming = node.policies.with_current(PolicySet::by_identity);
     let mut kinds = HashSet::new();
-    let distinct = operators.iter().filter(|it| {
-        naming.contains_key(&(Role::Operator, it.id.clone()))
-            || kinds.insert((it.kind, it.login.clone()))
+    let distinct = operators.iter().filter(|operator| {
+        naming.contains_key(&(Role::Operator, operator.id.clone()))
+            || kinds.insert((operator.kind, operator.login.clone()))
     });
     let distinct: Vec<_> = distinct.cloned().collect();
     let subjects = node.replica.read(listed_subjects);

@@ -89,10 +89,10 @@ pub(crate) fn effects(node: &NodeContext, provider: &admin::LoginProvider) -> Ve
             .subjects
             .iter()
             .filter(|it| index.has_key(&it.operator));
-        let effect = |it: &admin::ListedSubject| {
+        let effect = |listed: &admin::ListedSubject| {
             format!(
                 "whoever logs in as the subject {:?} acts as operator:{}, who has a key",
-                it.subject, it.operator
+                listed.subject, listed.operator
             )
         };
         with_key.map(effect).collect()

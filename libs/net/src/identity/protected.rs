@@ -53,14 +53,14 @@ pub struct ProtectedKey {
     sign: Arc<Sign>,
 }
 
-type Sign = dyn Fn(&[u8]) -> Result<Vec<u8>, String> + Send + Sync;
+type Sign = dyn Fn(&[u8]) -> Result<Vec<u8>, Error> + Send + Sync;
 
 impl ProtectedKey {
     /// The key with this uncompressed public point. `sign` makes a signature of ECDSA with SHA-256
     /// in ASN.1, or says why it cannot.
     pub fn new(
         point: Vec<u8>,
-        sign: impl Fn(&[u8]) -> Result<Vec<u8>, String> + Send + Sync + 'static,
+        sign: impl Fn(&[u8]) -> Result<Vec<u8>, Error> + Send + Sync + 'static,
     ) -> Self {
         let sign = Arc::new(sign);
         Self { point, sign }
@@ -79,7 +79,8 @@ impl ProtectedKey {
             Error::new(Reason::Storage, message)
         })?);
         Ok(Self::new(key.public_key_raw().to_vec(), move |message| {
-            rcgen::SigningKey::sign(&*key, message).map_err(|error| error.to_string())
+            let signature = rcgen::SigningKey::sign(&*key, message);
+            signature.map_err(|error| Error::new(Reason::Unauthenticated, error.to_string()))
         }))
     }
 }
@@ -155,7 +156,7 @@ impl Signer for ProtectedKey {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, rustls::Error> {
         (self.sign)(message).map_err(|why| {
             // Typed, so that a client can tell it from a failure of the network.
-            let error = Error::new(Reason::Unauthenticated, why);
+            let error = Error::new(Reason::Unauthenticated, why.message());
             rustls::Error::Other(rustls::OtherError(Arc::new(error)))
         })
     }

@@ -50,10 +50,10 @@ impl StatusView {
             Some(AuthorityState::Active) | None => (None, "prepare"),
         };
         let authorities = rotation.authorities.iter().map(AuthorityView::of);
-        let pending = rotation.pending.into_iter().map(|it| PendingView {
-            identity: it.name,
-            not_after: rfc3339_or_unknown(it.not_after_ms),
-            must_enroll: it.must_enroll,
+        let pending = rotation.pending.into_iter().map(|identity| PendingView {
+            identity: identity.name,
+            not_after: rfc3339_or_unknown(identity.not_after_ms),
+            must_enroll: identity.must_enroll,
         });
         Ok(Self {
             authorities: authorities.collect::<Result<_, _>>()?,

@@ -57,22 +57,8 @@ impl Output for FindingView {
         });
         lines.push(("To do", finding.remedy.clone()));
         lines.extend(distinct(remedies).into_iter().map(|text| ("To do", text)));
-        let decisions = finding
-            .occurrences
-            .iter()
-            .filter_map(|it| it.decision.as_ref());
-        let decisions = decisions.map(|decision| {
-            let outcome = decision.outcome.replace('_', " ");
-            let until =
-                (decision.until_ms != 0).then(|| format!(" until {}", day(decision.until_ms)));
-            let (until, when) = (until.unwrap_or_default(), day(decision.written_ms));
-            format!(
-                "{outcome}{until}, by {} on {when}, owner {}: {}",
-                decision.author, decision.owner, decision.reason
-            )
-        });
         lines.extend(
-            distinct(decisions)
+            distinct(decisions(&finding.occurrences))
                 .into_iter()
                 .map(|text| ("Decision", text)),
         );
@@ -92,6 +78,19 @@ impl Output for FindingView {
         }
         text
     }
+}
+
+fn decisions(occurrences: &[Occurrence]) -> impl Iterator<Item = String> {
+    let decisions = occurrences.iter().filter_map(|it| it.decision.as_ref());
+    decisions.map(|decision| {
+        let outcome = decision.outcome.replace('_', " ");
+        let until = (decision.until_ms != 0).then(|| format!(" until {}", day(decision.until_ms)));
+        let (until, when) = (until.unwrap_or_default(), day(decision.written_ms));
+        format!(
+            "{outcome}{until}, by {} on {when}, owner {}: {}",
+            decision.author, decision.owner, decision.reason
+        )
+    })
 }
 
 /// The texts that are not empty, each once.
