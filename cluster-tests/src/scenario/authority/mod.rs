@@ -216,7 +216,20 @@ impl Hospital<'_> {
     fn pass_half_a_day(&mut self) {
         let read = |path: &PathBuf| fs::read(path).expect("a certificate");
         let before: Vec<_> = self.certificates.iter().map(read).collect();
+        let presented = |site: &Site| {
+            ["core-1", "core-2"].map(|core| {
+                let expiry = || site.metric(core, "ward_certificate_expires_seconds");
+                wait::until("a core reports its certificate", expiry)
+            })
+        };
+        let presented_before = presented(&self.site);
         self.site.advance_clocks(Duration::from_mins(12 * 60 + 30));
+        // A core presents a certificate up to a second after it is stored. In that second the next
+        // half day must not pass.
+        wait::until("the cores present their new certificates", || {
+            let mut pairs = presented(&self.site).into_iter().zip(presented_before);
+            pairs.all(|(now, former)| now > former).then_some(())
+        });
         wait::until("gateways and devices have renewed", || {
             let mut pairs = self.certificates.iter().zip(&before);
             pairs
