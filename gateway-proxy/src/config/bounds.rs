@@ -158,6 +158,14 @@ impl Bounds {
         &self.written
     }
 
+    /// As [`Self::written`], without the [`Self::useless`] ones.
+    #[must_use]
+    pub fn usable(&self) -> Vec<&str> {
+        let all = self.networks.iter().zip(&self.written);
+        let usable = all.filter(|(network, _)| !self.useless().any(|it| it == *network));
+        usable.map(|(_, written)| written.as_str()).collect()
+    }
+
     /// The networks that allow nothing, since all of their addresses are always refused.
     pub fn useless(&self) -> impl Iterator<Item = &IpNet> {
         self.networks.iter().filter(|network| {

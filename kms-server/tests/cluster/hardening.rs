@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::reason::Reason;
+use common::time::DAY_MS;
 use kms_client::Client;
-use kms_client::model::{ContainLevel, ContainOrder, NewDevice, OperatorRole};
+use kms_client::model::{ContainLevel, ContainOrder, KeyLimit, NewDevice, OperatorRole};
 use kms_server::Operator;
 use kms_server::policy::hardening::{POLICY_ID, RULES};
 use net::identity::{IdentityDir, Role};
@@ -115,6 +116,21 @@ async fn one_contains_a_device_and_two_revoke_the_third() {
     let revoked = alice.revoke_identity(Role::Operator, "carol").await;
     revoked.unwrap();
     assert_eq!(approvers(&bob, "alice").await, ["bob"]);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_end_of_the_last_approver_is_announced() {
+    let (cluster, [alice, bob, _carol]) = Box::pin(hardened()).await;
+    let end = Some(KeyLimit::Of(sys::clock::wall_ms() + 30 * DAY_MS));
+    for (id, is_last) in [("carol", false), ("bob", true)] {
+        let alone = alice.set_operator_end(id, end, None).await;
+        assert_eq!(reason(alone), Some(Reason::ApprovalRequired));
+        approve_only(&bob).await;
+        alice.set_operator_end(id, end, None).await.unwrap();
+        let warnings = alice.security_review().await.unwrap().warnings;
+        assert_eq!(warnings.iter().any(|it| it.id == "approver-ends"), is_last);
+    }
     cluster.stop().await;
 }
 

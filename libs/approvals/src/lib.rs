@@ -23,6 +23,14 @@ pub async fn describe(
     id: &ApprovalId,
 ) -> Result<(ApprovalRequest, Vec<String>), Error> {
     let (shown, mut effects) = client.describe_approval_with_effects(id).await?;
+    let fields = shown.fields().unwrap_or_default();
+    effects.extend(sentence::on_hardening(
+        shown.approval.request_name(),
+        &fields,
+    ));
+    if let Some(changes) = shown.route_changes() {
+        effects.extend(changes.services.iter().map(sentence::of_service));
+    }
     // The cluster does not interpret documents.
     if let Some((name, body)) = shown.document(DocumentKind::Firmware) {
         let approved = firmware::Approved::load(client).await?;

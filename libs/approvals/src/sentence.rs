@@ -8,8 +8,8 @@ use common::local_time::local;
 use common::text::first_of;
 use findings::{Decision, Outcome, Target, Who};
 use kms_client::model::{Approval, ApprovalRequest, RouteChanges};
-use routes::fields;
 use routes::flow_policy::PLAIN_ORDER_PREFIX;
+use routes::{Service, fields};
 
 /// What a request would do, for the person who is to approve it.
 #[must_use]
@@ -141,13 +141,7 @@ fn of_target(target: &Target) -> String {
 
 /// Services come first: a changed server concerns every device that has a route to it.
 fn of_routes(changes: &RouteChanges) -> String {
-    let mut parts = Vec::new();
-    for service in &changes.services {
-        let (name, server) = (&service.name, &service.upstream);
-        parts.push(format!(
-            "send everything for the service {name} to {server}"
-        ));
-    }
+    let mut parts: Vec<_> = changes.services.iter().map(of_service).collect();
     for route in &changes.routes {
         let (device, service, summary) = (&route.device, &route.service, fields::summary(route));
         parts.push(format!("let {device} reach {service} ({summary})"));
@@ -156,13 +150,31 @@ fn of_routes(changes: &RouteChanges) -> String {
     first_of(&parts, PARTS_SHOWN)
 }
 
+pub(crate) fn of_service(service: &Service) -> String {
+    let (name, server) = (&service.name, &service.upstream);
+    format!("send everything for the service {name} to {server}")
+}
+
+/// What a request does to the policy that `ward harden` stores.
+pub(crate) fn on_hardening(request: &str, fields: &[String]) -> Option<String> {
+    let verb = match request {
+        "PutPolicy" => "changes",
+        "DeletePolicy" => "removes",
+        _ => return None,
+    };
+    fields.iter().any(|it| it == "policy_id: harden").then(|| {
+        format!(
+            "this {verb} the two-person rules of `ward harden`: afterwards one administrator may \
+             be able to do everything alone"
+        )
+    })
+}
+
 /// Of a list in a sentence; the others are counted.
 const PARTS_SHOWN: usize = 3;
 
 #[cfg(test)]
 mod tests {
-    use routes::Service;
-
     use super::*;
 
     #[test]
@@ -213,6 +225,18 @@ mod tests {
             of_decision(&serde_json::from_str(body).unwrap()),
             "record that \"CVE-1\" does not affect all present and later Acme P3 (version 2.1)"
         );
+    }
+
+    #[test]
+    fn a_change_of_the_two_person_rules_says_so() {
+        let effect = |request: &str, id: &str| on_hardening(request, &[format!("policy_id: {id}")]);
+        assert!(effect("PutPolicy", "harden").unwrap().contains("changes"));
+        assert!(
+            effect("DeletePolicy", "harden")
+                .unwrap()
+                .contains("removes")
+        );
+        assert_eq!(effect("DeletePolicy", "harden-lab"), None);
     }
 
     #[test]

@@ -236,17 +236,20 @@ fn cluster_routes(report: &mut Report, config: &Config) {
     let Some(bounds) = &config.cluster.bounds else {
         return;
     };
-    report.ok(
-        "bounds",
-        format!("the cluster may use {}", bounds.written().join(", ")),
-    );
-    if let Some(reverse) = bounds.reverse() {
-        let finding = format!("reverse routes may use {}", reverse.written().join(", "));
-        report.ok("reverse_bounds", finding);
-    }
-    for network in bounds.useless() {
-        let remedy = "remove it; only this file can name loopback and link-local addresses";
-        report.warn("bounds", format!("{network} is never allowed"), remedy);
+    let tables = [
+        ("bounds", "the cluster", Some(bounds)),
+        ("reverse_bounds", "reverse routes", bounds.reverse()),
+    ];
+    for (table, user, bounds) in tables {
+        let Some(bounds) = bounds else { continue };
+        let usable = bounds.usable();
+        if !usable.is_empty() {
+            report.ok(table, format!("{user} may use {}", usable.join(", ")));
+        }
+        for network in bounds.useless() {
+            let remedy = "remove it; only this file can name loopback and link-local addresses";
+            report.warn(table, format!("{network} is never allowed"), remedy);
+        }
     }
     let subject = "cluster routes";
     let saved = match SavedRoutes::load(&config.state_dir) {

@@ -4,7 +4,7 @@
 use clap::Args;
 use common::text::series;
 use kms_client::Client;
-use kms_client::model::{Administrator, SecurityReview, SecurityWarning};
+use kms_client::model::{Administrator, OperatorKey, SecurityReview, SecurityWarning};
 use kms_server::policy::hardening::{POLICY_ID, RULES};
 use serde::Serialize;
 
@@ -15,6 +15,7 @@ use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note, prompt};
 use crate::table_layout::wrapped;
 use crate::text::Table;
+use crate::time::local;
 use crate::{new_policy, security_warnings};
 
 /// Whether to ask.
@@ -23,7 +24,7 @@ pub(crate) struct HardenArguments {
     /// Apply the rules without asking. Without it and without a terminal, they are only shown.
     #[arg(long)]
     yes: bool,
-    /// Only show the rules.
+    /// Only show the rules. Fails if an administrator would have no approver.
     #[arg(long, conflicts_with = "yes")]
     dry_run: bool,
 }
@@ -31,17 +32,22 @@ pub(crate) struct HardenArguments {
 pub(crate) async fn run(global: &GlobalOptions, arguments: HardenArguments) -> Result<(), Failure> {
     let (client, format) = (client(global)?, global.format());
     let plan = View::read(&client).await?;
+    let is_stored = plan.in_force || plan.replaces;
     let can_confirm = format == Format::Text && is_at_terminal();
     if plan.in_force || arguments.dry_run || !(arguments.yes || can_confirm) {
+        print(format, &plan)?;
+        if !plan.administrators.is_empty() {
+            check_approvers(&plan.administrators, is_stored)?;
+        }
         if !plan.in_force {
             print_note("Nothing is changed. `ward harden --yes` applies the rules.");
         }
-        return print(format, &plan);
+        return Ok(());
     }
     if format == Format::Text {
         print(format, &plan)?;
     }
-    check_approvers(&plan.administrators)?;
+    check_approvers(&plan.administrators, is_stored)?;
     let question = "If these are all different people, type harden to apply the rules: ";
     if !arguments.yes && prompt(question)?.trim() != "harden" {
         return Err(Failure::new(
@@ -66,7 +72,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: HardenArguments) -> R
 }
 
 /// Refuses rules under which an administrator could get no approval.
-fn check_approvers(administrators: &[Administrator]) -> Result<(), Failure> {
+fn check_approvers(administrators: &[Administrator], is_stored: bool) -> Result<(), Failure> {
     let without = administrators.iter().filter(|it| it.approvers.is_empty());
     let without: Vec<_> = without.map(|it| it.id.as_str()).collect();
     let sentence = if administrators.is_empty() {
@@ -75,6 +81,13 @@ fn check_approvers(administrators: &[Administrator]) -> Result<(), Failure> {
             .to_owned()
     } else if without.is_empty() {
         return Ok(());
+    } else if is_stored {
+        format!(
+            "nobody can approve for {}: if two other people can still ask and approve, let them \
+             invite an approver; otherwise restore a backup with `--second-operator`, as the \
+             manual's page keys/harden.md says",
+            series(&without, "and")
+        )
     } else {
         format!(
             "nothing was changed, since nobody could approve for {}: let the installation's first \
@@ -86,6 +99,25 @@ fn check_approvers(administrators: &[Administrator]) -> Result<(), Failure> {
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }
 
+/// When a key ends, by its date or if it stays unused.
+fn key_end_ms(key: &OperatorKey) -> Option<u64> {
+    let ends = [key.ends_ms, key.unused_ends_ms];
+    ends.into_iter().flatten().min().filter(|_| !key.exempt)
+}
+
+/// A sentence if the administrator's key outlasts those of all approvers.
+fn lockout(id: &str, approvers: &[String], end_ms: impl Fn(&str) -> Option<u64>) -> Option<String> {
+    let ends = approvers.iter().map(|it| Some((end_ms(it)?, it)));
+    let (last_ms, last) = ends.collect::<Option<Vec<_>>>()?.into_iter().max()?;
+    end_ms(id).is_none_or(|own_ms| last_ms < own_ms).then(|| {
+        format!(
+            "The key of {last}, the last approver for {id}, ends at {}, by its date or if unused. \
+             After that only a restore may help: extend it before, with `ward identity edit`.",
+            local(last_ms)
+        )
+    })
+}
+
 #[derive(Serialize)]
 struct View {
     /// Whether exactly these rules are stored, without an end.
@@ -94,6 +126,8 @@ struct View {
     replaces: bool,
     rules: Vec<Rule>,
     administrators: Vec<Administrator>,
+    /// The ends of keys, however distant, that would leave an administrator without an approver.
+    approver_ends: Vec<String>,
     /// What one person can do also under the rules.
     remains: &'static [&'static str],
     warnings: Vec<SecurityWarning>,
@@ -120,11 +154,20 @@ impl View {
             administrators,
             ..
         } = client.security_review().await?;
+        let mut approver_ends = Vec::new();
+        // Whoever may not read identities is told of no administrators.
+        if !administrators.is_empty() {
+            let keys = client.describe_identities().await?.keys;
+            for Administrator { id, approvers, .. } in &administrators {
+                approver_ends.extend(lockout(id, approvers, |it| key_end_ms(keys.get(it)?)));
+            }
+        }
         Ok(Self {
             in_force,
             replaces: stored.is_some() && !in_force,
             rules: RULES.split("\n\n").map(Rule::read).collect(),
             administrators,
+            approver_ends,
             remains: REMAINS,
             warnings,
         })
@@ -172,7 +215,11 @@ impl Output for View {
             table.row([id.clone(), approvers]);
         }
         let absence = wrapped(ABSENCE, COLUMNS).join("\n");
-        format!("{text}\n{}\n{absence}\n", table.text())
+        text = format!("{text}\n{}\n{absence}\n", table.text());
+        for end in &self.approver_ends {
+            text += &item("", &format!("warning: {end}"));
+        }
+        text
     }
 }
 
@@ -212,6 +259,15 @@ mod tests {
 
     #[test]
     fn unknown_approvers_are_refused() {
-        assert!(check_approvers(&[]).is_err());
+        assert!(check_approvers(&[], false).is_err());
+    }
+
+    #[test]
+    fn the_end_of_the_last_approver_is_named() {
+        let end_ms = |id: &str| ["bob", "carol"].contains(&id).then_some(id.len() as u64);
+        let of = |id: &str, approvers: [&str; 2]| lockout(id, &approvers.map(String::from), end_ms);
+        assert!(of("alice", ["bob", "carol"]).unwrap().contains("of carol"));
+        assert_eq!(of("alice", ["bob", "dave"]), None);
+        assert_eq!(of("bob", ["carol", "carol"]), None);
     }
 }

@@ -107,7 +107,10 @@ pub enum Refusal {
          have neither made nor approved the approver's invitation or listing; ask another operator"
     )]
     ApproverUnfit,
-    #[error("64 requests wait for a second operator, or 16 of yours; let some be decided")]
+    #[error(
+        "64 requests wait for a second operator, or 16 of yours; see `ward approval list`, and \
+         remove some with `ward approval reject ID`"
+    )]
     ApprovalsFull,
     #[error("a policy's expiry must be in the future, and at most 366 days from now")]
     EndInvalid,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use common::operator_role::OperatorRole;
 use common::text::series;
-use common::time::{DAY_MS, date};
+use common::time::{DAY_MS, date, in_utc};
 use ward_proto::v1::{Administrator, DataFolder, NodeStatus, SecurityReview, SecurityWarning};
 
 use crate::api::approval_draft::approval_attributes;
@@ -15,7 +15,7 @@ use crate::policy::{
     Action, LoginAttributes, PolicySet, Principal, PrincipalKind, Request, RequestAttributes,
     RequestEnvironment, Resource,
 };
-use crate::state::{IdentityState, Index, OperatorRoles, Role};
+use crate::state::{IdentityState, Index, NEVER, OperatorRoles, Role};
 
 /// Reviews the policies of the caller's last decision, and what the `nodes` have reported.
 pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityReview {
@@ -23,14 +23,8 @@ pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityRev
     let now_ms = node.replica.agreed_ms();
     let operators = node.replica.read(|index| principals(index, now_ms));
     let mut warnings = alone(node, &operators);
-    let (mut administrators, is_one_stuck) = administrators(node, &operators);
-    if is_one_stuck {
-        warnings.push(warning(
-            "approver-missing",
-            "Changes take two people, and nobody can approve those of one administrator.".into(),
-            "`ward harden` shows who can approve for whom. Invite another approver.",
-        ));
-    }
+    let (mut administrators, lockouts) = administrators(node, &operators);
+    warnings.extend(lockout_warnings(&lockouts, now_ms));
     warnings.extend(data_folders(nodes));
     let identity = node.identity.load();
     let ends = identity.ca().iter().map(net::identity::not_after_ms);
@@ -147,8 +141,12 @@ fn alone(node: &NodeContext, operators: &[Principal]) -> Vec<SecurityWarning> {
     warnings
 }
 
-/// The administrators, and whether one of them needs an approval that nobody can give.
-fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administrator>, bool) {
+/// The administrators. And for each who needs approvals and outlasts all approvers, when the last
+/// of their keys ends: none if there is no approver now.
+fn administrators(
+    node: &NodeContext,
+    operators: &[Principal],
+) -> (Vec<Administrator>, Vec<Option<u64>>) {
     let now_ms = node.replica.agreed_ms();
     let permits = |principal: &Principal, action, facts: RequestAttributes<'_>| {
         let request = Request {
@@ -163,7 +161,7 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
         };
         node.policies.authorize(&request).is_ok()
     };
-    let (mut all, mut is_one_stuck) = (Vec::<Administrator>::new(), false);
+    let (mut all, mut lockouts) = (Vec::<Administrator>::new(), Vec::new());
     for requester in operators {
         let is_administrator = matches!(
             requester.kind,
@@ -173,7 +171,7 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
         if !is_administrator || all.last().is_some_and(|it| it.id == requester.id) {
             continue;
         }
-        let (mut approvers, mut has_approver) = (Vec::new(), false);
+        let (mut approvers, mut from_ms) = (Vec::new(), None::<u64>);
         for other in operators.iter().filter(|it| it.id != requester.id) {
             let by_key = other.login.is_none();
             let may_approve =
@@ -181,19 +179,54 @@ fn administrators(node: &NodeContext, operators: &[Principal]) -> (Vec<Administr
             let logins = [requester.login.is_some(), other.login.is_some()];
             let facts = approval_attributes(node, &requester.id, &other.id, logins);
             if may_approve && permits(other, Action::ApproveRequest, facts) {
-                has_approver = true;
+                from_ms = from_ms.max(Some(access_end_ms(node, other)));
                 if matches!(facts, RequestAttributes::None) {
                     approvers.push(other.id.clone());
                 }
             }
         }
         approvers.dedup();
-        is_one_stuck |=
-            !has_approver && !permits(requester, Action::PutPolicy, RequestAttributes::None);
+        if from_ms.is_none_or(|ms| ms < access_end_ms(node, requester))
+            && !permits(requester, Action::PutPolicy, RequestAttributes::None)
+        {
+            lockouts.push(from_ms);
+        }
         let id = requester.id.clone();
         all.push(Administrator { id, approvers });
     }
-    (all, is_one_stuck)
+    (all, lockouts)
+}
+
+/// When the operator's key ends, by its date or if it stays unused.
+fn access_end_ms(node: &NodeContext, operator: &Principal) -> u64 {
+    node.replica.read(|index| {
+        if operator.login.is_some() || index.exempt_administrator() == Some(operator.id.as_str()) {
+            NEVER
+        } else {
+            index.operator_key(&operator.id).first_end_ms()
+        }
+    })
+}
+
+/// Everybody sees these, so they name nobody.
+fn lockout_warnings(lockouts: &[Option<u64>], now_ms: u64) -> Vec<SecurityWarning> {
+    let mut warnings = Vec::new();
+    let without = lockouts.iter().filter(|it| it.is_none()).count();
+    if without > 0 {
+        let text = format!(
+            "Changes take two people, and nobody can approve for {without} of the administrators."
+        );
+        warnings.push(warning("approver-missing", text, NO_APPROVER));
+    }
+    let first_ms = lockouts.iter().flatten().copied().min();
+    if let Some(ms) = first_ms.filter(|ms| ms.saturating_sub(now_ms) <= APPROVER_NOTICE_MS) {
+        let text = format!(
+            "The key of an administrator's last approver ends at {}, by its date or if unused.",
+            in_utc(ms, "%Y-%m-%d %H:%M UTC")
+        );
+        warnings.push(warning("approver-ends", text, EXTEND));
+    }
+    warnings
 }
 
 /// Whether apply accepts the approval, given with the approver's key or else with a session.
@@ -265,6 +298,12 @@ fn unchecked(id: &str, text: String, remedy: &str) -> SecurityWarning {
 }
 
 const HARDEN: &str = "`ward harden` shows the rules that prevent this, and what they cost.";
+const NO_APPROVER: &str = "`ward harden` shows for whom. If two other people can still ask and \
+                           approve, let them invite an approver. Otherwise restore a backup with \
+                           `--second-operator`: see the manual's page keys/harden.md.";
+const EXTEND: &str = "`ward harden` shows whose. Before then, extend it with `ward identity edit`, \
+                      or use it if it is unused. Afterwards only a restore may help.";
+const APPROVER_NOTICE_MS: u64 = 60 * DAY_MS;
 /// Leaves time for a hospital's CA to sign, and for gateways that are switched off to return.
 const AUTHORITY_NOTICE_MS: u64 = 180 * DAY_MS;
 
@@ -280,6 +319,15 @@ mod tests {
             assert!(end(now_ms).unwrap().remedy.contains("ward ca prepare"));
         }
         assert!(authority_end(None, 0).unwrap().unknown);
+    }
+
+    #[test]
+    fn a_lockout_is_announced_in_time_and_counted() {
+        let ends = [Some(NEVER - 1), Some(APPROVER_NOTICE_MS + 1)];
+        assert!(lockout_warnings(&ends, 0).is_empty());
+        assert_eq!(lockout_warnings(&ends, 1)[0].id, "approver-ends");
+        let missing = lockout_warnings(&[None, None], 0).remove(0);
+        assert!(missing.text.contains("for 2 of") && missing.remedy.contains("--second-operator"));
     }
 
     #[test]

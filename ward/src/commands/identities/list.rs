@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, ValueEnum};
+use common::text::first_of;
 use common::time::rfc3339_or_unknown;
 use kms_client::Client;
 use kms_client::model::{Identities, KeyLimit, KnownIdentity, OperatorRole, Person};
@@ -82,6 +83,15 @@ pub(super) async fn run(
         }
     });
     listing::sort(&mut identities, key, arguments.reverse);
+    let dormant = identities.iter().filter(|it| it.is_dormant());
+    let dormant: Vec<_> = dormant.map(|it| it.identity.as_str()).collect();
+    if !dormant.is_empty() {
+        print_note(format_args!(
+            "expired, but the key can still renew the certificate: {}. `ward identity revoke` \
+             ends the access.",
+            first_of(&dormant, DORMANT_SHOWN)
+        ));
+    }
     let all = known.len();
     let unused = listed.unused_ms.map(|ms| UnusedView::new(KeyLimit::Of(ms)));
     print(
@@ -131,6 +141,8 @@ struct IdentityView<'a> {
     id: &'a str,
     roles: &'a [OperatorRole],
     state: &'static str,
+    /// Whether its key gets a new certificate, also after the last has expired.
+    can_renew: bool,
     /// Of its newest certificate; null where the cluster has no record of one.
     issued: Option<String>,
     expires: Option<String>,
@@ -172,6 +184,7 @@ impl<'a> IdentityView<'a> {
             id: &known.id,
             roles: &known.operator_roles,
             state,
+            can_renew: !known.revoked && key.map_or(login.is_none(), |it| !it.ended),
             issued: known.issued_ms.map(rfc3339_or_unknown),
             expires: known.not_after_ms.map(rfc3339_or_unknown),
             person: PersonView::new(known, key, login),
@@ -179,6 +192,11 @@ impl<'a> IdentityView<'a> {
             age: known.issued_ms.map(since),
             remaining,
         }
+    }
+
+    /// Whether it has access although its certificate has expired.
+    fn is_dormant(&self) -> bool {
+        self.state == EXPIRED && self.can_renew
     }
 }
 
@@ -200,10 +218,15 @@ impl Output for IdentityList<'_> {
         let mut table = Table::new(&["IDENTITY", "ROLES", "STATE", "CERTIFICATE AGE", ends]);
         for view in &self.identities {
             let end = view.known.not_after_ms.map(local).unwrap_or_default();
+            let state = if view.is_dormant() {
+                screen::choose("expired, can renew", EXPIRED)
+            } else {
+                view.state
+            };
             table.row([
                 view.identity.clone(),
                 roles_text(view.roles),
-                view.state.to_owned(),
+                state.to_owned(),
                 view.age.map(approximate).unwrap_or_default(),
                 match view.remaining {
                     Some(remaining) => format!("{end} (in {})", approximate(remaining)),
@@ -219,6 +242,8 @@ impl Output for IdentityList<'_> {
         table.text() + &count_line(self.identities.len(), self.all, "identity") + &persons
     }
 }
+
+const DORMANT_SHOWN: usize = 5;
 
 const ACTIVE: &str = "active";
 const EXPIRED: &str = "expired";
