@@ -121,6 +121,11 @@ impl Privileges {
         self.buttons().contain
     }
 
+    /// They may also approve.
+    pub(crate) fn may_approve(&self) -> bool {
+        self.buttons().contain
+    }
+
     /// How the cluster would decide an action on a device; `None` if the identity may not ask.
     pub(crate) async fn decision(&self, action: &str, device_id: &str) -> Option<DecisionOutcome> {
         if !self.has_any(&READING_POLICIES) {

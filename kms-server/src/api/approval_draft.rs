@@ -160,7 +160,7 @@ pub(crate) fn approval_attributes(
 }
 
 /// Tells the caller how to get the approval that the cluster now waits for.
-pub(crate) fn approval_required(requested: &Applied) -> ApiError {
+pub(crate) fn approval_required(call: &RequestContext, requested: &Applied) -> ApiError {
     let Outcome::ApprovalRequested {
         approval_id,
         expires_ms,
@@ -170,9 +170,32 @@ pub(crate) fn approval_required(requested: &Applied) -> ApiError {
     };
     let id = hex::encode(approval_id);
     let until = rfc3339(*expires_ms).unwrap_or_default();
+    let approve =
+        format!("run `ward approve {id}` until {until}, then repeat this request as it is");
+    let own = call.caller.id.id();
+    let (unlisted, is_anybody_listed) = call.node.replica.read(|index| {
+        let is_unlisted = !index.is_listed(own) && !index.has_key(own);
+        let person = index.person(own).filter(|_| is_unlisted);
+        let provider = index.login_provider();
+        let is_anybody_listed = provider.is_some_and(|it| !it.listed_by.is_empty());
+        (person.map(|it| it.subject.clone()), is_anybody_listed)
+    });
+    let Some(subject) = unlisted else {
+        let message = format!(
+            "a policy requires a second operator whom you have not invited: let one {approve}"
+        );
+        return ApiError::new(Reason::ApprovalRequired, message);
+    };
+    let (who, alternative) = if is_anybody_listed {
+        let alternative = format!(". Or let a listed operator {approve}");
+        ("only a listed operator", alternative)
+    } else {
+        ("nobody", String::new())
+    };
     let message = format!(
-        "a policy requires a second operator whom you have not invited: let one run \
-         `ward approve {id}` until {until}, then repeat this request as it is"
+        "a policy requires a second operator, but {who} can approve: your subject {subject:?} is \
+         not listed. Let an administrator list it with `ward provider edit --subject SUBJECT=ID`, \
+         then log in and ask again{alternative}"
     );
     ApiError::new(Reason::ApprovalRequired, message)
 }

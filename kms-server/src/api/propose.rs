@@ -222,7 +222,7 @@ pub(crate) async fn propose_recorded(
         };
         match call.node.replica.propose(proposal).await {
             Ok(_) if discards => {}
-            Ok(applied) if needs_approval => return Err(approval_required(&applied)),
+            Ok(applied) if needs_approval => return Err(approval_required(call, &applied)),
             Ok(applied) => {
                 record_key(record, &applied);
                 if makes_key(&applied.outcome) {

@@ -318,6 +318,32 @@ async fn setting_the_provider_takes_two_wherever_inviting_an_operator_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn requester_and_approver_learn_beforehand_what_prevents_an_approval() {
+    let hospital = Hospital::of(Cluster::of_one().await).await;
+    let admin = hospital.cluster.operator();
+    let bob = hospital.cluster.enlist(Role::Operator, "bob").await;
+    let may = r#"@id("may") permit (principal is Ward::Operator,
+        action == Ward::Action::"CreateJoinToken", resource) when { context.role == "app" };"#;
+    admin.put_policy("may", may).await.unwrap();
+    let two = r#"@id("two") forbid (principal, action == Ward::Action::"CreateJoinToken", resource)
+        when { context.role == "app" } unless { context.approved };"#;
+    admin.put_policy("two", two).await.unwrap();
+    let uma = hospital.client("3", "staff", Tool).await;
+    let asked = uma.create_join_token(Role::App, Some("lab"), TTL).await;
+    let told = asked.err().unwrap().to_string();
+    assert!(told.contains(r#"your subject "3" is not listed"#), "{told}");
+
+    let id = bob.list_approvals().await.unwrap()[0].id;
+    let (shown, effects) = bob.describe_approval_with_effects(&id).await.unwrap();
+    assert!(effects.concat().contains("the subject of its requester"));
+    let refused = bob.approve_request(&shown).await.err().unwrap().to_string();
+    assert!(refused.contains("the requester's subject"), "{refused}");
+    let (_, effects) = admin.describe_approval_with_effects(&id).await.unwrap();
+    assert!(!effects.concat().contains("cannot approve"));
+    hospital.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn hardening_takes_a_key_for_one_half_of_an_approval() {
     let hospital = Hospital::of(Cluster::of_one().await).await;
     let (admin, waits) = (hospital.cluster.operator(), Some(Reason::ApprovalRequired));

@@ -51,3 +51,6 @@ impl FromStr for LoginKind {
         found.ok_or("the kind of a login is tool or console")
     }
 }
+
+/// Begins the sentence among a request's effects that says why its reader cannot approve it.
+pub const CANNOT_APPROVE: &str = "you cannot approve this request: ";

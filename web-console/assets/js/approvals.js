@@ -4,7 +4,7 @@ import { ApiError, get } from "./api.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, onAction, update } from "./dom.js";
 import { dateTime, sentence } from "./format.js";
-import { card, none, note, simpleTable } from "./labels.js";
+import { card, none, note, simpleTable, withCode } from "./labels.js";
 
 const NOT_TOLD = "The requester is not told; they can ask again.";
 
@@ -50,7 +50,7 @@ function table({ rows, buttons }) {
   const cells = rows.map((it) => {
     // The roles that contain devices are those that approve.
     const actions = /** @type {const} */ ([
-      ["approve", buttons.contain && !it.is_own && !it.approver],
+      ["approve", buttons.contain && !it.is_own && !it.approver && !it.obstacle],
       ["complete", it.can_complete],
       ["reject", buttons.contain],
     ]);
@@ -59,7 +59,8 @@ function table({ rows, buttons }) {
       return isOffered ? [h("button", attributes, `${ACTIONS[action][0]}…`)] : [];
     });
     const tasks = h("div", { class: "tasks" }, offered);
-    return [sentence(it.sentence), it.proposer, stateOf(it), dateTime(it.expires_ms), tasks];
+    const state = it.obstacle ? note("warn", withCode(sentence(it.obstacle))) : stateOf(it);
+    return [sentence(it.sentence), it.proposer, state, dateTime(it.expires_ms), tasks];
   });
   const headings = ["Request", "By", "State", "Ends", "Actions"];
   return simpleTable("Requests for approval", headings, cells, (index) => rows[index]?.id);

@@ -46,6 +46,7 @@ interface ListedApproval extends Record<"id" | "sentence" | "resource" | "propos
   expires_ms: number;
   is_own: boolean;
   can_complete: boolean;
+  obstacle: string | null;
 }
 
 interface ShownApproval extends ListedApproval {

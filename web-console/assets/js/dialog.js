@@ -153,7 +153,8 @@ export class ChangeDialog {
   async #refused({ reason, message }) {
     if (reason === "APPROVAL_REQUIRED") {
       const text = howToApprove(message);
-      this.#say("info", h("b", {}, "Waiting for a second operator. "), withCode(text));
+      const title = isUnlisted(message) ? "Not listed. " : "Waiting for a second operator. ";
+      this.#say("info", h("b", {}, title), withCode(text));
       this.#waiting?.(text);
     } else if (reason === "CONFLICT" && this.#conflict) {
       const stored = await this.#conflict().catch(() => "");
@@ -193,16 +194,21 @@ export function dialogButton(privilege, label, open) {
   return holder;
 }
 
+/** @param {string} message */
+function isUnlisted(message) {
+  return message.includes("`ward provider edit --subject");
+}
+
 /**
  * The cluster's message is written for the tool.
  * @param {string} message
  */
 function howToApprove(message) {
   const command = /`ward approve \w+`/.exec(message)?.[0];
-  if (!command) return sentence(message);
+  if (!command || isUnlisted(message)) return sentence(message);
   return (
-    `Somebody whom you have not invited approves it on the page System, or with ${command}. ` +
-    "Then complete it there, or repeat it here."
+    "An operator with a key, whom you have not invited, approves it " +
+    `with ${command}. Then complete it on the page System, or repeat it here.`
   );
 }
 

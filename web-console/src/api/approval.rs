@@ -1,6 +1,7 @@
 //! Requests that need a second operator: lists, shows, approves, rejects and completes them.
 
 use common::error::Error;
+use common::login::CANNOT_APPROVE;
 use common::reason::Reason;
 use inventory::limits::COLLECTOR_WAIT;
 use kms_client::Client;
@@ -23,6 +24,8 @@ struct Listed {
     expires_ms: u64,
     is_own: bool,
     can_complete: bool,
+    /// Why this session cannot approve it, and what to do instead.
+    obstacle: Option<String>,
 }
 
 /// All that a person reads before deciding.
@@ -57,10 +60,22 @@ enum Action {
 
 pub(super) async fn list(state: &State, session: &Session) -> Result<Response, Error> {
     let actor = state.actor(session)?;
-    let all = Box::pin(approvals::list(&actor.client)).await?.into_iter();
-    let all = all.map(|(approval, sentence)| Listed::of(&actor.client, &approval, sentence));
-    let rows: Vec<_> = all.collect();
+    let mut rows = Vec::new();
+    for (approval, sentence) in Box::pin(approvals::list(&actor.client)).await? {
+        let mut row = Listed::of(&actor.client, &approval, sentence);
+        if actor.privileges.may_approve() && !row.is_own && row.approver.is_none() {
+            row.obstacle = Box::pin(obstacle(&actor.client, &approval.id)).await;
+        }
+        rows.push(row);
+    }
     exchange::json(&json!({"rows": rows, "buttons": actor.privileges.buttons()}))
+}
+
+/// If the request cannot be read, its dialog reports that.
+async fn obstacle(client: &Client, id: &ApprovalId) -> Option<String> {
+    let (_, effects) = client.describe_approval_with_effects(id).await.ok()?;
+    let mut effects = effects.into_iter();
+    effects.find(|it| it.starts_with(CANNOT_APPROVE))
 }
 
 pub(super) async fn describe(
@@ -111,6 +126,7 @@ impl Listed {
             expires_ms: approval.expires_ms,
             is_own: approval.proposer == client.id().id(),
             can_complete: approval.approver.is_some() && client.can_complete(approval),
+            obstacle: None,
         }
     }
 }

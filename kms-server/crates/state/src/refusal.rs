@@ -194,10 +194,11 @@ pub enum Refusal {
     LoginNameTaken,
     #[error("4 096 people have logged in recently; let an administrator list this subject")]
     PeopleFull,
-    /// The approver has logged in, or the requester has, without being listed.
+    /// Or the approver is an unlisted login, which authorization denies before.
     #[error(
-        "the approver's subject is not listed in the login provider's settings, so the cluster \
-         cannot tell that these are two people; let a listed operator approve"
+        "the requester's subject is not listed in the login provider's settings, so the cluster \
+         cannot tell that you are two people; list it with `ward provider edit --subject \
+         SUBJECT=ID` and let the requester log in and ask again, or let a listed operator approve"
     )]
     ApproverUnlisted,
     #[error("a console cannot both request and approve; let one of the two use `ward`")]

@@ -1,5 +1,6 @@
 //! What a request would do that its fields do not show, for the operator who approves it.
 
+use common::login::CANNOT_APPROVE;
 use prost::Message;
 use ward_proto::admin::v1::{
     CreateJoinTokenRequest, SetLoginProviderRequest, SetOperatorEndRequest, SetOperatorRolesRequest,
@@ -10,6 +11,9 @@ use crate::api::identities::invitation::Invitation;
 use crate::api::identities::manage::role_names;
 use crate::api::identities::operator_keys;
 use crate::api::logins::provider;
+use crate::api::request::RequestContext;
+use crate::state::commands::check_approver;
+use crate::state::{ApprovalRecord, Refusal};
 
 /// The effects of an encoded request in the present state, a sentence each.
 pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<String> {
@@ -21,6 +25,32 @@ pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<Strin
         _ => None,
     };
     effects.unwrap_or_default()
+}
+
+/// Why the rules for logins would refuse the caller's approval, and what to do instead.
+pub(super) fn obstacle(call: &RequestContext, request: &ApprovalRecord) -> Option<String> {
+    let (own, key) = (call.caller.id.id(), &call.caller.spki_sha256);
+    let (requester, id) = (&request.proposer, hex::encode(request.approval_id));
+    if requester == own {
+        return None;
+    }
+    let (checked, is_login) = call.node.replica.read(|index| {
+        let is_login = index.session(own, key).is_some();
+        (check_approver(index, request, own, key), is_login)
+    });
+    let list = "An administrator lists it with `ward provider edit --subject SUBJECT=ID`";
+    let why = match checked.err()? {
+        Refusal::TwoConsoles => format!(
+            "a console made it, so no console can approve it. An operator with a key can run \
+             `ward approve {id}`"
+        ),
+        _ if is_login => format!("your subject is not listed. {list}; then log in again"),
+        _ => format!(
+            "the subject of its requester, {requester}, is not listed. {list}; then the requester \
+             logs in and asks again"
+        ),
+    };
+    Some(format!("{CANNOT_APPROVE}{why}"))
 }
 
 fn of_invitation(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {

@@ -40,9 +40,11 @@ pub(crate) async fn describe(
         .node
         .crypto
         .open_record(&RecordPath::approval(&id), &found.sealed)?;
+    let mut effects = effects::of(&call.node, &found.message, opened.expose());
+    effects.extend(effects::obstacle(call, &found));
     Ok(DescribeApprovalResponse {
         approval: Some(approval_message(call, &found)),
-        effects: effects::of(&call.node, &found.message, opened.expose()),
+        effects,
         request: Bytes::copy_from_slice(opened.expose()),
         cluster_id: Bytes::copy_from_slice(call.node.cluster_id.as_bytes()),
         applied: convert::applied(call.node.replica.applied_index()),

@@ -98,7 +98,7 @@ pub use reverse_routes::ChangeReverseRoute;
 pub use roles::SetOperatorRoles;
 pub use routes::{ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes};
 pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
-pub use sessions::Logout;
+pub use sessions::{Logout, check_approver};
 pub use statements::{ConfirmHostOff, SettleByStatement};
 use table::{none, urgent, waits};
 pub use time::SetTimeBack;

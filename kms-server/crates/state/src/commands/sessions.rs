@@ -74,7 +74,10 @@ pub(super) fn record_request(context: &mut ApplyContext<'_>, approval_id: Approv
 }
 
 /// Checks that requester and approver are known to be two people, and not two consoles.
-pub(super) fn check_approver(
+///
+/// # Errors
+/// [`Refusal::ApproverUnlisted`], [`Refusal::TwoConsoles`].
+pub fn check_approver(
     index: &Index,
     request: &ApprovalRecord,
     operator: &str,
