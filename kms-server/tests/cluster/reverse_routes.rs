@@ -187,6 +187,12 @@ async fn listeners_of_tcp_lead_no_datagrams_back() {
 async fn opening_a_contained_device_needs_the_permission_to_release_it() {
     let site = Site::new().await;
     let engineer = person(&site.cluster, "engineer", OperatorRole::ClinicalEngineer).await;
+    contain(&site.admin, ContainLevel::Observe).await;
+    let own = route("mon-1", 11113);
+    let refused = engineer.put_reverse_route(&own, None).await.unwrap_err();
+    for words in ["mon-1 is under observation", "ask somebody who may release"] {
+        assert!(refused.to_string().contains(words), "{refused}");
+    }
     contain(&site.admin, ContainLevel::Isolate).await;
     let mut other_id = route("ct-1", 11113);
     other_id.target = at(64, 104);

@@ -12,6 +12,7 @@ interface RouteChoices {
   services: { name: string; protocol: string; upstream: string }[];
   edges: string[];
   routes: StoredRoute[];
+  shares_address_with: string | null;
 }
 
 interface RouteAnswer {

@@ -26,7 +26,11 @@ const ACTIONS = {
   affected: ["Affected", "The question becomes a finding of this advisory."],
   not_affected: ["Not affected", "It opens again on a device whose version changes."],
   accepted: ["Accept", "It opens again after the last day, or on a device whose version changes."],
-  patch: ["Set patch state", "This does not close the finding; a fixed version does."],
+  patch: [
+    "Set patch state",
+    "This does not close the finding; a fixed version does. " +
+      "A new version also reopens the device's other findings that were accepted or not affected.",
+  ],
   withdrawn: ["Reopen", "The decision in force is withdrawn. The history retains it."],
 };
 

@@ -6,7 +6,7 @@ import { casesOf } from "./cases.js";
 import { offeredActions, openDecision, waitingDecisions } from "./decisions.js";
 import { h, onAction, update } from "./dom.js";
 import { count, date, dateTime, number, plain, sentence } from "./format.js";
-import { badge, card, deviceLink, marked, note, simpleTable, withCode } from "./labels.js";
+import { badge, card, deviceLink, marked, none, note, simpleTable, withCode } from "./labels.js";
 import { changer, pageQuery, pager } from "./lists.js";
 import {
   FINDING_STATES,
@@ -307,5 +307,14 @@ function steps({ history, older }, parameters) {
     older && button("Older", older),
   ];
   const navigation = h("nav", { class: "pager", "aria-label": "Steps" }, buttons);
-  return card("History", "events wide", h("ul", {}, items), buttons.some(Boolean) && navigation);
+  const author =
+    history.some((it) => it.message.includes("The version has changed")) &&
+    none("If a person recorded the new version, the device's History says who.");
+  return card(
+    "History",
+    "events wide",
+    h("ul", {}, items),
+    author,
+    buttons.some(Boolean) && navigation,
+  );
 }

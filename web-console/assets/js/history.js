@@ -68,7 +68,9 @@ function entries(history) {
   ]);
   const table = simpleTable("History", ["When", "Who", "What"], rows);
   const empty = none("No change was found in this period. Choose a longer one.");
-  const about = `As of ${dateTime(history.read_ms)}. Decisions and patches are with each finding.`;
+  const about =
+    `As of ${dateTime(history.read_ms)}. An installed patch is a change of the software version ` +
+    "here. Decisions and the other patch states are with each finding.";
   return [
     ...history.gaps.map((it) => note("warn", withCode(it))),
     card(title, "listed", rows.length ? table : history.gaps.length === 0 && empty, none(about)),

@@ -166,9 +166,14 @@ function routeBox({ service, from }, { address }, checked) {
  * @param {StoredRoute | undefined} former
  * @param {string} address
  */
-function routeFields({ services, edges, routes }, former, address) {
+function routeFields({ services, edges, routes, shares_address_with: other }, former, address) {
   // A further route of a device begins at the same edge and address.
   const { edge, from } = former ?? routes[0] ?? { edge: "", from: [address] };
+  const shared =
+    !former &&
+    other &&
+    `The address is not filled in, because ${from.join(", ")} also stands for ${other}. ` +
+      "Enter the address that only this device has.";
   const free = services.filter(
     ({ name }) => name === former?.service || routes.every((it) => it.service !== name),
   );
@@ -181,9 +186,10 @@ function routeFields({ services, edges, routes }, former, address) {
     selectField("service", "Server", servers, former?.service),
     selectField("edge", "Edge gateway", gateways, edge),
     textField("listen", listen, former?.listen ?? ""),
-    textField("from", "Its own address (or several, or a network)", from.join(" "), {
+    textField("from", "Its own address (or several, or a network)", shared ? "" : from.join(" "), {
       required: true,
     }),
+    ...(shared ? [note("info", shared)] : []),
   ];
   const end = "End its open connections. A message that is under way gets no answer.";
   return [

@@ -56,13 +56,13 @@ export function systemPage(parameters, refresh) {
   const announcement = h("p", { class: "foot", role: "status" });
   const keysCard = card("Keys", "listed keys", search, announcement, keys);
   const title = h("h1", {}, "System");
-  const [top, last] = [h("div", { class: "verdict" }), h("div", { class: "security" })];
-  const parts = [title, top, approvalsSection(), sections, keysCard, last];
+  const [top, weaknesses] = [h("div", { class: "verdict" }), h("div", { class: "security" })];
+  const parts = [title, top, approvalsSection(), sections, weaknesses, keysCard];
   const element = h("div", { class: "stack" }, parts);
   const showHealth = (/** @type {Shown} */ data, /** @type {boolean} */ isCurrent) => {
     update(top, verdict(data, isCurrent));
     update(sections, health(data, isCurrent));
-    update(last, card("Security", "", security(isCurrent ? data.warnings : null)));
+    update(weaknesses, card("Security", "", security(isCurrent ? data.warnings : null)));
   };
   const change = changer("system", parameters, refresh);
   /** @type {RestrictedRead<KeysData>} */
@@ -118,7 +118,7 @@ function verdict(data, isCurrent) {
     bad && `Problems: ${bad}.`,
     unknown && `Not known: ${unknown}.`,
     !isCurrent && "Nothing here is current.",
-    warnings > 0 && `${count(warnings, "warning")} about security, at the end of this page.`,
+    warnings > 0 && `${count(warnings, "warning")} about security, below.`,
   ].filter(Boolean);
   if (text.length > 0) return note(bad ? "bad" : "warn", h("b", {}, text.join(" ")));
   return h("p", { class: "note good" }, marked(["All is well.", "check", "good"]));

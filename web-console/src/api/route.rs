@@ -27,6 +27,8 @@ struct Choices<'a> {
     services: Vec<&'a Service>,
     edges: Vec<&'a str>,
     routes: Vec<StoredRoute<'a>>,
+    /// Another device whose address the first of `routes` accepts.
+    shares_address_with: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -93,7 +95,18 @@ pub(super) async fn choices(
         services: list.services.iter().map(|it| &it.0).collect(),
         edges: edges.map(|it| &*it.gateway_id).collect(),
         routes: routes.collect(),
+        shares_address_with: list.routes.first().and_then(|it| sharer(state, &it.0)),
     })
+}
+
+/// Another device whose own address this route accepts, as far as the cache knows.
+fn sharer(state: &State, route: &Route) -> Option<String> {
+    let (current, sources) = (state.cache.get().ok()?, route.sources());
+    let (other, _) = current.declared.routes.iter().find(|(other, _)| {
+        let mut addresses = other.single_sources().into_iter();
+        other.device != route.device && addresses.any(|it| sources.contains(it))
+    })?;
+    Some(other.device.clone())
 }
 
 pub(super) async fn apply(

@@ -65,7 +65,7 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
         } else {
             unknown("the cluster does not answer")
         },
-        backups: section(backups),
+        backups: section(backups_and_restores),
         seals: section(seals),
         siem,
         warnings: review.map(|it| it.warnings),
@@ -125,8 +125,6 @@ fn nodes(report: &ClusterReport) -> Vec<Item> {
     };
     let mut items = vec![whole];
     items.extend(report.status.nodes.iter().map(item));
-    let generation = report.generation_status.iter().filter(|it| !it.is_good());
-    items.extend(generation.map(|it| Item::new("Restores", it)));
     items
 }
 
@@ -208,6 +206,13 @@ fn not_in_force(declared: &Declared) -> Vec<Item> {
         items.push(item(format!("Service {}", service.name), None, status));
     }
     items.sort_by_key(|it| it.state != "bad");
+    items
+}
+
+fn backups_and_restores(report: &ClusterReport) -> Vec<Item> {
+    let mut items = backups(report);
+    let generation = report.generation_status.iter().filter(|it| !it.is_good());
+    items.extend(generation.map(|it| Item::new("Restores", it)));
     items
 }
 

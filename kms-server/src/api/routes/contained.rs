@@ -54,8 +54,16 @@ pub(super) fn authorize(call: &RequestContext, device_id: &str, why: &str) -> Re
         return Ok(());
     };
     if error.reason == Reason::Denied {
+        let replica = &call.node.replica;
+        let level = match replica.read(|index| index.containment(device_id).level) {
+            ContainLevel::Observe => "under observation",
+            ContainLevel::Revoke => "revoked or retired",
+            ContainLevel::None | ContainLevel::Restrict | ContainLevel::Isolate => "contained",
+        };
         error.message = format!(
-            "{device_id} is contained, and {why}, which needs the permission to release it: {}",
+            "{device_id} is {level}, and {why}, which needs the permission to release it. For \
+             another device, enter only that device's own address; or ask somebody who may \
+             release {device_id} to make this change: {}",
             error.message
         );
     }

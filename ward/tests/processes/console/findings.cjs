@@ -400,6 +400,7 @@ async function anInstalledPatchResolvesTheFindingOfItsDevice({ page, id }) {
     await page.getByLabel("Version that the devices show now").fill(version);
   };
   await enter("2.95");
+  await page.getByText("A new version also reopens").waitFor();
   await page.getByRole("dialog").getByRole("button", { name: "Save" }).click();
   await page.getByText(/stays open on 1 device\..*2\.95/).waitFor();
   await submit(page, "Close");

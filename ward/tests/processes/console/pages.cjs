@@ -337,6 +337,9 @@ async function systemShowsWhatIsKnownAndRotatesAKeyOnce({ page, running }) {
   const region = (name) => page.getByRole("region", { name, exact: true });
   await page.getByRole("link", { name: "System", exact: true }).click();
   await region("Nodes").getByText("the cluster stops if one node fails").waitFor();
+  assert.equal(await region("Nodes").getByText("Restores").count(), 0);
+  const [security, keys] = [region("Security"), page.locator(".keys")];
+  assert((await security.boundingBox()).y < (await keys.boundingBox()).y);
   await region("Gateways").getByText("reports that it serves its devices").first().waitFor();
   await region("Routes").getByText("0 failed, 0 pending").waitFor();
   await page.getByText(/Not known: [^.]*SIEM/).waitFor();
