@@ -88,8 +88,8 @@ const REASONS = {
 };
 
 /**
- * A message of Ward without its codes, error numbers and times for programs. Other words in
- * capitals are names, and stay.
+ * A message of Ward without its codes, error numbers and times of UTC. Other words in capitals are
+ * names, and stay.
  * @param {string} text
  */
 export function plain(text) {
@@ -97,7 +97,8 @@ export function plain(text) {
   return text
     .replace(/ \(os error \d+\)/g, "")
     .replace(/\b[A-Z]+(_[A-Z]+)+\b/g, (code) => REASONS[code] ?? code)
-    .replace(/\d{4}-\d\d-\d\dT[\d:.]{8,}Z/g, (time) => local(time) || time);
+    .replace(/\d{4}-\d\d-\d\dT[\d:.]{8,}Z/g, (time) => local(time) || time)
+    .replace(/(\d{4}-\d\d-\d\d) ([\d:]{8}) UTC/g, (all, day, at) => local(`${day}T${at}Z`) || all);
 }
 
 /**
