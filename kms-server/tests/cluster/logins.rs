@@ -329,9 +329,9 @@ async fn requester_and_approver_learn_beforehand_what_prevents_an_approval() {
         when { context.role == "app" } unless { context.approved };"#;
     admin.put_policy("two", two).await.unwrap();
     let uma = hospital.client("3", "staff", Tool).await;
-    let asked = uma.create_join_token(Role::App, Some("lab"), TTL).await;
-    let told = asked.err().unwrap().to_string();
-    assert!(told.contains(r#"your subject "3" is not listed"#), "{told}");
+    let requested = uma.create_join_token(Role::App, Some("lab"), TTL).await;
+    let text = requested.err().unwrap().to_string();
+    assert!(text.contains(r#"your subject "3" is not listed"#), "{text}");
 
     let id = bob.list_approvals().await.unwrap()[0].id;
     let (shown, effects) = bob.describe_approval_with_effects(&id).await.unwrap();

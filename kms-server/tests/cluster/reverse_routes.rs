@@ -190,8 +190,8 @@ async fn opening_a_contained_device_needs_the_permission_to_release_it() {
     contain(&site.admin, ContainLevel::Observe).await;
     let own = route("mon-1", 11113);
     let refused = engineer.put_reverse_route(&own, None).await.unwrap_err();
-    for words in ["mon-1 is under observation", "ask somebody who may release"] {
-        assert!(refused.to_string().contains(words), "{refused}");
+    for text in ["mon-1 is under observation", "ask somebody who may release"] {
+        assert!(refused.to_string().contains(text), "{refused}");
     }
     contain(&site.admin, ContainLevel::Isolate).await;
     let mut other_id = route("ct-1", 11113);

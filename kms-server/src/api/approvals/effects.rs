@@ -39,16 +39,18 @@ pub(super) fn obstacle(call: &RequestContext, request: &ApprovalRecord) -> Optio
         (check_approver(index, request, own, key), is_login)
     });
     let list = "An administrator lists it with `ward provider edit --subject SUBJECT=ID`";
-    let why = match checked.err()? {
-        Refusal::TwoConsoles => format!(
+    let why = if matches!(checked.err()?, Refusal::TwoConsoles) {
+        format!(
             "a console made it, so no console can approve it. An operator with a key can run \
              `ward approve {id}`"
-        ),
-        _ if is_login => format!("your subject is not listed. {list}; then log in again"),
-        _ => format!(
+        )
+    } else if is_login {
+        format!("your subject is not listed. {list}; then log in again")
+    } else {
+        format!(
             "the subject of its requester, {requester}, is not listed. {list}; then the requester \
              logs in and asks again"
-        ),
+        )
     };
     Some(format!("{CANNOT_APPROVE}{why}"))
 }
