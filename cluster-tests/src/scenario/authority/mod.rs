@@ -92,10 +92,10 @@ impl Hospital<'_> {
         self.admin()
             .run_as_operator(&["key", "destroy", KEY, "--in", "7d"], None);
         self.site.advance_clocks(Duration::from_hours(8 * 24));
-        let now_ms = sys::clock::wall_ms() + 8 * common::time::DAY_MS;
         let client = self.client();
         wait::until("a certificate of destruction", || {
-            // A node ignores a confirmation that arrives before its own clock has jumped.
+            // A node applies each confirmed time once, also before it has seen its clock jump.
+            let now_ms = sys::clock::wall_ms() + 8 * common::time::DAY_MS;
             drop(self.runtime.block_on(client.confirm_time(now_ms)));
             let all = self.runtime.block_on(client.describe_destructions(KEY));
             all.ok()?.pop()?.certificate

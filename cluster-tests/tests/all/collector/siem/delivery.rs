@@ -137,8 +137,13 @@ async fn a_file_gets_each_number_or_a_notice_about_it() {
     assert_eq!(of("audit/node-1", &exported)[..audit.len()], audit);
 
     // As logrotate does it; then records are deleted that only a new destination has not had.
-    fs::rename(&file, dir.path().join("moved")).unwrap();
-    let site = site.restart(|plan| damage(&plan.dir, table)).await;
+    // While the collector runs, a checkpoint of the former audit log could begin the new file.
+    let site = site
+        .restart(|plan| {
+            fs::rename(&file, dir.path().join("moved")).unwrap();
+            damage(&plan.dir, table);
+        })
+        .await;
     destination(&site, "late", |it| it.missing == 1_988).await;
     let late = lines(&site.path("collector/late.jsonl"));
     let gap = json!({ "first_missing": 11, "missing": 1_988 });
