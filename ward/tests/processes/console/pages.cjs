@@ -176,7 +176,7 @@ async function containByClickEndsTheConnection({ page, monitor, listeners }) {
   await dialog.getByLabel("I know what stops").check();
   await dialog.getByRole("button", { name: "Isolate mon-1" }).click();
   await waitFor("the end of the HL7 connection", () => monitor.destroyed);
-  await page.getByText(/Contained since .*:\d\d [A-Z+-][A-Z\d]+.* \(case INC_7\)/).waitFor();
+  await page.getByText(/Contained since [\d-]{10} \d\d:\d\d by .* \(case INC_7\)/).waitFor();
   await page.locator(".diagnosis .bad .advice", { hasText: "release it" }).waitFor();
   assert.equal(await level(), "isolate");
 
