@@ -1,6 +1,6 @@
 //! Answers the queries about devices from memory.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use collector_api::refusal::RefusalReason;
 use collector_api::tls::CertificateUsage;
@@ -19,8 +19,6 @@ pub(crate) struct Summaries<'a> {
     view: &'a ClusterView,
     vendors: &'a Vendors,
     now_ms: u64,
-    /// The devices in service that state each EUI-64.
-    by_hardware: HashMap<&'a str, Vec<&'a str>>,
 }
 
 impl<'a> Summaries<'a> {
@@ -30,20 +28,11 @@ impl<'a> Summaries<'a> {
         vendors: &'a Vendors,
         now_ms: u64,
     ) -> Self {
-        let mut by_hardware = HashMap::<_, Vec<_>>::new();
-        for (id, device) in &observations.devices {
-            if let Some(eui64) = device.fact(fact::HL7_EUI64)
-                && view.is_in_service(id)
-            {
-                by_hardware.entry(eui64).or_default().push(id.as_str());
-            }
-        }
         Self {
             observations,
             view,
             vendors,
             now_ms,
-            by_hardware,
         }
     }
 
@@ -176,14 +165,19 @@ impl<'a> Summaries<'a> {
     }
 
     fn same_hardware(&self, id: &str, device: &Device) -> Vec<String> {
-        let eui64 = device
-            .fact(fact::HL7_EUI64)
-            .filter(|_| self.view.is_in_service(id));
-        let holders = eui64.and_then(|eui64| self.by_hardware.get(eui64));
-        let others = holders.into_iter().flatten().filter(|other| **other != id);
+        let Some(eui64) = device.fact(fact::HL7_EUI64) else {
+            return Vec::new();
+        };
+        let holders = self
+            .observations
+            .unique_facts
+            .holders(fact::HL7_EUI64, eui64);
+        let others = holders.filter(|other| *other != id);
         others
+            .take_while(|_| self.view.is_in_service(id))
+            .filter(|other| self.view.is_in_service(other))
             .take(DUPLICATES_SHOWN_MAX)
-            .map(ToString::to_string)
+            .map(str::to_owned)
             .collect()
     }
 }

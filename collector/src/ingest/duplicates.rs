@@ -8,6 +8,7 @@ use collector_api::v1::{Event, ObservedFact};
 
 use super::Ingest;
 use crate::limits::DUPLICATES_SHOWN_MAX;
+use crate::model::UniqueFacts;
 
 /// A device states a value that no other should have.
 pub(super) struct Claim {
@@ -60,26 +61,23 @@ impl Ingest<'_> {
         }
     }
 
-    /// The devices that currently state each claimed value, by id.
+    /// The devices in service that state each claimed value, by id.
     fn holders(&self, claims: &[Claim]) -> HashMap<(&'static str, String), Vec<String>> {
-        let claimed: HashSet<&str> = claims.iter().map(|it| it.value.as_str()).collect();
         let changed = &self.changes.devices;
-        let stored = self.observations.devices.iter();
-        let all = stored
-            .filter(|(id, _)| !changed.contains_key(*id))
-            .chain(changed);
-        let mut holders = HashMap::<_, Vec<String>>::new();
-        for (id, device) in all.filter(|(id, _)| self.scope.view.is_in_service(id)) {
-            for (name, _) in UNIQUE {
-                if let Some(value) = device.fact(name).filter(|it| claimed.contains(it)) {
-                    holders
-                        .entry((name, value.to_owned()))
-                        .or_default()
-                        .push(id.clone());
-                }
-            }
+        let of_changed = UniqueFacts::of(changed);
+        let mut holders = HashMap::new();
+        for Claim { name, value, .. } in claims {
+            holders.entry((*name, value.clone())).or_insert_with(|| {
+                let stored = self.observations.unique_facts.holders(name, value);
+                let all = stored
+                    .filter(|id| !changed.contains_key(*id))
+                    .chain(of_changed.holders(name, value));
+                let in_service = all.filter(|id| self.scope.view.is_in_service(id));
+                let mut ids: Vec<_> = in_service.map(str::to_owned).collect();
+                ids.sort_unstable();
+                ids
+            });
         }
-        holders.values_mut().for_each(|ids| ids.sort_unstable());
         holders
     }
 }

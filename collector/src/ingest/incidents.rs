@@ -65,6 +65,13 @@ impl Ingest<'_> {
     /// A device of another edge may be refused here. That must not change what other tools have
     /// seen of it, nor displace it: its findings depend on that.
     fn may_add(&mut self, sighting: &Sighting) -> bool {
+        let stored = self.observations.hosts.get(&sighting.address);
+        let is_of_routes =
+            stored.is_none_or(|host| host.sources.iter().all(|it| *it == Source::Route));
+        // Finding the foreign hosts takes a look at every device.
+        if is_of_routes && self.changes.has_capacity_for_host(self.observations) {
+            return true;
+        }
         let foreign = self.foreign.get_or_insert_with(|| {
             let declared = self.declarations.map_or(&[][..], |it| &it.declared.devices);
             let (view, gateway) = (self.scope.view, self.scope.gateway);
@@ -72,9 +79,7 @@ impl Ingest<'_> {
             self.changes.protected_hosts.clone_from(&foreign.addresses);
             foreign
         });
-        let stored = self.observations.hosts.get(&sighting.address);
-        stored.is_none_or(|host| host.sources.iter().all(|it| *it == Source::Route))
-            || !foreign.contains(sighting.address, sighting.mac.as_deref())
+        is_of_routes || !foreign.contains(sighting.address, sighting.mac.as_deref())
     }
 
     /// The source of a refusal, if no route permits it.

@@ -70,7 +70,7 @@ struct Ingest<'a> {
     observations: &'a Observations,
     scope: Scope<'a>,
     declarations: Option<&'a Declarations>,
-    /// Made when the first host is sighted.
+    /// Made when a sighted host could first change or displace another.
     foreign: Option<ForeignHosts>,
     changes: &'a mut Changes,
     reporter: Reporter,

@@ -11,6 +11,7 @@ mod device;
 mod feed;
 mod passwords;
 mod reporter;
+mod unique_facts;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
@@ -26,12 +27,15 @@ pub(crate) use feed::{
 };
 use findings::host::Host;
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
+pub(crate) use unique_facts::UniqueFacts;
 
 use crate::limits::HOSTS_MAX;
 
 #[derive(Debug, Default)]
 pub(crate) struct Observations {
     pub(crate) devices: BTreeMap<String, Device>,
+    /// An index of `devices`, whose facts change only in [`Self::apply`].
+    pub(crate) unique_facts: UniqueFacts,
     pub(crate) hosts: BTreeMap<IpAddr, Host>,
     pub(crate) reporters: BTreeMap<String, Reporter>,
     pub(crate) assignments: HashMap<String, Assignment>,
@@ -78,10 +82,13 @@ impl Observations {
     pub(crate) fn apply(&mut self, changes: Changes) {
         for (id, device) in changes.devices {
             self.unsaved.remove(&id);
+            let before = self.devices.get(&id);
+            self.unique_facts.update(&id, before, Some(&device));
             self.devices.insert(id, device);
         }
         for id in &changes.removed_devices {
-            self.devices.remove(id);
+            let removed = self.devices.remove(id);
+            self.unique_facts.update(id, removed.as_ref(), None);
         }
         self.hosts.extend(changes.hosts);
         for address in &changes.removed_hosts {
@@ -151,6 +158,11 @@ impl Changes {
                 .unwrap_or_default()
         };
         self.hosts.entry(address).or_insert_with(stored).merge(seen);
+    }
+
+    /// Whether a further host would displace none.
+    pub(crate) fn has_capacity_for_host(&self, observations: &Observations) -> bool {
+        observations.hosts.len() + self.hosts.len() < HOSTS_MAX
     }
 
     /// Removes the hosts that were reported longest ago, if there would be too many.

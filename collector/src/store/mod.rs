@@ -37,7 +37,7 @@ use sys::file::Lock;
 
 use self::sql::{failed, int, uint};
 use crate::limits::HOURS_RETENTION_MS;
-use crate::model::{Changes, Meta, Observations};
+use crate::model::{Changes, Meta, Observations, UniqueFacts};
 
 pub const STORE_FILE: &str = "collector.db";
 /// Held in the data directory for as long as the collector runs.
@@ -97,6 +97,7 @@ impl Store {
             let mut devices = devices::load(transaction)?;
             counters::load_recent(transaction, &mut devices, now_ms)?;
             Ok(Observations {
+                unique_facts: UniqueFacts::of(&devices),
                 devices,
                 hosts: hosts::load(transaction)?,
                 reporters: reporters::load(transaction)?,

@@ -1,6 +1,7 @@
 //! Reports into a real store, at given times and with a given view of the cluster.
 
 mod alarms;
+mod duplicates;
 mod identity;
 mod numbering;
 mod scope;
@@ -73,7 +74,8 @@ impl Site {
         self.commit(changes);
     }
 
-    fn commit(&mut self, changes: Changes) {
+    fn commit(&mut self, mut changes: Changes) {
+        changes.limit_hosts(&self.observations);
         self.store.commit(&changes, self.now_ms).unwrap();
         self.observations.apply(changes);
     }

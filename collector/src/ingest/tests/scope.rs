@@ -1,9 +1,14 @@
 //! What a gateway may report about.
 
+use std::net::{IpAddr, Ipv4Addr};
+
 use collector_api::fact;
+use collector_api::refusal::RefusalReason;
+use collector_api::v1::Refused;
+use findings::host::Host;
 
 use super::*;
-use crate::limits::{MOVE_COUNTERS_MS, MOVE_OVERLAP_MS};
+use crate::limits::{HOSTS_MAX, MOVE_COUNTERS_MS, MOVE_OVERLAP_MS};
 
 #[test]
 fn an_edge_cannot_report_about_the_device_of_another() {
@@ -52,4 +57,31 @@ fn a_reported_text_is_bounded_and_has_no_control_characters() {
     site.report("core-1", &[seen(1, START_MS, &server)]);
     let expected = format!("a?{}", "é".repeat(127));
     assert_eq!(site.pump().conversations[0].server, expected);
+}
+
+// Mutation: the hosts of other edges' devices are not looked for when the list is full.
+#[test]
+fn refused_sources_of_another_edge_do_not_displace_a_device() {
+    let mut site = Site::new();
+    let address = |number: usize| IpAddr::from(Ipv4Addr::from(0x0a00_0000 + number as u32));
+    site.report("edge-1", &[seen(1, START_MS, &address(0).to_string())]);
+    for number in 0..HOSTS_MAX - 1 {
+        let host = Host {
+            stored_ms: number as u64,
+            ..Host::default()
+        };
+        site.observations.hosts.insert(address(number), host);
+    }
+    let refusals = [1, 2].map(|sequence| {
+        let refused = Refused {
+            reason: RefusalReason::SourceNotPermitted.to_string(),
+            source: format!("192.0.2.{sequence}"),
+            ..Refused::default()
+        };
+        record(sequence, START_MS, Content::Refused(refused))
+    });
+    site.report("edge-2", &refusals);
+    let hosts = &site.observations.hosts;
+    assert_eq!(hosts.len(), HOSTS_MAX);
+    assert!(hosts.contains_key(&address(0)) && !hosts.contains_key(&address(1)));
 }
