@@ -342,3 +342,30 @@ fn assert_an_empty_archive_is_not_verified(stack: &Stack) {
     let nothing = stack.ward(&["--archive-dir", emptied, "archive", "verify"]);
     assert!(String::from_utf8_lossy(&nothing.stderr).contains("nothing was verified"));
 }
+
+#[test]
+fn the_counts_of_an_archive_fail_when_a_closed_segment_is_missing() {
+    let released = "../cluster-tests/released/site/core/archive";
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join(released);
+    let copy = tempfile::tempdir().unwrap();
+    for file in files_below(&released) {
+        std::fs::copy(&file, copy.path().join(file.file_name().unwrap())).unwrap();
+    }
+    std::fs::write(copy.path().join("lock"), "").unwrap();
+    let stats = || {
+        let mut ward = std::process::Command::new(WARD);
+        ward.arg("--archive-dir").arg(copy.path());
+        let output = ward.args(["archive", "stats"]).output().unwrap();
+        (
+            output.status.code(),
+            String::from_utf8(output.stderr).unwrap(),
+        )
+    };
+    assert_eq!(stats(), (Some(0), String::new()));
+    for segment in ["0000000000000001.seg", "0000000000000002.seg"] {
+        std::fs::remove_file(copy.path().join(segment)).unwrap();
+    }
+    let (code, error) = stats();
+    assert_eq!(code, Some(1));
+    assert!(error.contains("1.seg is missing"), "{error}");
+}

@@ -11,6 +11,7 @@ use common::reason::Reason;
 use envelope::segment::{Entry, MerkleTree, index_name, segment_name};
 
 use super::deletions::Deleted;
+use super::end::{check_end, hole};
 use super::index::{Index, IndexEntries};
 use super::location::{ArchiveLocation, is_unanswered, unreadable};
 use super::object::EntryPosition;
@@ -39,6 +40,8 @@ pub(super) struct EntryIterator {
     device: Option<String>,
     /// Whether the caller waits for the end of an object: no segment is skipped then.
     follows_objects: bool,
+    /// Whether the end is still to be compared with the ledger.
+    checks_end: bool,
     snapshot: Option<Arc<Snapshot>>,
     /// Of the current segment so far, if a snapshot is read with payloads and without damage.
     tree: Option<MerkleTree>,
@@ -72,6 +75,7 @@ impl EntryIterator {
             outside: BTreeSet::new(),
             device: None,
             follows_objects: false,
+            checks_end: false,
             snapshot: None,
             tree: None,
         }
@@ -92,6 +96,15 @@ impl EntryIterator {
             left.retain(|sequence| *sequence <= snapshot.end.sequence);
         }
         Self { snapshot, ..self }
+    }
+
+    /// Also reports what the ledger has behind the end, unless the walk is of a snapshot: that is
+    /// compared with the whole ledger.
+    pub(super) fn checking_end(self) -> Self {
+        Self {
+            checks_end: true,
+            ..self
+        }
     }
 
     /// Skips no segment while objects are open: they may continue in any.
@@ -134,7 +147,7 @@ impl EntryIterator {
         loop {
             let Some((sequence, source)) = &mut self.segment else {
                 if !self.open_next()? {
-                    return Ok(None);
+                    return self.finish().map(|()| None);
                 }
                 continue;
             };
@@ -200,6 +213,15 @@ impl EntryIterator {
         }
     }
 
+    fn finish(&mut self) -> Result<()> {
+        // If the last segment is skipped, the period has ended before it.
+        let is_needed = self.follows_objects || !self.outside.contains(&(self.expected - 1));
+        if std::mem::take(&mut self.checks_end) && self.snapshot.is_none() && is_needed {
+            check_end(&self.files)?;
+        }
+        Ok(())
+    }
+
     /// Whether a closed segment has lost its end. Cut between two entries it looks whole; its index
     /// has its length.
     fn is_cut(&self, sequence: u64, length: u64) -> Result<bool> {
@@ -236,9 +258,8 @@ impl EntryIterator {
                 self.left.get_or_insert_default().push_front(sequence);
                 self.expected = sequence;
             }
-            if let Some((first, count)) = lost? {
-                let path = self.files.path(&segment_name(first));
-                return Err(hole(&path, count));
+            if let Some(lost) = lost? {
+                return Err(hole(&self.files, lost));
             }
         }
         match self.open(sequence) {
@@ -357,21 +378,12 @@ impl Source {
 }
 
 /// Every archive begins with this segment, or with the record of its deletion.
-const FIRST_SEQUENCE: u64 = 1;
+pub(super) const FIRST_SEQUENCE: u64 = 1;
 
-fn damaged(path: &Path, at: u64) -> Error {
+pub(super) fn damaged(path: &Path, at: u64) -> Error {
     let path = path.display();
     Error::new(
         Reason::Storage,
         format!("{path} is damaged at byte {at}: restore it from a copy"),
     )
-}
-
-fn hole(path: &Path, count: u64) -> Error {
-    let message = format!(
-        "{} is missing, {count} segments in all, and was not deleted by its gateway: restore them \
-         from a copy",
-        path.display()
-    );
-    Error::new(Reason::Storage, message)
 }

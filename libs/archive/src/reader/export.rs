@@ -127,7 +127,9 @@ impl Export<'_> {
     fn run(mut self) -> Result<Exported> {
         let files = &self.archive.files;
         let outside = self.matcher.query().segments_outside(files)?;
-        let mut walk = EntryIterator::new(files)?.skipping(outside, None);
+        let mut walk = EntryIterator::new(files)?
+            .skipping(outside, None)
+            .checking_end();
         loop {
             walk.follow_objects(!self.objects.is_empty());
             let position = walk.step();

@@ -29,6 +29,7 @@ impl Gaps {
         let outside = query.segments_outside(&archive.files)?;
         let walk = EntryIterator::without_payload(&archive.files)?;
         let walk = walk.until(archive.snapshot.clone()).skipping(outside, None);
+        let walk = walk.checking_end();
         Ok(Self { walk, query })
     }
 }

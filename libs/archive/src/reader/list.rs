@@ -37,7 +37,7 @@ impl Objects {
         let outside = query.segments_outside(files)?;
         let walk = EntryIterator::without_payload(files)?.until(archive.snapshot.clone());
         Ok(Self {
-            walk: walk.skipping(outside, query.device.clone()),
+            walk: walk.skipping(outside, query.device.clone()).checking_end(),
             matcher: Matcher::new(query),
             side_cars: SideCars::new(files),
             order: ReorderBuffer::default(),

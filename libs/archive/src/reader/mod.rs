@@ -9,6 +9,7 @@
 //! a blocking thread.
 
 mod deletions;
+mod end;
 mod entries;
 mod export;
 mod file;

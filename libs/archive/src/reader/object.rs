@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use envelope::context::{EncryptionContext, reserved};
+use envelope::context::reserved;
 use envelope::id::{DataKeyId, FlowId, KeyVersion, ObjectId};
 use envelope::limits::CHUNK_BYTES;
 use envelope::object::{Prologue, SALT_AND_COMMITMENT_BYTES, SEALED_CHUNK_BYTES};
@@ -138,15 +138,17 @@ impl UnfinishedObject {
 
 /// Reads an archived object's context.
 pub(super) fn describe(prologue: &Prologue, position: EntryPosition) -> Option<ObjectInfo> {
-    let context: &EncryptionContext = &prologue.context;
-    let text = |key| context.get(key).map(str::to_owned);
+    // Among so few names, most of which differ in length, this is faster than a binary search.
+    let pairs: Vec<_> = prologue.context.iter().collect();
+    let get = |key: &str| pairs.iter().find(|it| it.0 == key).map(|it| it.1);
+    let text = |key| get(key).map(str::to_owned);
     Some(ObjectInfo {
         object_id: prologue.object_id,
         device: text(reserved::DEVICE)?,
         protocol: text(reserved::PROTOCOL)?,
-        direction: Direction::parse(context.get(reserved::DIRECTION)?)?,
-        flow: context.get(reserved::FLOW)?.parse().ok()?,
-        offset: context.get(reserved::OFFSET)?.parse().ok()?,
+        direction: Direction::parse(get(reserved::DIRECTION)?)?,
+        flow: get(reserved::FLOW)?.parse().ok()?,
+        offset: get(reserved::OFFSET)?.parse().ok()?,
         bytes: 0,
         time: text(reserved::TIME)?,
         key_version: None,

@@ -38,6 +38,22 @@ pub(super) fn survey_of(
     Scanner::of(files, sequence, before)?.finish()
 }
 
+/// As [`survey_of`], for a segment that may still be written: a part of an entry at its end is no
+/// damage.
+pub(super) fn survey_of_newest(
+    files: &ArchiveLocation,
+    sequence: u64,
+    before: Option<&Summary>,
+) -> io::Result<SegmentScan> {
+    let mut scanner = Scanner::of(files, sequence, before)?;
+    while scanner.step()? {}
+    let damaged_at = scanner.damaged_at;
+    Ok(SegmentScan {
+        damaged_at,
+        ..scanner.finish()?
+    })
+}
+
 /// A scan that can begin while its segment is still written.
 #[derive(Debug)]
 pub(crate) struct Scanner {

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use common::error::Result;
+use common::error::{Error, Result};
 use envelope::segment::{Summary, segment_name};
 
 use super::Archive;
-use super::deletions::{Deletions, was_deleted};
+use super::deletions::{Deleted, Deletions, was_deleted};
+use super::end::{check_end, hole};
+use super::entries::{FIRST_SEQUENCE, damaged};
 use super::index::Index;
 use super::location::unreadable;
-use super::scan::survey_of;
+use super::scan::{survey_of, survey_of_newest};
 
 /// Counts of an archive's segments, objects and bytes, in total and by device.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -53,14 +55,29 @@ impl Archive {
     ///
     /// `STORAGE` when something cannot be read.
     pub fn stats(&self) -> Result<Stats> {
-        let mut stats = Stats::default();
-        let mut before = None;
-        for sequence in self.files.segments()? {
-            let summary = match self.summary(sequence, before.as_ref()) {
-                Ok(summary) => summary,
+        Ok(self.stats_and_damage()?.0)
+    }
+
+    /// As [`stats`](Self::stats), and why they count too little, if a closed segment is missing or
+    /// cut, or a segment that was read is damaged.
+    ///
+    /// # Errors
+    ///
+    /// As `stats`.
+    pub fn stats_and_damage(&self) -> Result<(Stats, Option<Error>)> {
+        let (mut stats, mut before) = (Stats::default(), None);
+        let segments = self.files.segments()?;
+        let mut damage = self.first_hole(&segments)?;
+        for &sequence in &segments {
+            let is_newest = segments.last() == Some(&sequence);
+            let (summary, damaged_at) = match self.summary((sequence, is_newest), before.as_ref()) {
+                Ok(found) => found,
                 Err(_) if was_deleted(&self.files, sequence)? => continue,
                 Err(error) => return Err(error),
             };
+            if let Some(at) = damaged_at {
+                damage.get_or_insert(damaged(&self.files.path(&segment_name(sequence)), at));
+            }
             stats.held.add(&summary);
             for share in &summary.devices {
                 let device = stats.devices.entry(share.device.clone()).or_default();
@@ -72,14 +89,34 @@ impl Archive {
         for deletion in Deletions::of(&self.files)? {
             stats.deleted.add(&deletion?.summary);
         }
-        Ok(stats)
+        Ok((stats, damage.or_else(|| check_end(&self.files).err())))
     }
 
-    /// What a segment holds. `before` is the one before.
-    fn summary(&self, sequence: u64, before: Option<&Summary>) -> Result<Summary> {
+    fn first_hole(&self, segments: &[u64]) -> Result<Option<Error>> {
+        let deleted = Deleted::read(&self.files)?;
+        let successors = segments.iter().map(|it| it.saturating_add(1));
+        let expected = std::iter::once(FIRST_SEQUENCE).chain(successors);
+        let between = expected.zip(segments).map(|(from, to)| from..*to);
+        let lost = between
+            .filter(|it| !it.is_empty())
+            .find_map(|it| deleted.lost(it));
+        Ok(lost.map(|lost| hole(&self.files, lost)))
+    }
+
+    /// What a segment holds, and where it is damaged if it was read. `before` is the one before.
+    fn summary(
+        &self,
+        (sequence, is_newest): (u64, bool),
+        before: Option<&Summary>,
+    ) -> Result<(Summary, Option<u64>)> {
+        let survey = if is_newest {
+            survey_of_newest
+        } else {
+            survey_of
+        };
         let read = || match Index::of(&self.files, sequence)? {
-            Some(index) => Ok(index.summary().clone()),
-            None => survey_of(&self.files, sequence, before).map(|found| found.summary),
+            Some(index) => Ok((index.summary().clone(), None)),
+            None => survey(&self.files, sequence, before).map(|it| (it.summary, it.damaged_at)),
         };
         read().map_err(|error| unreadable(&self.files.path(&segment_name(sequence)), error))
     }

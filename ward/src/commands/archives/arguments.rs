@@ -61,8 +61,8 @@ pub(crate) enum ExportFormat {
     /// An archive itself, for --archive-dir. Of a copy that is selected by more than the device,
     /// `verify` checks each object, but not that the objects of a connection join.
     Encrypted,
-    /// Decrypted files named by time, with an index as CSV; data/ has the original bytes. Only you
-    /// can read the folder, which is DIR.partial until it is complete. Damaged objects make the
-    /// exit status 1.
+    /// Decrypted files named by time, with an index as CSV; data/ has the original bytes, or a
+    /// DICOM file for an image. Only you can read the folder, which is DIR.partial until it is
+    /// complete. Damaged objects make the exit status 1.
     Readable,
 }

@@ -143,6 +143,11 @@ impl LedgerView {
         }
     }
 
+    /// Whether the archive has a ledger; this may also show only its anchor.
+    pub(super) fn exists(&self) -> bool {
+        self.archive_id.is_some()
+    }
+
     /// Fails with the worst finding.
     pub(super) fn refuse(&self) -> Result<(), Failure> {
         let refuse = |sentence: String| Err(Failure::new(Reason::CHECK_FAILED, sentence));

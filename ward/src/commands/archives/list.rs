@@ -1,20 +1,20 @@
 //! `ward archive list`: JSON lines, or a table, of the objects in the archive. Needs no KMS.
 
 use std::cell::Cell;
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use archive::reader::ObjectInfo;
 use archive_access::selection::kinds::KindFilter;
 use archive_access::selection::time_ms;
-use archive_access::several::{self, Found};
-use clap::{Args, ValueEnum};
+use archive_access::several;
+use clap::Args;
 use common::text::counted;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
 use super::known_devices;
 use super::merged::{Merged, PartialArgument};
+use super::order::{self, OrderArguments};
 use super::selection::{SelectionArguments, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
@@ -28,27 +28,11 @@ use crate::time::{formatted, local};
 pub(crate) struct ListArguments {
     #[command(flatten)]
     selection: SelectionArguments,
-    /// Sort by this [default: the order of the archive, which is oldest first].
-    #[arg(long, value_name = "COLUMN", value_enum)]
-    sort: Option<SortKey>,
-    /// List the last one first.
-    #[arg(long)]
-    reverse: bool,
+    #[command(flatten)]
+    order: OrderArguments,
     #[command(flatten)]
     partial: PartialArgument,
 }
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum SortKey {
-    Time,
-    Device,
-    Protocol,
-    Message,
-    #[value(alias = "size")]
-    Bytes,
-}
-
-type Listed<'a> = Box<dyn Iterator<Item = Found<ObjectInfo>> + 'a>;
 
 pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
     let (query, period) = arguments.selection.query()?;
@@ -57,7 +41,8 @@ pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(
     let (mut kinds, of_any_kind) = KindFilter::split(&query);
     let objects = several::objects(&merged.archives, &of_any_kind)?;
     let objects = objects.filter(|it| it.as_ref().map_or(true, |found| kinds.selects(&found.1)));
-    let objects = sorted(Box::new(objects), arguments).map(|found| {
+    let objects = arguments.order.apply(objects, order::objects_max())?;
+    let objects = objects.map(|found| {
         let (origin, object) = found?;
         let archive = merged.name(origin);
         let view = ObjectView {
@@ -86,33 +71,6 @@ pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(
         known_devices::check(&merged.archives, &device);
     }
     merged.warn_of_unread_blocking(global, period.range().start)
-}
-
-/// In the order of the archive nothing is held in memory.
-fn sorted<'a>(objects: Listed<'a>, arguments: &ListArguments) -> Listed<'a> {
-    if arguments.sort.is_none() && !arguments.reverse {
-        return objects;
-    }
-    let mut damage = None;
-    let objects = objects.filter_map(|it| it.map_err(|error| damage = Some(error)).ok());
-    let mut objects: Vec<_> = objects.map(Box::new).collect();
-    if let Some(key) = arguments.sort {
-        objects.sort_by(|one, other| compare(key, &one.1, &other.1));
-    }
-    if arguments.reverse {
-        objects.reverse();
-    }
-    Box::new(objects.into_iter().map(|it| Ok(*it)).chain(damage.map(Err)))
-}
-
-fn compare(key: SortKey, one: &ObjectInfo, other: &ObjectInfo) -> Ordering {
-    match key {
-        SortKey::Time => one.time.cmp(&other.time),
-        SortKey::Device => one.device.cmp(&other.device),
-        SortKey::Protocol => one.protocol.cmp(&other.protocol),
-        SortKey::Message => one.label.get("message").cmp(&other.label.get("message")),
-        SortKey::Bytes => one.bytes.cmp(&other.bytes),
-    }
 }
 
 #[derive(Serialize)]

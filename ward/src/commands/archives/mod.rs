@@ -12,6 +12,7 @@ pub(crate) mod list;
 mod lost;
 mod merged;
 mod open;
+mod order;
 mod patients;
 mod readable;
 mod reason;

@@ -21,7 +21,9 @@ pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
     let archive = archive(global)?;
     let holds = archive.holds()?;
     let holds = holds.into_values().map(HoldView::from).collect();
-    each::print(global, &StatsView::new(archive.stats()?, holds))
+    let (stats, damage) = archive.stats_and_damage()?;
+    each::print(global, &StatsView::new(stats, holds))?;
+    damage.map_or(Ok(()), |error| Err(error.into()))
 }
 
 /// An archive at a glance, as shown.

@@ -333,6 +333,27 @@ impl ReportView {
         ))
     }
 
+    /// What was left out for want of keys or of a ledger, as lines.
+    fn limits(&self) -> &'static str {
+        match (
+            self.decrypted,
+            self.ledger.as_ref().is_some_and(LedgerView::exists),
+        ) {
+            (true, true) => "",
+            (true, false) => {
+                "there is no ledger, so whether segments are missing at the end cannot be checked\n"
+            }
+            (false, true) => {
+                "nothing was decrypted: closed segments were compared with the ledger, the open \
+                 one only with its checksums\n"
+            }
+            (false, false) => {
+                "nothing was decrypted, and there is no ledger: only checksums were compared, and \
+                 whether segments are missing at the end cannot be checked\n"
+            }
+        }
+    }
+
     fn is_damaged(&self) -> bool {
         let counts = [self.damaged, self.orphans, self.keyless, self.uncovered];
         self.failed > self.lost.count() || counts.iter().any(|count| *count > 0)
@@ -366,13 +387,11 @@ impl Output for ReportView {
             text.push_str(&line(("not signed", signatures.missing.len() as u64)));
         }
         text.extend(self.lost.lines());
-        if !self.decrypted {
-            text.push_str(
-                "nothing was decrypted: closed segments were compared with the ledger, the open \
-                 one only with its checksums\n",
-            );
-        }
+        text.push_str(self.limits());
         match self.unclosed_segments {
+            0 if self.ledger.is_some() => {
+                text.push_str("whether an open segment is missing at the end cannot be checked\n");
+            }
             0 => {}
             1 => text.push_str("1 segment is not closed; its end cannot be checked\n"),
             count => text.push_str(&format!(
@@ -405,6 +424,26 @@ mod tests {
         };
         let found = ReportView::new(&structure, &VerifyReport::default());
         assert_eq!(found.gaps, 2);
+    }
+
+    #[test]
+    fn the_end_of_an_archive_without_an_open_segment_is_named_as_not_checked() {
+        let released = "../cluster-tests/released/741cdddd/site/core/archive";
+        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(released);
+        let mut found = ReportView::new(&StructureReport::default(), &VerifyReport::default());
+        found.compare_ledger(LedgerView::alone(&Archive::open(&folder).unwrap()).unwrap());
+        assert!(
+            found
+                .text()
+                .contains("is missing at the end cannot be checked")
+        );
+    }
+
+    #[test]
+    fn without_a_ledger_no_comparison_with_it_is_claimed() {
+        let found = ReportView::new(&StructureReport::default(), &VerifyReport::default());
+        let text = found.text();
+        assert!(text.contains("there is no ledger") && !text.contains("with the ledger"));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::sync::Mutex;
 
 use envelope::context::EncryptionContext;
 use envelope::secret::SecretKey;
-use envelope::segment::segment_name;
+use envelope::segment::{index_name, segment_name};
 
 use super::*;
 use crate::maintenance::retention::tests::signing::{TestKey, signing, verified};
@@ -78,4 +78,86 @@ fn segments_that_expire_after_they_were_listed_are_skipped() {
     // What was not deleted is missed all the same.
     std::fs::rename(&removed, rig.path().join(segment_name(2))).unwrap();
     rig.reader().stats().unwrap_err();
+}
+
+#[test]
+fn counts_name_a_segment_that_is_cut_or_missing_unless_it_has_expired() {
+    let rig = archived(expire_after_days(&[("mon-1", 10)]), &["mon-1", "ct-1"]);
+    run_until_done(&mut signing(&rig, &TestKey::new()), 11);
+    let damage = || {
+        let (stats, damage) = rig.reader().stats_and_damage().unwrap();
+        assert_eq!(stats.deleted.segments, 1);
+        damage.map(|it| it.to_string()).unwrap_or_default()
+    };
+    assert_eq!(damage(), "");
+    let second = rig.path().join(segment_name(2));
+    let bytes = std::fs::read(&second).unwrap();
+    std::fs::write(&second, &bytes[..bytes.len() - 1]).unwrap();
+    assert!(damage().contains("2.seg is damaged"), "{}", damage());
+    std::fs::remove_file(&second).unwrap();
+    assert!(damage().contains("2.seg is missing"), "{}", damage());
+}
+
+/// The errors of counts, objects, gaps and an export.
+fn complaints(rig: &TestArchive) -> [String; 4] {
+    let (archive, out) = (rig.reader(), tempfile::tempdir().unwrap());
+    let export = archive.export(&Filter::default(), &out.path().join("export"));
+    let errors = [
+        archive.stats_and_damage().unwrap().1,
+        archive
+            .list(Filter::default())
+            .unwrap()
+            .find_map(Result::err),
+        archive.gaps().unwrap().find_map(Result::err),
+        export.unwrap().damage,
+    ];
+    errors.map(|error| error.map(|it| it.to_string()).unwrap_or_default())
+}
+
+// Mutation: the ledger is not read.
+#[test]
+fn every_reader_names_a_closed_segment_that_is_cut_or_missing_at_the_end() {
+    let rig = archived(RetentionRules::default(), &["mon-1", "ct-1"]);
+    run_until_done(&mut signing(&rig, &TestKey::new()), 0);
+    let path = |sequence| rig.path().join(segment_name(sequence));
+    let all_report = |text: &str| {
+        let all = complaints(&rig);
+        assert!(all.iter().all(|it| it.contains(text)), "{all:?}");
+    };
+    std::fs::remove_file(path(3)).unwrap();
+    assert_eq!(complaints(&rig), [""; 4], "nothing records the open one");
+    std::fs::remove_file(rig.path().join(index_name(2))).unwrap();
+    assert_eq!(complaints(&rig), [""; 4]);
+    let bytes = std::fs::read(path(2)).unwrap();
+    std::fs::write(path(2), &bytes[..bytes.len() - 1]).unwrap();
+    all_report("2.seg was cut");
+    std::fs::remove_file(path(2)).unwrap();
+    all_report("2.seg is missing, and");
+    std::fs::remove_file(path(1)).unwrap();
+    all_report("1.seg is missing with 1 later segment");
+}
+
+#[test]
+fn segments_that_have_expired_at_the_end_are_not_missing() {
+    let rig = archived(expire_after_days(&[("mon-1", 10)]), &["ct-1", "mon-1"]);
+    run_until_done(&mut signing(&rig, &TestKey::new()), 11);
+    std::fs::remove_file(rig.path().join(segment_name(3))).unwrap();
+    assert_eq!(files(&rig, ".seg"), [segment_name(1)]);
+    assert_eq!(complaints(&rig), [""; 4]);
+}
+
+// Mutation: all damage of the newest segment counts as an entry that is being written.
+#[test]
+fn counts_name_damage_in_the_open_segment_but_no_unfinished_entry() {
+    let rig = archived(RetentionRules::default(), &[]);
+    let path = rig.path().join(segment_name(1));
+    let mut bytes = std::fs::read(&path).unwrap();
+    let damage = |bytes: &[u8]| {
+        std::fs::write(&path, bytes).unwrap();
+        rig.reader().stats_and_damage().unwrap().1
+    };
+    assert!(damage(&bytes[..bytes.len() - 1]).is_none());
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    assert!(damage(&bytes).unwrap().to_string().contains("is damaged"));
 }
