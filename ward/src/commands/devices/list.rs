@@ -84,7 +84,11 @@ pub(super) async fn run(
         is_observed,
         is_for_news: arguments.filter.is_for_news(),
     };
-    print(format, &list)
+    let printed = print(format, &list);
+    drop(list);
+    // The process ends now. These have no secrets, and very many texts to free.
+    std::mem::forget((snapshot, declared));
+    printed
 }
 
 impl Order {
