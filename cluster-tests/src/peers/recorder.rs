@@ -80,14 +80,22 @@ impl Recorder {
         }
     }
 
+    /// Waits until both ends have closed all connections.
+    ///
+    /// # Panics
+    /// When one does not end.
+    pub fn wait_for_ends(&self) {
+        let have_ended = || (self.open.strong_count() == 1).then_some(());
+        wait::until("all connections have ended", have_ended);
+    }
+
     /// Everything recorded, once all connections have ended: a closed connection may have unread
     /// data.
     ///
     /// # Panics
     /// When one does not end.
     pub fn transcripts(&self) -> Vec<Transcript> {
-        let have_ended = || (self.open.strong_count() == 1).then_some(());
-        wait::until("all connections have ended", have_ended);
+        self.wait_for_ends();
         self.transcripts.lock().expect("no thread panicked").clone()
     }
 }

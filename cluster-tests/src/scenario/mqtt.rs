@@ -51,6 +51,9 @@ pub fn run(ward: &Path, dir: &Path, messages: usize) -> Option<Report> {
     for number in 0..messages {
         let (topic, text) = (format!("{TOPIC}/{number}/hr"), format!("{number} /min"));
         publish(recorder.address, number, &topic, &text);
+        // With quality 0 the client ends before the broker has read its message. The broker drops
+        // what is unread of a connection when the next client with the same name arrives.
+        recorder.wait_for_ends();
         sent.push(format!("{topic} {text}"));
     }
     // The broker retains each one for later subscribers.

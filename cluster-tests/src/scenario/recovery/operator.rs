@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 
 use serde_json::Value;
 
-use crate::cluster::clock::Clock;
+use crate::cluster::clock::{CLOCKS_FOLLOW, Clock};
 use crate::process::tool::{Tool, path_text, reason, refusal};
 use crate::process::wait;
 
@@ -28,6 +28,16 @@ impl Tool {
     pub(super) fn attempt(&self, arguments: &[&str], lines: &[&str]) -> Output {
         let input: String = lines.iter().map(|line| format!("{line}\n")).collect();
         finish(self.spawn(arguments), input.as_bytes())
+    }
+
+    /// Waits after the site's clock was set beyond the end of all certificates. The tool tries to
+    /// renew its own once before each command, which fails while the nodes' clocks differ.
+    pub(super) fn wait_until_renewed(&self) {
+        std::thread::sleep(CLOCKS_FOLLOW);
+        wait::until("the operator's certificate is renewed", || {
+            let listed = self.attempt(&["key", "list"], &[]);
+            listed.status.success().then_some(())
+        });
     }
 
     /// The reason of a refusal that is not temporary.

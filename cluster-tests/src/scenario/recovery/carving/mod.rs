@@ -144,6 +144,7 @@ impl Site {
         self.nodes.hosts[2].kill();
         clock.set(Duration::ZERO, true);
         let operator = &self.nodes.operator;
+        operator.wait_until_renewed();
         operator.confirm_time_until_deleted(KEY);
         wait::until("only the member that is down has not confirmed", || {
             let destruction = operator.destruction(KEY);

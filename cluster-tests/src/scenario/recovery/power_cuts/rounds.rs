@@ -13,7 +13,7 @@ use sys::clock::monotonic;
 use tokio::runtime::Runtime;
 
 use super::{CUTS_PER_CLUSTER, OPERATIONS, Operation, Outcome};
-use crate::cluster::clock::{CLOCKS_FOLLOW, Clock};
+use crate::cluster::clock::Clock;
 use crate::cluster::create_keys;
 use crate::cluster::disk::Disk;
 use crate::cluster::keys::{PREFIX, retry};
@@ -103,7 +103,7 @@ impl Site {
         });
         let doomed = doomed.collect();
         clock.set(hours(count), false);
-        std::thread::sleep(CLOCKS_FOLLOW);
+        nodes.operator.wait_until_renewed();
         let mut site = Self {
             sample: nodes.operator.create_sample("sample"),
             shares: nodes.operator.new_shares("add", SHARES),
