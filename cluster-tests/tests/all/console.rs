@@ -26,6 +26,7 @@ fn the_first_screen_says_which_device_is_new_which_is_silent_and_why_one_is_refu
     let size = Size {
         devices: 10,
         days: 365,
+        is_history_first: false,
     };
     let hospital = runtime.block_on(Box::pin(Hospital::generate(&data_dir, size)));
     let output = Command::new("node")

@@ -20,6 +20,12 @@ pub(super) struct Arguments {
     /// Fill the `ward up` that runs on this folder, instead of starting one.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
+    /// Report the present only after the history of all edges, to time that alone.
+    #[arg(long)]
+    history_first: bool,
+    /// Then measure for so long what the reports of the present cost the collector.
+    #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u64).range(60..))]
+    load: Option<u64>,
     /// Go on reporting until SIGINT or SIGTERM, for a look at the tool and the console.
     #[arg(long)]
     stay: bool,
@@ -32,10 +38,14 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: Arguments) {
     let size = Size {
         devices: arguments.devices as usize,
         days: arguments.days,
+        is_history_first: arguments.history_first,
     };
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(Box::pin(async {
         let hospital = Hospital::generate(&data_dir, size).await;
+        if let Some(seconds) = arguments.load {
+            print_load(&hospital, &data_dir, seconds).await;
+        }
         let figures = measure::run(&hospital, &data_dir).await;
         print(&hospital, size, &figures.expect("the collector answers"));
         print_device_list(&Plan::new(ward, &data_dir));
@@ -51,6 +61,17 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: Arguments) {
     if let Some(stack) = stack {
         stack.stop();
     }
+}
+
+async fn print_load(hospital: &Hospital, data_dir: &Path, seconds: u64) {
+    // A minute after their start, the counters of the edges are spread over the minute.
+    tokio::time::sleep(Duration::from_secs(60)).await;
+    let load = measure::load(hospital, data_dir, seconds).await;
+    let load = load.expect("the collector answers");
+    println!(
+        "the present, {seconds} s: {:.3} cores, {} records, reports at most {:.1?} old",
+        load.cores, load.records, load.report_age_max
+    );
 }
 
 fn print_device_list(plan: &Plan) {
@@ -78,8 +99,8 @@ fn print(hospital: &Hospital, size: Size, figures: &Figures) {
         figures.table
     );
     println!(
-        "one device with {} points of counters: {:.1?}",
-        figures.points, figures.one_device
+        "one device with {} points of counters: {:.1?}, at most {:.1?}",
+        figures.points, figures.one_device, figures.one_device_max
     );
     println!(
         "resident {:.0} MB, at most {:.0} MB; disk {:.1} MB",

@@ -93,11 +93,14 @@ pub(super) async fn of_core(
 
 /// Reports as often as a real gateway does, for ever. A core has no devices here.
 pub(super) async fn live(mut gateway: SimulatedGateway, devices: Vec<Device>, mut counted_ms: u64) {
+    // Real gateways have started at different times, so their minutes differ.
+    let offset_ms = fastrand::u64(..MINUTE_MS);
+    let mut due_ms = (counted_ms + MINUTE_MS).max(sys::clock::wall_ms() + offset_ms);
     loop {
         let now_ms = sys::clock::wall_ms();
-        if now_ms >= counted_ms + MINUTE_MS {
+        if now_ms >= due_ms {
             log_counters(&mut gateway, &devices, counted_ms..now_ms);
-            counted_ms = now_ms;
+            (counted_ms, due_ms) = (now_ms, now_ms + MINUTE_MS);
         }
         let active = devices.iter().filter(|device| device.is_active(now_ms));
         let activity = active.flat_map(|device| {

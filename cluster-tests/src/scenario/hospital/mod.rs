@@ -20,6 +20,7 @@ use kms_client::Client;
 use kms_client::model::{GatewayCondition, GatewayRole, RouteChanges};
 use routes::{CHANGE_ENTRIES_MAX, ROUTES_MAX, RouteReport, Service};
 use sys::task::AbortOnDrop;
+use tokio::sync::watch;
 
 use self::catalogue::{CORES, SERVICES};
 use self::devices::{Device, edge_id};
@@ -32,6 +33,9 @@ pub struct Size {
     pub devices: usize,
     /// Of history; at least 2.
     pub days: u64,
+    /// Whether edges report the present only once all have delivered their history. Otherwise each
+    /// starts after its own, as after an outage of the collector.
+    pub is_history_first: bool,
 }
 
 /// A hospital whose gateways report until it is dropped.
@@ -80,14 +84,16 @@ impl Hospital {
         for device in generate() {
             by_edge[device.edge].push(device);
         }
+        let (start_live, is_live) = watch::channel(!size.is_history_first);
         let tasks = gateways.into_iter().zip(by_edge).map(|(mut gateway, own)| {
-            let period_ms = period_ms.clone();
+            let (period_ms, mut is_live) = (period_ms.clone(), is_live.clone());
             sys::task::spawn("edge", async move {
                 history::of_edge(&mut gateway, &own, period_ms).await;
-                AbortOnDrop(sys::task::spawn(
-                    "live",
-                    history::live(gateway, own, now_ms),
-                ))
+                AbortOnDrop(sys::task::spawn("live", async move {
+                    if is_live.wait_for(|is_live| *is_live).await.is_ok() {
+                        history::live(gateway, own, now_ms).await;
+                    }
+                }))
             })
         });
         // The collector takes 16 reports at once, and refuses more.
@@ -102,6 +108,7 @@ impl Hospital {
             let reporting = history::live(core, Vec::new(), now_ms);
             live.push(AbortOnDrop(sys::task::spawn("live", reporting)));
         }
+        start_live.send_replace(true);
         Self {
             collector: gateway::connect(&operator, &operator).await,
             devices: devices.into_iter().map(|it| (it.id, it.case)).collect(),

@@ -12,6 +12,7 @@ async fn its_special_devices_are_found_and_its_inventory_is_not_stored() {
     let size = Size {
         devices: 20,
         days: 60,
+        is_history_first: false,
     };
     let hospital = Box::pin(Hospital::generate(site.stack.dir(), size)).await;
     let devices = until("a silent device", async || {
