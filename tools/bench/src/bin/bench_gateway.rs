@@ -48,7 +48,7 @@ struct Args {
     #[arg(long, value_name = "FILE")]
     plot: Option<PathBuf>,
     /// Idle flows, in the first round only; each takes two descriptors of every process.
-    #[arg(long, default_value_t = 9_900)]
+    #[arg(long, default_value_t = 9_000)]
     idle: usize,
     /// Devices that connect at once, with certificates of their own where the product has them; in
     /// the first round only.

@@ -4,7 +4,7 @@
 //!
 //! It prints the rate and the CPU time of each step alone and of all together. With two threads
 //! each has files of its own, so that one computes while the other waits for the disk. The last
-//! line is the CPU time of one small message, for which the format derives a key of its own.
+//! lines are of small messages, for each of which the format derives a key.
 
 #![expect(clippy::print_stdout, reason = "printing is its job")]
 
@@ -13,8 +13,10 @@ use std::hint::black_box;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc;
 
 use clap::Parser;
+use cluster_tests::statistics::median;
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::{DataKeyId, ObjectId};
 use envelope::object::{Prologue, Sealer};
@@ -29,11 +31,15 @@ struct Args {
     #[arg(default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
     /// Segments of 128 MiB for each thread and row.
-    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u8).range(1..))]
-    segments: u8,
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..))]
+    segments: u16,
     /// Print only the disk's rate in Gbit/s: the highest of the rows that only write and sync.
     #[arg(long)]
     disk: bool,
+    /// Print only the last row for one thread, with the archive's scheduling policy: a load beside
+    /// `bench_gateway --loads mixed`.
+    #[arg(long, conflicts_with = "disk")]
+    beside: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,6 +75,12 @@ fn main() -> io::Result<()> {
         println!("{best}");
         return Ok(());
     }
+    if args.beside {
+        sys::scheduling::set_batch()?;
+        let (gbit, cpu) = measure(&args, &[Seal, Checksum, Hash, WriteDirect], 1)?;
+        println!("{gbit:.1} Gbit/s, {cpu:.2} CPU-seconds a GB");
+        return Ok(());
+    }
     println!("| | one thread: Gbit/s | CPU-seconds a GB | two: Gbit/s | CPU-seconds a GB |");
     println!("|---|---:|---:|---:|---:|");
     for (name, steps) in ROWS {
@@ -78,7 +90,31 @@ fn main() -> io::Result<()> {
     }
     let (cost, bytes) = (message_us()?, MESSAGE_BYTES);
     println!("\nSealing, CRC-32 and SHA-256 of a message of {bytes} bytes: {cost:.1} µs of CPU.");
+    let wait = durable_us(&args.dir)?;
+    println!("Waiting until another thread has appended and synced two of them: {wait:.0} µs.");
     Ok(())
+}
+
+/// The median wait of an answer in the mode `durable`, without the sealing.
+fn durable_us(dir: &Path) -> io::Result<f64> {
+    const EXCHANGES: usize = 2_000;
+    let mut file = tempfile::tempfile_in(dir)?;
+    let ((request, requested), (answer, answered)) = (mpsc::channel(), mpsc::channel());
+    std::thread::spawn(move || {
+        for () in requested {
+            let written = file.write_all(&[0x5a; 2 * (MESSAGE_BYTES + LABEL_BYTES)]);
+            let synced = written.and_then(|()| sys::durable::sync_data(&file));
+            answer.send(synced).expect("the caller waits");
+        }
+    });
+    let mut waits_us = Vec::new();
+    for _ in 0..EXCHANGES {
+        let begun = sys::clock::monotonic();
+        request.send(()).map_err(io::Error::other)?;
+        answered.recv().map_err(io::Error::other)??;
+        waits_us.push(begun.elapsed().as_secs_f64() * 1e6);
+    }
+    Ok(median(waits_us.into_iter()))
 }
 
 /// A request and its answer are two messages.
