@@ -4,11 +4,19 @@
 //! the disk, and the next `fsync` succeeds because nothing is left to write. So a second sync
 //! proves nothing of what the first one lost: bytes that may be such, and are to be relied on, are
 //! written again first ("Can Applications Recover from fsync Failures?", ATC 2020).
+//!
+//! Overwriting the cached pages is not enough. In ext4 of Linux 6.18, new blocks stay marked as
+//! unwritten after a failed write, while their pages count them as written. Later writes through
+//! those pages never remove the mark, so the blocks read as zeros after a restart of the host. The
+//! pages are therefore evicted before they are written again.
 
 use std::fs::File;
 use std::io::{self, Write};
+use std::num::NonZeroU64;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
+
+use rustix::fs::{Advice, fadvise};
 
 use crate::crash;
 
@@ -39,17 +47,29 @@ pub fn sync_data(file: &File) -> io::Result<()> {
 /// covers them whatever happened to an earlier one. The file must be open for reading and writing,
 /// and not for appending. A power cut in between changes nothing that is on the disk, and no free
 /// space is needed where a file system writes in place.
+///
+/// Bytes near `range` that are not on the disk may read as zeros afterwards, and so may those in it
+/// meanwhile, as after a power cut. Nobody else may recover the file at the same time.
 pub fn write_again(file: &File, range: Range<u64>) -> io::Result<()> {
-    let mut buffer = vec![0; BLOCK_BYTES];
-    let mut at = range.start;
-    while at < range.end {
-        let left = usize::try_from(range.end - at).unwrap_or(usize::MAX);
-        let read = file.read_at(&mut buffer[..left.min(BLOCK_BYTES)], at)?;
-        if read == 0 {
-            break;
-        }
-        file.write_all_at(&buffer[..read], at)?;
-        at += read as u64;
+    let end = range.end.min(file.metadata()?.len());
+    if range.start < end {
+        // Only clean pages can be evicted.
+        sync_data(file)?;
+    }
+    let (mut at, mut buffer) = (range.start, Vec::new());
+    while at < end {
+        let window = at - at % WINDOW_BYTES;
+        let bytes = end.min(window + WINDOW_BYTES) - at;
+        buffer.resize(usize::try_from(bytes).map_err(io::Error::other)?, 0);
+        file.read_exact_at(&mut buffer, at)?;
+        fadvise(
+            file,
+            window,
+            NonZeroU64::new(WINDOW_BYTES),
+            Advice::DontNeed,
+        )?;
+        file.write_all_at(&buffer, at)?;
+        at += bytes;
     }
     crash::written_again(file, range.start..at);
     Ok(())
@@ -106,8 +126,9 @@ impl Write for SyncingWriter {
 }
 
 const UNSYNCED_BYTES_MAX: usize = 2 << 20;
-/// Bytes that are written at once.
-const BLOCK_BYTES: usize = 1024 * 1024;
+/// Bytes that are evicted at once. The kernel evicts only whole folios, which are aligned to their
+/// size, and have up to 2 048 blocks in ext4.
+const WINDOW_BYTES: u64 = 8 << 20;
 
 #[cfg(test)]
 mod tests {
@@ -117,7 +138,7 @@ mod tests {
     fn bytes_that_are_written_again_stay_as_they_are() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("log");
-        let bytes: Vec<u8> = (0..BLOCK_BYTES + 10_000)
+        let bytes: Vec<u8> = (0..WINDOW_BYTES + 10_000)
             .map(|at| (at % 251) as u8)
             .collect();
         std::fs::write(&path, &bytes).unwrap();

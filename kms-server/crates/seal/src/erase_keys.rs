@@ -45,8 +45,11 @@ impl EraseKeys {
         let file = open_for_writing(&self.path(term), true)?;
         file.write_all_at(record, 0)?;
         file.set_len(record.len() as u64)?;
-        if let Err(error) = sys::durable::sync(&file).and_then(|()| sys::file::sync_dir(&self.dir))
-        {
+        // The sync of an earlier attempt may have failed.
+        let stored = sys::durable::write_again(&file, 0..record.len() as u64)
+            .and_then(|()| sys::durable::sync(&file))
+            .and_then(|()| sys::file::sync_dir(&self.dir));
+        if let Err(error) = stored {
             // It must not be read back from the page cache and reported as stored.
             drop(file.write_all_at(&vec![0; record.len()], 0));
             return Err(error);
@@ -101,6 +104,7 @@ fn open_for_writing(path: &Path, create: bool) -> io::Result<File> {
     use std::os::unix::fs::OpenOptionsExt;
     let mut options = File::options();
     options
+        .read(true)
         .write(true)
         .create(create)
         .truncate(false)

@@ -1,6 +1,6 @@
 //! Compares the ledger with what the cluster has, and sends what follows.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -18,6 +18,7 @@ use super::metrics;
 use crate::kms::LedgerBatch;
 use crate::maintenance::job::Worker;
 use crate::maintenance::kms::Kms;
+use crate::maintenance::retention::sync_ledger;
 use crate::reader::{LEDGER, Ledger};
 
 /// Sends the ledger of one archive.
@@ -179,16 +180,8 @@ impl<K: Kms> AnchorWorker<K> {
 
     /// What was read may not be on the disk yet, and the retention job's sync of it may have
     /// failed. If a power cut removed it after the cluster got it, the two would diverge for ever.
-    /// Whole entries do not change: the retention job only appends.
     fn make_durable(&self, entries: Range<u64>) -> Result<(), Error> {
-        let at = |entry: u64| LEDGER_HEADER_BYTES as u64 + entry * LEDGER_RECORD_BYTES as u64;
-        let mut options = OpenOptions::new();
-        let opened = options.read(true).write(true).open(self.dir.join(LEDGER));
-        let synced = opened.and_then(|ledger| {
-            sys::durable::write_again(&ledger, at(entries.start)..at(entries.end))?;
-            sys::durable::sync_data(&ledger)
-        });
-        synced.map_err(failed)
+        sync_ledger(&self.dir, entries).map_err(failed)
     }
 
     /// How many whole entries the ledger can have by its length.

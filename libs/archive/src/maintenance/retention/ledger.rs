@@ -4,8 +4,10 @@
 use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 
 use envelope::id::ArchiveId;
 use envelope::segment::{
@@ -33,6 +35,7 @@ impl LedgerWriter {
     /// # Errors
     /// What the file system answers, or a ledger that is damaged.
     pub(super) fn open(dir: &Path) -> io::Result<Self> {
+        let _alone = WRITING_AGAIN.lock().unwrap_or_else(PoisonError::into_inner);
         let mut ledger = match Ledger::open(dir).map_err(io::Error::other)? {
             Some(ledger) => ledger,
             None => begin(dir)?,
@@ -97,8 +100,25 @@ impl LedgerWriter {
     }
 
     fn bytes(&self) -> u64 {
-        LEDGER_HEADER_BYTES as u64 + self.chain.entries * LEDGER_RECORD_BYTES as u64
+        offset(self.chain.entries)
     }
+}
+
+/// Makes entries durable that were read, also if their writer's sync is under way or has failed.
+/// Whole entries do not change: the writer only appends.
+pub(in crate::maintenance) fn sync_ledger(dir: &Path, entries: Range<u64>) -> io::Result<()> {
+    let _alone = WRITING_AGAIN.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut options = OpenOptions::new();
+    let file = options.read(true).write(true).open(dir.join(LEDGER))?;
+    sys::durable::write_again(&file, offset(entries.start)..offset(entries.end))?;
+    sys::durable::sync_data(&file)
+}
+
+/// While one job writes entries again, another could read an unsynced one as zeros and store those.
+static WRITING_AGAIN: Mutex<()> = Mutex::new(());
+
+fn offset(entry: u64) -> u64 {
+    LEDGER_HEADER_BYTES as u64 + entry * LEDGER_RECORD_BYTES as u64
 }
 
 /// Begins the ledger of an archive with what was deleted from it before it had one: whatever is

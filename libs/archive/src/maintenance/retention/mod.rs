@@ -30,6 +30,7 @@ use std::sync::atomic::AtomicU64;
 
 use common::confirmed_time::ConfirmedClock;
 pub(crate) use delete::is_held;
+pub(super) use ledger::sync_ledger;
 use sign::Signer;
 use tokio::sync::watch;
 use work::RetentionWorker;
