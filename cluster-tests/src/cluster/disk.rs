@@ -12,8 +12,12 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use rustix::fs::{major, minor};
+use rustix::param::page_size;
 
 use crate::process::files;
 
@@ -23,18 +27,22 @@ pub(crate) struct Disk {
     at: PathBuf,
     /// Where the file is, when the disk can fail. Unmounted after the disk.
     backing: Option<BackingStore>,
+    /// Set while a disk that can fail is mounted.
+    request_limit: Option<RequestLimit>,
 }
 
 impl Disk {
-    /// As [`make`](Self::make), and its syncs [can fail](Self::fail_syncs).
+    /// As [`new`](Self::new), and its syncs [can fail](Self::fail_syncs).
     ///
     /// # Panics
-    /// As [`make`](Self::make).
+    /// As [`new`](Self::new).
     pub(crate) fn new_failing(folder: &Path, name: &str, at: &Path, bytes: u64) -> Option<Self> {
         // A power cut copies what was written.
         let medium = BackingStore::mount(folder.join(format!("{name}.medium")), 2 * bytes)?;
-        let mut disk = Self::new(&medium.0, name, at, bytes)?;
+        let page_blocks = format!("-b{}", page_size());
+        let mut disk = Self::format(&medium.0, name, at, bytes, &[&page_blocks])?;
         disk.backing = Some(medium);
+        disk.request_limit = Some(RequestLimit::one_page(at).ok()?);
         Some(disk)
     }
 
@@ -64,6 +72,10 @@ impl Disk {
     /// # Panics
     /// When the folder cannot be written.
     pub(crate) fn new(folder: &Path, name: &str, at: &Path, bytes: u64) -> Option<Self> {
+        Self::format(folder, name, at, bytes, &[])
+    }
+
+    fn format(folder: &Path, name: &str, at: &Path, bytes: u64, options: &[&str]) -> Option<Self> {
         let image = folder.join(format!("{name}.disk"));
         let file = File::create(&image).expect("a file");
         file.set_len(bytes).expect("a sparse file");
@@ -75,10 +87,11 @@ impl Disk {
         // The journal would abort, and the file system become read-only.
         make.env("UNIX_IO_NOZEROOUT", "1");
         // Only a mounted disk becomes one: dropping it unmounts it.
-        (succeeds(make.arg(&image)) && mount(&image, at)).then(|| Self {
+        (succeeds(make.args(options).arg(&image)) && mount(&image, at)).then(|| Self {
             image,
             at: at.to_owned(),
             backing: None,
+            request_limit: None,
         })
     }
 
@@ -101,6 +114,9 @@ impl Disk {
         fs::rename(&copy, &self.image).expect("the same folder");
         let mounted = mount(&self.image, &self.at);
         assert!(mounted, "cannot mount {}", self.image.display());
+        if self.backing.is_some() {
+            self.request_limit = Some(RequestLimit::one_page(&self.at).expect("as before"));
+        }
     }
 
     /// The file that is the disk.
@@ -149,7 +165,8 @@ impl Disk {
         self.at.join(FILLER)
     }
 
-    fn unmount(&self) {
+    fn unmount(&mut self) {
+        self.request_limit = None;
         let mut unmount = Command::new("umount");
         // Lazily while a test fails: a process may still be there.
         if std::thread::panicking() {
@@ -185,6 +202,32 @@ fn mount(image: &Path, at: &Path) -> bool {
             .args(["-o", options])
             .args([image, at]),
     )
+}
+
+/// Limits the requests of a loop device. That of Linux 6.18 reports success for a write of which
+/// its file has taken only the first pages; a single page is taken or refused as a whole.
+struct RequestLimit {
+    setting: PathBuf,
+    former: String,
+}
+
+impl RequestLimit {
+    fn one_page(mounted: &Path) -> io::Result<Self> {
+        let device = fs::metadata(mounted)?.dev();
+        let queue = format!("/sys/dev/block/{}:{}/queue", major(device), minor(device));
+        let setting = Path::new(&queue).join("max_sectors_kb");
+        let former = fs::read_to_string(&setting)?;
+        fs::write(&setting, (page_size() / 1024).to_string())?;
+        Ok(Self { setting, former })
+    }
+}
+
+impl Drop for RequestLimit {
+    /// The device would keep the limit for its next user.
+    fn drop(&mut self) {
+        let restored = fs::write(&self.setting, &self.former).is_ok();
+        assert!(restored || std::thread::panicking(), "the limit stays");
+    }
 }
 
 /// A file system in memory that holds a disk.
@@ -237,7 +280,20 @@ fn succeeds(command: &mut Command) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use envelope::id::{ClusterId, KeyId, KeyVersion};
+    use envelope::record::{self, KeyType, RecordHeader, RecordPurpose};
+    use envelope::secret::SecretKey;
+    use kms_server_seal::EraseKeys;
+
     use super::*;
+
+    fn failing_disk(folder: &Path) -> Option<Disk> {
+        let disk = Disk::new_failing(folder, "disk", &folder.join("mounted"), 32 << 20);
+        if disk.is_none() {
+            testkit::skip("failing disks (only root can mount one; needs e2fsprogs)");
+        }
+        disk
+    }
 
     #[test]
     fn a_power_cut_keeps_what_was_synced_and_loses_what_was_not() {
@@ -270,11 +326,10 @@ mod tests {
     #[test]
     fn what_a_failed_sync_was_for_can_be_read_until_the_power_goes() {
         let folder = tempfile::tempdir().unwrap();
-        let at = folder.path().join("mounted");
-        let Some(mut disk) = Disk::new_failing(folder.path(), "disk", &at, 32 << 20) else {
-            testkit::skip("failing disks (only root can mount one; needs e2fsprogs)");
+        let Some(mut disk) = failing_disk(folder.path()) else {
             return;
         };
+        let at = disk.at.clone();
         for (name, again) in [("lost", false), ("kept", true)] {
             let path = at.join(name);
             fs::write(&path, []).unwrap();
@@ -295,5 +350,68 @@ mod tests {
         disk.cut_power();
         assert_eq!(fs::read(at.join("kept")).unwrap(), [7; 100_000]);
         assert!(!fs::read(at.join("lost")).unwrap().contains(&7));
+    }
+
+    // Mutation: only the range is evicted, not the folio in which it begins; or the folio that the
+    // cut has made dirty is not synced first.
+    #[test]
+    fn the_middle_of_a_file_is_written_again_after_its_end_was_cut_off() {
+        let folder = tempfile::tempdir().unwrap();
+        let Some(mut disk) = failing_disk(folder.path()) else {
+            return;
+        };
+        let path = disk.at.join("log");
+        let bytes: Vec<u8> = (0..9_000_000).map(|at| (at % 251) as u8).collect();
+        let (synced, whole) = (4_200, 8_900_001);
+        let mut file = File::create_new(&path).unwrap();
+        file.write_all(&bytes[..synced]).unwrap();
+        sys::durable::sync(&file).unwrap();
+        sys::file::sync_dir(&disk.at).unwrap();
+        disk.fail_syncs();
+        file.write_all(&bytes[synced..]).unwrap();
+        sys::durable::sync(&file).unwrap_err();
+        disk.stop_failing();
+        file.set_len(whole as u64).unwrap();
+        sys::durable::write_again(&file, synced as u64..whole as u64).unwrap();
+        sys::durable::sync(&file).unwrap();
+        drop(file);
+        disk.cut_power();
+        assert!(fs::read(&path).unwrap() == bytes[..whole], "bytes are lost");
+    }
+
+    // Mutation: the second attempt only overwrites the cached page.
+    #[test]
+    fn an_erase_key_that_is_stored_at_the_second_attempt_survives_a_power_cut() {
+        let folder = tempfile::tempdir().unwrap();
+        let Some(mut disk) = failing_disk(folder.path()) else {
+            return;
+        };
+        let keys = EraseKeys::new(&disk.at);
+        keys.store(1, &erase_key(1)).unwrap();
+        disk.fail_syncs();
+        let key = erase_key(2);
+        keys.store(2, &key).unwrap_err();
+        disk.stop_failing();
+        keys.store(2, &key).unwrap();
+        disk.cut_power();
+        assert_eq!(keys.load(2).unwrap(), Some(key));
+    }
+
+    fn erase_key(term: u32) -> Vec<u8> {
+        let header = RecordHeader {
+            purpose: RecordPurpose::EraseKey,
+            key_type: KeyType::NotAKey,
+            cluster_id: ClusterId::random(),
+            key_id: KeyId::random(),
+            key_version: KeyVersion(0),
+            term,
+            erase_epoch: 0,
+            revision: 1,
+            created_ms: 0,
+            tree: "erase-keys".to_owned(),
+            record_id: term.to_string(),
+            attributes: Vec::new(),
+        };
+        record::seal(&SecretKey::generate(), &header, &[7; 32]).unwrap()
     }
 }
