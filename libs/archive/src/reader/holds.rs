@@ -147,8 +147,16 @@ impl Archive {
             );
             return Err(Error::new(Reason::Storage, message));
         }
-        let _lock = lock(dir).map_err(failed)?;
-        append(&path, &line).map_err(failed)
+        let appended = lock(dir).and_then(|_lock| append(&path, &line));
+        appended.map_err(|error| {
+            let remedy = if error.kind() == io::ErrorKind::PermissionDenied {
+                "run as the user who owns the archive"
+            } else {
+                "check the disk and its free space, then repeat the order"
+            };
+            let message = format!("cannot write {}: {error}; {remedy}", path.display());
+            Error::new(Reason::Storage, message)
+        })
     }
 }
 
@@ -299,6 +307,7 @@ mod tests {
         syncs.fail(HOLDS);
         let refused = archive.order_hold(&order(false, "mon-1", "")).unwrap_err();
         assert_eq!(refused.reason(), Reason::Storage);
+        assert!(refused.message().starts_with("cannot write"), "{refused}");
         assert_eq!(held(&archive), ["mon-1"]);
         syncs.mend();
         archive.order_hold(&order(true, "ct-1", "case")).unwrap();
