@@ -391,7 +391,7 @@ fn prepare_core(
     client: Client,
 ) -> Result<ControlPlane, Error> {
     let tls = Arc::new(ArcSwap::from_pointee(tunnel_tls(&client)?));
-    let (archive, leases) = start_archive(core, &client)?;
+    let (archive, leases) = start_archive(core, &config.state_dir, &client)?;
     let capture: Arc<dyn TapFactory> = match &archive {
         Some(archive) => archive.sink(),
         None => Arc::new(NullTap),
@@ -432,10 +432,11 @@ fn prepare_core(
 }
 
 /// Starts the archive where the configuration asks for one.
-fn start_archive(core: &CoreConfig, client: &Client) -> Result<Archived, Error> {
-    let Some(settings) = core.archive.clone() else {
+fn start_archive(core: &CoreConfig, state_dir: &Path, client: &Client) -> Result<Archived, Error> {
+    let Some(mut settings) = core.archive.clone() else {
         return Ok((None, None));
     };
+    settings.state_dir = Some(state_dir.to_owned());
     let keys = Arc::new(KmsDataKeys::start(client.clone()));
     let started = ArchiveWriter::start_with(settings, keys.clone(), reporting::archive_gap);
     let started = started.map_err(|error| {

@@ -17,6 +17,7 @@ mod backpressure;
 pub mod data_keys;
 mod device_names;
 mod durable_reply;
+mod failed_start;
 mod flow;
 mod gap_log;
 pub mod limits;
@@ -55,6 +56,8 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::oneshot;
 use worker::{Worker, WorkerResources};
 
+use self::failed_start::FailedStart;
+use self::recovery::Recovered;
 use self::segment::SegmentWriter;
 use self::taps::ArchiveTaps;
 use crate::reader::StoreSettings;
@@ -64,6 +67,8 @@ use crate::tap::TapFactory;
 pub struct WriterConfig {
     /// The folder; made when missing.
     pub dir: PathBuf,
+    /// Another folder, which records a run that cannot write to `dir`.
+    pub state_dir: Option<PathBuf>,
     /// Most payload bytes that wait to be sealed.
     pub queue_bytes: usize,
     /// A segment that has grown beyond this is followed by another.
@@ -94,6 +99,7 @@ impl WriterConfig {
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self {
             dir: dir.into(),
+            state_dir: None,
             queue_bytes: limits::QUEUE_BYTES_MAX,
             segment_bytes: limits::SEGMENT_BYTES,
             segment_age: limits::SEGMENT_AGE,
@@ -248,32 +254,8 @@ fn run(
     resources: WorkerResources,
     open_from: FirstOpenSegment,
 ) {
-    while lock.is_none() && !receiver.stopping() {
-        std::thread::park_timeout(limits::RETRY);
-        lock = acquire(settings).ok().flatten();
-    }
-    let recovered = loop {
-        let recovered = recovery::recover(&settings.dir).and_then(|recovered| {
-            unclean_stop::set(&settings.dir, receiver.taken_until_ms())?;
-            Ok(recovered)
-        });
-        match recovered {
-            Ok(recovered) => break recovered,
-            Err(error) => {
-                static FAILED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
-                if let Some(Line { left_out }) = FAILED.next(()) {
-                    tracing::error!(
-                        %error,
-                        left_out,
-                        "cannot recover the archive yet; it is tried again"
-                    );
-                }
-            }
-        }
-        if receiver.stopping() {
-            return;
-        }
-        std::thread::park_timeout(limits::RETRY);
+    let Some(recovered) = recover(&mut lock, settings, &receiver) else {
+        return;
     };
     let WriterConfig {
         dir,
@@ -290,6 +272,49 @@ fn run(
         && let Err(error) = unclean_stop::clear(dir)
     {
         tracing::error!(%error, "cannot mark the stop as clean: the next start records a gap");
+    }
+}
+
+/// Tries until the archive can be written; `None` if the gateway stops before.
+fn recover(
+    lock: &mut Option<sys::file::Lock>,
+    settings: &WriterConfig,
+    receiver: &QueueReceiver,
+) -> Option<Recovered> {
+    let dir = &settings.dir;
+    let mut failed_start = FailedStart::new(dir, settings.state_dir.as_deref());
+    while lock.is_none() && !receiver.stopping() {
+        failed_start.mark();
+        std::thread::park_timeout(limits::RETRY);
+        *lock = acquire(settings).ok().flatten();
+    }
+    loop {
+        let recovered = recovery::recover(dir).and_then(|mut recovered| {
+            if failed_start.happened_before() {
+                recovered.note_missing_flows();
+            }
+            let since_ms = recovered.unclean_since_ms;
+            unclean_stop::set(dir, since_ms.unwrap_or(receiver.taken_until_ms()))?;
+            Ok(recovered)
+        });
+        let error = match recovered {
+            Ok(recovered) => {
+                failed_start.clear();
+                return Some(recovered);
+            }
+            Err(error) => error,
+        };
+        failed_start.mark();
+        if receiver.stopping() {
+            tracing::error!(%error, next_start_records_gap = failed_start.is_marked(),
+                "nothing was archived since the gateway started");
+            return None;
+        }
+        static FAILED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
+        if let Some(Line { left_out }) = FAILED.next(()) {
+            tracing::error!(%error, left_out, "cannot recover the archive yet; it is tried again");
+        }
+        std::thread::park_timeout(limits::RETRY);
     }
 }
 

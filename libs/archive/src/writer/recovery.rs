@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::fs::{self, OpenOptions};
 use std::io;
+use std::io::ErrorKind::{InvalidData, UnexpectedEof};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
@@ -30,7 +31,7 @@ pub(super) struct Recovered {
     /// Everything that was recorded before then was committed.
     last_ms: u64,
     /// Since when the archive ran, where its last stop was not clean.
-    unclean_since_ms: Option<u64>,
+    pub(super) unclean_since_ms: Option<u64>,
     lost: HashMap<FlowId, InterruptedFlow>,
     objects: HashMap<ObjectId, PartialObject>,
 }
@@ -88,7 +89,7 @@ pub(super) fn recover(dir: &Path) -> io::Result<Recovered> {
     match recovered.read(&path) {
         Ok(()) => recovered.read_earlier(dir, last)?,
         // What this version cannot read is left as it is.
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+        Err(error) if matches!(error.kind(), InvalidData | UnexpectedEof) => {
             tracing::error!(path = %path.display(), %error, "the last segment cannot be read");
         }
         Err(error) => return Err(error),
@@ -97,6 +98,11 @@ pub(super) fn recover(dir: &Path) -> io::Result<Recovered> {
 }
 
 impl Recovered {
+    /// Flows of any device may be missing since the last commit, also if the stop was clean.
+    pub(super) fn note_missing_flows(&mut self) {
+        self.unclean_since_ms.get_or_insert(self.last_ms);
+    }
+
     /// Appends a gap and an end for every flow that was open.
     pub(super) fn write(&self, writer: &mut SegmentWriter, now_ms: u64) {
         if let Some(since_ms) = self.unclean_since_ms {
@@ -190,6 +196,10 @@ impl Recovered {
                 Step::End(at) => {
                     if self.last_ms == 0 {
                         self.last_ms = reader.header().created_ms;
+                    }
+                    // A clean stop leaves neither: without an unclean one, the file was cut.
+                    if !self.lost.is_empty() || fs::metadata(path)?.len() > at {
+                        self.note_missing_flows();
                     }
                     return make_durable(path, at, self.unclean_since_ms.is_some());
                 }

@@ -11,6 +11,7 @@ mod keys;
 mod labels;
 mod pace;
 mod partition;
+mod starts;
 mod verifying;
 
 use self::fixture::TestArchive;
