@@ -32,7 +32,7 @@ use crate::crypto::CryptoEngine;
 use crate::policy;
 use crate::quota::Quotas;
 use crate::raft::peer::LeaderFitness;
-use crate::raft::{Applied, Replica, ReplicaRole};
+use crate::raft::{Applied, ProposeError, Replica, ReplicaRole};
 use crate::state::commands::Command;
 use crate::state::{Addresses, Index, NodeId, Proposal, RevokedGateway};
 use net::limiter::KeyedLimiter;
@@ -170,6 +170,22 @@ impl NodeContext {
 }
 
 impl NodeContext {
+    /// Refuses a change after a failure of the audit log: its record is written only after it is
+    /// applied. The record of the refusal finds out whether the log works again.
+    ///
+    /// # Errors
+    /// AUDIT_UNAVAILABLE, or STORAGE_FULL if the Raft log has no space either.
+    pub(crate) fn check_audit(&self) -> Result<(), ApiError> {
+        if self.audit.is_available() {
+            return Ok(());
+        }
+        if !self.replica.has_space() {
+            return Err(ProposeError::StorageFull.into());
+        }
+        let message = "the audit log cannot be written; free space on its disk or repair it";
+        Err(ApiError::new(Reason::AuditUnavailable, message))
+    }
+
     /// How well this node can do what a leader must: open the state, write the audit log and the
     /// Raft log, and date backups.
     pub(crate) fn fitness(&self) -> LeaderFitness {

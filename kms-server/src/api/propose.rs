@@ -22,6 +22,8 @@ pub(crate) struct WriteIntent {
     idempotency: Option<Idempotency>,
     /// None for writes that no policy can make wait for a second operator.
     draft: Option<ApprovalDraft>,
+    /// Whether it is refused while the audit log cannot be written.
+    needs_audit: bool,
 }
 
 impl WriteIntent {
@@ -43,6 +45,7 @@ impl WriteIntent {
             return Ok(Self {
                 idempotency: None,
                 draft,
+                needs_audit: true,
             });
         }
         let key: &[u8; 16] = key
@@ -58,6 +61,7 @@ impl WriteIntent {
         Ok(Self {
             idempotency: Some(Idempotency::new(&caller, key, request_sha256)),
             draft,
+            needs_audit: true,
         })
     }
 
@@ -66,6 +70,7 @@ impl WriteIntent {
         Self {
             idempotency: None,
             draft: None,
+            needs_audit: true,
         }
     }
 
@@ -74,7 +79,19 @@ impl WriteIntent {
         Self {
             idempotency: None,
             draft: Some(ApprovalDraft::of(request)),
+            needs_audit: true,
         }
+    }
+
+    /// Permits the write also while the audit log cannot be written. For those that end with
+    /// `finish_revocation` or `finish_public`.
+    pub(crate) fn also_unaudited(self) -> Self {
+        self.also_unaudited_if(true)
+    }
+
+    pub(crate) fn also_unaudited_if(mut self, is_permitted: bool) -> Self {
+        self.needs_audit = !is_permitted;
+        self
     }
 
     /// The outcome of the first attempt, if this is a repetition. It is looked up before the
@@ -210,6 +227,9 @@ pub(crate) async fn propose_recorded(
             return first.inspect(|first| record_key(record, first));
         }
         let (authorized, step) = decided?;
+        if intent.needs_audit {
+            call.node.check_audit()?;
+        }
         // Nothing else limits how many keys and versions an application makes.
         if attempt == 0 && call.caller.role == Role::App && authorized.action().is_change() {
             charge_quota(call, authorized.action(), RequestAttributes::None)?;

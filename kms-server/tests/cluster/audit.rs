@@ -142,6 +142,34 @@ async fn without_an_audit_log_keys_can_be_disabled_but_no_secret_is_returned() {
     assert_eq!(refused.unwrap().reason(), Reason::AuditUnavailable);
     let refused = operator.enable_key("billing").await.err();
     assert_eq!(refused.unwrap().reason(), Reason::AuditUnavailable);
+    operator.disable_key("other").await.unwrap();
+
+    // Mutation: a change is applied although it is refused, and has no record.
+    std::fs::rename(dir.with_extension("away"), &dir).unwrap();
+    operator.create_key("afterwards").await.unwrap();
+    for key in ["billing", "other"] {
+        let refused = operator.encrypt(key, b"x", &context).await.err();
+        assert_eq!(refused.unwrap().reason(), Reason::KeyDisabled, "{key}");
+    }
+    cluster.stop().await;
+}
+
+// Mutation: one of these writes lacks `also_unaudited`.
+#[tokio::test(flavor = "multi_thread")]
+async fn without_an_audit_log_identities_can_be_revoked_and_the_cluster_sealed() {
+    let cluster = Cluster::of_one().await;
+    let operator = cluster.operator_at(1);
+    cluster.enlist(Role::Gateway, "edge").await;
+    cluster.enlist(Role::App, "lab").await;
+    let dir = cluster.nodes[0].file.data_dir.join("audit");
+    std::fs::rename(&dir, dir.with_extension("away")).unwrap();
+
+    // The first call finds the failure.
+    operator.renew_certificate().await.unwrap();
+    operator.renew_certificate().await.unwrap();
+    operator.revoke_gateway("edge").await.unwrap();
+    operator.revoke_identity(Role::App, "lab").await.unwrap();
+    operator.seal_cluster().await.unwrap();
     cluster.stop().await;
 }
 

@@ -359,6 +359,7 @@ async fn devices_can_be_contained_while_no_audit_record_can_be_written() {
     let csr = another.create_csr().unwrap();
     let refused = operator.issue_certificate(&csr, None).await;
     assert_eq!(reason(refused), Reason::AuditUnavailable, "another key");
+    contain(&operator, ContainLevel::Observe).await;
     let report = contain(&operator, ContainLevel::Isolate).await;
     assert_eq!(pending(&report), ["edge"]);
     // A gateway that comes back only now learns of it, and answers.
@@ -374,7 +375,7 @@ async fn devices_can_be_contained_while_no_audit_record_can_be_written() {
     );
     let refused = operator.list_devices().await;
     assert_eq!(reason(refused), Reason::AuditUnavailable);
-    edge.acknowledge_containment("mon-1", 1).await.unwrap();
+    edge.acknowledge_containment("mon-1", 2).await.unwrap();
     let waited = operator.describe_containment("mon-1", Duration::from_secs(1));
     let waited = waited.await.unwrap();
     assert!(waited.is_complete() && waited.device.inventory.is_none());
@@ -384,7 +385,8 @@ async fn devices_can_be_contained_while_no_audit_record_can_be_written() {
     assert_eq!(reason(lowered), Reason::AuditUnavailable);
     let released = operator.release_device("mon-1").await;
     assert_eq!(reason(released), Reason::AuditUnavailable);
-    contain(&operator, ContainLevel::Observe).await;
+    let devices = edge.list_devices().await.unwrap();
+    assert_eq!(devices[0].containment.level, ContainLevel::Isolate);
     operator.revoke_device("mon-1", None).await.unwrap();
 
     let context = EncryptionContext::new();

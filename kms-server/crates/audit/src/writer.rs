@@ -141,7 +141,7 @@ impl Audit {
         &self.public_key
     }
 
-    /// Whether the newest attempt to write succeeded; for health, never for a decision.
+    /// Whether the newest attempt to write succeeded. That is no proof that the next one will.
     #[must_use]
     pub fn is_available(&self) -> bool {
         self.seen().available

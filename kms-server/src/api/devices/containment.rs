@@ -64,6 +64,7 @@ pub(crate) async fn contain(
     };
     let action = order.action.name();
     let intent = WriteIntent::new(call, action, &request, request.write.as_ref())?;
+    let intent = intent.also_unaudited();
     let index = order.execute(call, &intent).await?;
     Ok(AppliedOrder {
         device_id: request.device_id,
@@ -215,6 +216,7 @@ impl ContainmentRequest<'_> {
                 // An order at a lower level than the present one is also a release.
                 let release = Action::ReleaseDevice;
                 drop(call.authorize(release, resource.as_resource(), RequestAttributes::None)?);
+                call.node.check_audit()?;
             }
             let command = OrderContainment {
                 device_id: self.device_id.to_owned(),

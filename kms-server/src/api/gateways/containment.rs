@@ -64,7 +64,7 @@ pub(crate) async fn on_leader(
         return Ok(node.replica.applied_index());
     }
     let mut record = call.record(action.name(), device_id);
-    let intent = WriteIntent::repeatable();
+    let intent = WriteIntent::repeatable().also_unaudited();
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
         let resource = resource::of(call, device_id);
         let authorized = call.authorize(action, resource.as_resource(), RequestAttributes::None)?;

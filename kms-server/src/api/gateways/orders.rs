@@ -83,7 +83,8 @@ pub(crate) async fn on_leader(
         .iter()
         .map(|it| format!("gateway/{} revoke\n", it.gateway_id));
     let text: String = orders.chain(ended).collect();
-    let (intent, command) = (WriteIntent::repeatable(), Ok(Command::AdoptOrders(command)));
+    let intent = WriteIntent::repeatable().also_unaudited();
+    let command = Ok(Command::AdoptOrders(command));
     let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
     if made.is_ok() && !text.is_empty() {
         // A failure is reported with the record below.

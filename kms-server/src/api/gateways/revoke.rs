@@ -24,6 +24,7 @@ pub(crate) async fn revoke(
     }
     let action = Action::RevokeGateway;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = intent.also_unaudited();
     let mut record = call.record(action.name(), &request.gateway_id);
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
         let authorized = call.authorize_on_cluster(action)?;

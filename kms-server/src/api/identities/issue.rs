@@ -80,7 +80,7 @@ pub(crate) async fn on_leader(
     let mut issued = None;
     let made = propose(
         call,
-        &WriteIntent::repeatable(),
+        &WriteIntent::repeatable().also_unaudited_if(subject.has_same_key(call)),
         OnConflict::Retry,
         &mut record,
         |_barrier| {

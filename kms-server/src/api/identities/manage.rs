@@ -79,6 +79,7 @@ pub(crate) async fn revoke(
     check_id(&request.id)?;
     let (action, id) = (Action::RevokeIdentity, request.id.clone());
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = intent.also_unaudited();
     let mut record = call.record(action.name(), &format!("{role}/{id}"));
     let command = Command::RevokeIdentity(RevokeIdentity { role, id });
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {

@@ -55,6 +55,7 @@ impl<F: Fn(&RequestContext, &ResolvedKey) -> Result<Command, ApiError>> KeyChang
     ) -> Result<(proto::Key, u64), ApiError> {
         let action = self.action;
         let intent = WriteIntent::new(call, action.name(), request, write)?;
+        let intent = intent.also_unaudited_if(self.revokes);
         let mut record = call.record(action.name(), "");
         record_reference(&mut record, self.key);
         record.key_version = self.version;

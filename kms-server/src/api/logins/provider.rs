@@ -73,6 +73,7 @@ pub(crate) async fn delete(
 ) -> Result<admin::DeleteLoginProviderResponse, ApiError> {
     let action = Action::DeleteLoginProvider;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = intent.also_unaudited();
     let mut record = call.record(action.name(), RESOURCE);
     let command = Ok(Command::DeleteLoginProvider(DeleteLoginProvider));
     let made = propose_for_cluster(call, &intent, action, &mut record, command).await;

@@ -103,6 +103,7 @@ pub(crate) async fn delete(
     let (action, policy_id) = (Action::DeletePolicy, &request.policy_id);
     check_id(policy_id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = intent.also_unaudited_if(plaintext::is_order_id(policy_id));
     let mut record = call.record(action.name(), policy_id);
     let mut deleted = None;
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {

@@ -18,6 +18,7 @@ pub(crate) async fn seal(
 ) -> Result<SealClusterResponse, ApiError> {
     let action = Action::SealCluster;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = intent.also_unaudited();
     let mut record = call.record(action.name(), "cluster");
     let command = Ok(Command::SetManualSeal(SetManualSeal { sealed: true }));
     let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
