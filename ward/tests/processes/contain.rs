@@ -85,6 +85,15 @@ impl Site {
         self.stack.json(&["device", "release", "pump-1"]);
     }
 
+    /// Each gateway decides independently. The first counts the cut, and resets the other's flow.
+    pub(crate) fn wait_for_counted_cut(&self, reason: &str) {
+        let line = format!("ward_flows_cut_total{{reason=\"{reason}\"}}");
+        let has_counted = |gateway| self.metrics(gateway).contains(&line);
+        wait_for(&line, || {
+            (has_counted("edge") || has_counted("core")).then_some(())
+        });
+    }
+
     pub(crate) fn metrics(&self, gateway: &str) -> String {
         let text = std::fs::read_to_string(self.stack.dir().join(gateway).join("gateway.toml"));
         let settings: toml::Value = toml::from_str(&text.unwrap()).unwrap();
@@ -143,13 +152,10 @@ fn a_contained_device_is_cut_refused_and_released() {
     stream.join().unwrap();
     sink.join().unwrap();
     site.refused();
-    for line in [
-        "ward_flows_cut_total{reason=\"DEVICE_CONTAINED\"}",
-        // Recounted periodically.
-        "ward_devices{level=\"isolate\"} 1",
-    ] {
-        wait_for(line, || site.metrics("edge").contains(line).then_some(()));
-    }
+    site.wait_for_counted_cut("DEVICE_CONTAINED");
+    // Recounted periodically.
+    let line = "ward_devices{level=\"isolate\"} 1";
+    wait_for(line, || site.metrics("edge").contains(line).then_some(()));
 
     site.release();
     drop(site.flow());

@@ -55,14 +55,7 @@ fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends() {
     sink.join().unwrap();
     site.refused();
     assert_eq!(why(&site)["policies"], json!(["pump-1-stays-away"]));
-    // Each gateway decides independently; the first notifies the other.
-    let line = "ward_flows_cut_total{reason=\"DENIED\"}";
-    wait_for(line, || {
-        let mut gateways = ["edge", "core"].into_iter();
-        gateways
-            .any(|it| site.metrics(it).contains(line))
-            .then_some(())
-    });
+    site.wait_for_counted_cut("DENIED");
     // What it was sending is archived, and marked as cut.
     wait_for("the object that was cut", || {
         let objects = listed(&site.stack).into_iter();

@@ -196,8 +196,10 @@ impl Database {
     /// Inserts rows and writes the page of each to the disk; returns their count.
     #[track_caller]
     fn write_rows(&self, count: usize) -> usize {
+        // Even with a timeout of 0, the plugin uses a version again within the same millisecond.
         let statements = format!(
-            "INSERT INTO lab.results (name) VALUES ('{PLANTED_NAME}');
+            "DO SLEEP(0.002);
+             INSERT INTO lab.results (name) VALUES ('{PLANTED_NAME}');
              FLUSH TABLES lab.results FOR EXPORT;
              UNLOCK TABLES;"
         );
