@@ -352,8 +352,7 @@ mod tests {
         assert!(!fs::read(at.join("lost")).unwrap().contains(&7));
     }
 
-    // Mutation: only the range is evicted, not the folio in which it begins; or the folio that the
-    // cut has made dirty is not synced first.
+    // Mutation: the pages are not evicted. The range spans two windows, and is aligned to no page.
     #[test]
     fn the_middle_of_a_file_is_written_again_after_its_end_was_cut_off() {
         let folder = tempfile::tempdir().unwrap();
@@ -379,7 +378,7 @@ mod tests {
         assert!(fs::read(&path).unwrap() == bytes[..whole], "bytes are lost");
     }
 
-    // Mutation: the second attempt only overwrites the cached page.
+    // Mutation: the page is not evicted, or not synced before that.
     #[test]
     fn an_erase_key_that_is_stored_at_the_second_attempt_survives_a_power_cut() {
         let folder = tempfile::tempdir().unwrap();
