@@ -19,6 +19,8 @@ pub struct SegmentReader {
     file: ArchiveFile,
     header: SegmentHeader,
     buffer: Vec<u8>,
+    /// How much of the buffer is from the file. The rest is kept, so that it is zeroed only once.
+    filled: usize,
     /// Where in the file the buffer begins.
     buffer_at: u64,
     /// The entry that was stepped to.
@@ -68,6 +70,7 @@ impl SegmentReader {
             file,
             header,
             buffer: Vec::new(),
+            filled: 0,
             buffer_at,
             entry: 0..0,
             drained: false,
@@ -92,7 +95,7 @@ impl SegmentReader {
 
     /// Continues at `offset` of the file, where an entry begins.
     pub fn seek(&mut self, offset: u64) {
-        self.buffer.clear();
+        self.filled = 0;
         self.buffer_at = offset;
         self.entry = 0..0;
     }
@@ -143,7 +146,7 @@ impl SegmentReader {
                     return Ok(Step::Damaged(at));
                 }
                 // What seems to be an entry that reaches beyond the end need not be one.
-                Found::Nothing if self.entry.start < self.buffer.len() => {}
+                Found::Nothing if self.entry.start < self.filled => {}
                 Found::Nothing => {
                     self.seek(at);
                     return Ok(Step::End(at));
@@ -156,7 +159,7 @@ impl SegmentReader {
     /// Measures what begins at the entry's start, reading as much as that takes.
     fn measure(&mut self) -> io::Result<Found> {
         loop {
-            let left = &self.buffer[self.entry.start..];
+            let left = &self.buffer[self.entry.start..self.filled];
             // A header is cheap to read; the whole entry is checked once it is there.
             let needed = match left.first_chunk().map(EntryHeader::parse) {
                 None => ENTRY_HEADER_BYTES,
@@ -178,15 +181,16 @@ impl SegmentReader {
 
     /// Reads ahead; `false` at the end of the file.
     fn fill(&mut self) -> io::Result<bool> {
-        self.buffer.drain(..self.entry.start);
+        self.buffer.copy_within(self.entry.start..self.filled, 0);
+        self.filled -= self.entry.start;
         self.buffer_at += self.entry.start as u64;
         self.entry = 0..0;
-        let filled = self.buffer.len();
-        self.buffer.resize(filled + self.read_bytes, 0);
+        let end = self.filled + self.read_bytes;
+        self.buffer.resize(end.max(self.buffer.len()), 0);
         self.read_bytes = (self.read_bytes * 2).min(READ_BYTES_MAX);
-        let at = self.buffer_at + filled as u64;
-        let read = self.file.read_at(&mut self.buffer[filled..], at)?;
-        self.buffer.truncate(filled + read);
+        let at = self.buffer_at + self.filled as u64;
+        let read = self.file.read_at(&mut self.buffer[self.filled..end], at)?;
+        self.filled += read;
         self.drained = read == 0;
         Ok(read > 0)
     }

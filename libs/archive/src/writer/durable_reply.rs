@@ -4,22 +4,23 @@
 //!
 //! ```text
 //! request forwarded, recorded ──▶ answer comes in: so much of it, after so many requested bytes
-//!                                      └─▶ commit ──▶ so much is read, and no more
+//!    └─▶ early commit, if whole        └─▶ that commit, or a new one ──▶ so much is read
 //! ```
 //!
-//! Requests that the device sends meanwhile are for the next answer: so no wait is endless, and
-//! without an answer there is no additional commit.
+//! With the early commit the disk works while the service does. There is at most one until the next
+//! answer. Requests that the device sends while an answer is held are for the next answer, so no
+//! wait is endless.
 
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Poll, ready};
 
 use envelope::id::FlowId;
 use tokio::sync::oneshot;
 
-use super::queue::QueueSender;
+use super::queue::{CommitRequest, QueueSender};
 use crate::tap::PollReadable;
 
 /// The reply's side of a flow.
@@ -28,14 +29,17 @@ pub(super) struct ReplyGate {
     requested: Arc<AtomicU64>,
     /// So many of them are durable.
     durable: u64,
-    held: Option<HeldReply>,
+    early: Option<PendingCommit>,
+    /// The length of an answer that has come in and is not read yet, and what it waits for.
+    held: Option<(usize, PendingCommit)>,
 }
 
-/// An answer that has come in and is not read yet.
-struct HeldReply {
-    bytes: usize,
+/// The sender's side of a [`CommitRequest`].
+struct PendingCommit {
     /// What was requested before it.
     requested: u64,
+    is_early: bool,
+    has_answer: Arc<AtomicBool>,
     committed: oneshot::Receiver<()>,
 }
 
@@ -44,6 +48,7 @@ impl ReplyGate {
         Self {
             requested: Arc::clone(requested),
             durable: 0,
+            early: None,
             held: None,
         }
     }
@@ -57,34 +62,55 @@ impl ReplyGate {
         context: &mut Context<'_>,
         come_in: PollReadable<'_>,
     ) -> Poll<io::Result<usize>> {
+        let send = |requested, is_early| PendingCommit::send(queue, flow, requested, is_early);
         if self.held.is_none() {
-            // The end of the stream is an answer too, and is read as one byte would be.
-            let bytes = ready!(come_in(context))?.max(1);
+            let answer = come_in(context)?;
             // After looking at the answer: what it answers was recorded by then.
             let requested = self.requested.load(Ordering::Acquire);
+            if answer.is_pending() && requested != self.durable && self.early.is_none() {
+                self.early = Some(send(requested, true));
+            }
+            // The end of the stream is an answer too, and is read as one byte would be.
+            let bytes = ready!(answer).max(1);
             if requested == self.durable {
                 return Poll::Ready(Ok(bytes));
             }
-            let (done, committed) = oneshot::channel();
-            queue.commit(flow, done);
-            self.held = Some(HeldReply {
-                bytes,
-                requested,
-                committed,
-            });
+            let early = self.early.take().filter(|it| it.requested == requested);
+            let commit = early.unwrap_or_else(|| send(requested, false));
+            commit.has_answer.store(true, Ordering::Relaxed);
+            self.held = Some((bytes, commit));
         }
-        let Some(held) = &mut self.held else {
-            return Poll::Pending;
-        };
-        let (bytes, requested) = (held.bytes, held.requested);
-        let answer = ready!(Pin::new(&mut held.committed).poll(context));
-        self.held = None;
-        if answer.is_err() {
-            // The archive has stopped, and so does the gateway: nothing becomes durable.
-            return Poll::Pending;
+        while let Some((bytes, commit)) = &mut self.held {
+            match ready!(Pin::new(&mut commit.committed).poll(context)) {
+                Ok(()) => {
+                    let bytes = *bytes;
+                    (self.durable, self.held) = (commit.requested, None);
+                    return Poll::Ready(Ok(bytes));
+                }
+                Err(_) if commit.is_early => *commit = send(commit.requested, false),
+                // The archive has stopped, and so does the gateway: nothing becomes durable.
+                Err(_) => self.held = None,
+            }
         }
-        self.durable = requested;
-        Poll::Ready(Ok(bytes))
+        Poll::Pending
+    }
+}
+
+impl PendingCommit {
+    fn send(queue: &QueueSender, flow: FlowId, requested: u64, is_early: bool) -> Self {
+        let (done, committed) = oneshot::channel();
+        let has_answer = Arc::new(AtomicBool::new(!is_early));
+        queue.commit(CommitRequest {
+            flow,
+            has_answer: Arc::clone(&has_answer),
+            done,
+        });
+        Self {
+            requested,
+            is_early,
+            has_answer,
+            committed,
+        }
     }
 }
 
@@ -92,36 +118,84 @@ impl ReplyGate {
 mod tests {
     use std::task::Waker;
 
-    use super::super::queue::{Event, queue};
+    use super::super::queue::{Event, QueueReceiver, queue};
     use super::*;
 
-    // Mutation: there is a commit without an answer, or an answer waits for what was requested
-    // after it.
-    #[test]
-    fn an_answer_waits_for_what_was_requested_before_it_alone() {
-        let (queue, mut receiver) = queue(1_000);
-        let requested = Arc::new(AtomicU64::new(5));
-        let mut reply = ReplyGate::new(&requested);
-        let mut context = Context::from_waker(Waker::noop());
-        let mut poll = |there: Option<usize>| {
+    struct Rig(ReplyGate, QueueSender, QueueReceiver);
+
+    impl Rig {
+        fn after_a_request() -> Self {
+            let (queue, receiver) = queue(1_000);
+            let requested = Arc::new(AtomicU64::new(5));
+            Self(ReplyGate::new(&requested), queue, receiver)
+        }
+
+        fn request_more(&self) {
+            self.0.requested.fetch_add(4, Ordering::Release);
+        }
+
+        fn poll(&mut self, answer: Option<usize>) -> Option<usize> {
+            let (flow, mut context) = (FlowId::random(), Context::from_waker(Waker::noop()));
             let mut come_in =
-                |_: &mut Context<'_>| there.map_or(Poll::Pending, |it| Poll::Ready(Ok(it)));
-            match reply.poll(&queue, FlowId::random(), &mut context, &mut come_in) {
+                |_: &mut Context<'_>| answer.map_or(Poll::Pending, |it| Poll::Ready(Ok(it)));
+            match self.0.poll(&self.1, flow, &mut context, &mut come_in) {
                 Poll::Ready(most) => Some(most.unwrap()),
                 Poll::Pending => None,
             }
-        };
-        assert_eq!(poll(None), None);
-        assert!(receiver.next().is_none());
-        assert_eq!(poll(Some(3)), None);
-        requested.store(9, Ordering::Release);
-        assert_eq!(poll(Some(70)), None);
-        let Some(Event::Commit { done, .. }) = receiver.next() else {
-            panic!("no commit was asked for");
-        };
-        assert!(receiver.next().is_none(), "one for each answer");
-        done.send(()).unwrap();
-        assert_eq!(poll(Some(70)), Some(3));
-        assert_eq!(poll(Some(67)), None, "that may answer the rest");
+        }
+
+        fn only_commit(&mut self) -> CommitRequest {
+            let Some(Event::Commit(request)) = self.2.next() else {
+                panic!("no commit was requested");
+            };
+            assert!(self.2.next().is_none(), "a second commit was requested");
+            request
+        }
+    }
+
+    // Mutation: an answer waits for what was requested after it.
+    #[test]
+    fn an_answer_waits_for_what_was_requested_before_it_alone() {
+        let mut rig = Rig::after_a_request();
+        assert_eq!(rig.poll(Some(3)), None);
+        rig.request_more();
+        assert_eq!(rig.poll(Some(70)), None);
+        rig.only_commit().done.send(()).unwrap();
+        assert_eq!(rig.poll(Some(70)), Some(3));
+        assert_eq!(rig.poll(Some(67)), None, "that may answer the rest");
+    }
+
+    #[test]
+    fn an_answer_needs_no_commit_but_the_early_one() {
+        let mut rig = Rig::after_a_request();
+        assert_eq!(rig.poll(None), None);
+        let early = rig.only_commit();
+        assert!(!early.has_answer.load(Ordering::Relaxed));
+        assert_eq!(rig.poll(Some(3)), None);
+        assert!(early.has_answer.load(Ordering::Relaxed));
+        early.done.send(()).unwrap();
+        assert_eq!(rig.poll(Some(3)), Some(3));
+        assert_eq!(rig.poll(None), None);
+        assert!(rig.2.next().is_none());
+    }
+
+    // Mutation: any early commit releases the answer.
+    #[test]
+    fn an_early_commit_that_was_declined_or_lacks_bytes_is_followed_by_another() {
+        for is_declined in [true, false] {
+            let mut rig = Rig::after_a_request();
+            assert_eq!(rig.poll(None), None);
+            if is_declined {
+                drop(rig.only_commit());
+            } else {
+                rig.only_commit().done.send(()).unwrap();
+                rig.request_more();
+            }
+            assert_eq!(rig.poll(None), None);
+            assert!(rig.2.next().is_none(), "one early commit for each answer");
+            assert_eq!(rig.poll(Some(3)), None);
+            rig.only_commit().done.send(()).unwrap();
+            assert_eq!(rig.poll(Some(3)), Some(3));
+        }
     }
 }

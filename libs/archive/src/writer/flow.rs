@@ -133,6 +133,11 @@ impl ArchivedFlow {
         }
     }
 
+    /// Whether the next commit has all that the device has sent, without ending an object early.
+    pub(super) fn is_between_requests(&self) -> bool {
+        !self.is_waiting() && self.streams[index(Direction::ToService)].is_between_objects()
+    }
+
     /// Ends what the device sent and only a timeout would end, since an answer waits for its
     /// commit.
     pub(super) fn end_now(&mut self, context: &mut WriteContext<'_>) {

@@ -57,6 +57,16 @@ pub(super) const COMMIT_INTERVAL: Duration = Duration::from_millis(50);
 /// So many bytes of entries are committed at once, without waiting for the interval.
 pub(super) const COMMIT_BYTES: usize = 8 * 1024 * 1024;
 
+/// The same while a durable device waits. A large transfer gets this much of each such commit: less
+/// would slow it on a disk with slow syncs, and more would delay the answer.
+pub(super) const AWAITED_COMMIT_BYTES: usize = 2 * 1024 * 1024;
+
+/// Durable devices overtake a device of which so many bytes wait in the queue.
+pub(super) const DEFERRED_BACKLOG_BYTES: usize = 1024 * 1024;
+
+/// No piece overtakes one that is older by more than this.
+pub(super) const DEFERRED_AGE_MAX: Duration = Duration::from_secs(1);
+
 /// So many bytes of entries are written ahead of the commit.
 pub(super) const WRITE_BYTES: usize = 1024 * 1024;
 
@@ -112,6 +122,8 @@ const _: () = assert!(WRITE_BYTES <= COMMIT_BYTES && COMMIT_BYTES < SEGMENT_BYTE
 const _: () = assert!(QUEUE_WAKE_BYTES >= PIECE_BYTES_MAX && QUEUE_BYTES_MAX > QUEUE_WAKE_BYTES);
 const _: () = assert!(QUEUE_FLOWS_MAX * 2 + SEGMENT_KEYS + COMMIT_KEYS < SIDE_CAR_KEYS_MAX);
 const _: () = assert!(OPAQUE_BYTES_MAX < SEGMENT_BYTES);
+// Being overtaken uses only a small part of the time for which a device may be slowed.
+const _: () = assert!(DEFERRED_AGE_MAX.as_millis() * 5 <= PACE_TIMEOUT.as_millis());
 // A thread that is well is seen far more often than it is missed.
 const _: () = assert!(QUEUE_POLL_INTERVAL.as_millis() * 10 <= DISK_TIMEOUT.as_millis());
 // An object is listed within a second after its last byte.

@@ -15,6 +15,7 @@
 
 mod backpressure;
 pub mod data_keys;
+mod deferred;
 mod device_names;
 mod durable_reply;
 mod failed_start;

@@ -43,14 +43,19 @@ pub(super) enum Event {
     },
     /// Answered when everything before it is durable.
     Flush(oneshot::Sender<()>),
-    /// Answered when everything that this flow sent to its service before is durable, or known to
-    /// be missing.
-    Commit {
-        flow: FlowId,
-        done: oneshot::Sender<()>,
-    },
+    Commit(CommitRequest),
     /// The segment that is written is to be followed by another.
     EndSegment,
+}
+
+/// Answered when everything that a flow sent to its service before is durable, or known to be
+/// missing.
+pub(super) struct CommitRequest {
+    pub(super) flow: FlowId,
+    /// Whether the service has answered. Until then, the request is dropped unless the device's
+    /// message has ended.
+    pub(super) has_answer: Arc<AtomicBool>,
+    pub(super) done: oneshot::Sender<()>,
 }
 
 /// Bytes of one direction; dropping them releases their capacity in the queue.
@@ -102,6 +107,8 @@ pub(super) struct QueueReceiver {
 struct Shared {
     budget: Arc<Budget>,
     flows: AtomicUsize,
+    /// How many of the events in the queue are commits.
+    commits: AtomicUsize,
     /// Flows whose end is still to come. Bounded by [`QUEUE_FLOWS_MAX`].
     live: Mutex<HashSet<FlowId>>,
     /// Of each device that has had flows.
@@ -129,6 +136,7 @@ pub(super) fn queue(bytes_max: usize) -> (QueueSender, QueueReceiver) {
     let shared = Arc::new(Shared {
         budget: Arc::new(budget),
         flows: AtomicUsize::new(0),
+        commits: AtomicUsize::new(0),
         live: Mutex::default(),
         loads: Mutex::default(),
         missed: Mutex::default(),
@@ -270,8 +278,9 @@ impl QueueSender {
         self.wake();
     }
 
-    pub(super) fn commit(&self, flow: FlowId, done: oneshot::Sender<()>) {
-        self.send(Event::Commit { flow, done });
+    pub(super) fn commit(&self, request: CommitRequest) {
+        self.shared.commits.fetch_add(1, Ordering::Relaxed);
+        self.send(Event::Commit(request));
         self.wake();
     }
 
@@ -317,17 +326,35 @@ impl QueueReceiver {
     }
 
     pub(super) fn next(&mut self) -> Option<Event> {
-        if let Ok(event) = self.events.try_recv() {
+        if let Some(event) = self.receive() {
             return Some(event);
         }
         // The queue is checked again after the time was read, so that not each event costs a look
         // at the clock: only what is recorded later may still be on its way.
         let requested_ms = sys::clock::wall_ms();
-        let event = self.events.try_recv().ok();
+        let event = self.receive();
         if event.is_none() {
             self.taken_until_ms = requested_ms;
         }
         event
+    }
+
+    /// The next event while a commit is in the queue. It does not advance
+    /// [`taken_until_ms`](Self::taken_until_ms), so the caller may defer the event.
+    pub(super) fn next_until_commit(&self) -> Option<Event> {
+        self.has_commit().then(|| self.receive())?
+    }
+
+    pub(super) fn has_commit(&self) -> bool {
+        self.shared.commits.load(Ordering::Relaxed) > 0
+    }
+
+    fn receive(&self) -> Option<Event> {
+        let event = self.events.try_recv().ok()?;
+        if matches!(event, Event::Commit(_)) {
+            self.shared.commits.fetch_sub(1, Ordering::Relaxed);
+        }
+        Some(event)
     }
 
     /// Everything that was recorded before then was taken out, in milliseconds since 1970-01-01
@@ -407,6 +434,16 @@ impl QueueUsage {
 impl CapturedBytes {
     pub(super) fn bytes(&self) -> &[u8] {
         &self.bytes
+    }
+
+    /// How much of its device waits, with this piece.
+    pub(super) fn device_backlog_bytes(&self) -> usize {
+        self.load.now().0
+    }
+
+    /// Identifies its device among the pieces that exist.
+    pub(super) fn device_key(&self) -> usize {
+        Arc::as_ptr(&self.load).addr()
     }
 }
 

@@ -312,6 +312,10 @@ impl SegmentWriter {
         self.pending.len() >= bytes_max || self.pending_keys.len() >= COMMIT_KEYS
     }
 
+    pub(super) fn pending_bytes(&self) -> usize {
+        self.pending.len()
+    }
+
     pub(super) fn is_clean(&self) -> bool {
         self.pending.is_empty()
     }

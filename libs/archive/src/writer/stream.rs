@@ -219,6 +219,11 @@ impl ArchivedStream {
         self.done
     }
 
+    /// Whether all that it has taken is in objects that have ended, or in gaps.
+    pub(super) fn is_between_objects(&self) -> bool {
+        self.object.is_none() && self.waiting.is_empty()
+    }
+
     /// Bytes of the direction so far.
     pub(super) fn position(&self) -> u64 {
         self.position

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, HashMap};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use envelope::id::FlowId;
@@ -15,16 +16,18 @@ use tokio::sync::oneshot;
 
 use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
+use super::deferred::DeferredEvents;
 use super::flow::ArchivedFlow;
 use super::gap_log::{GapListener, GapLog};
-use super::limits::{QUEUE_POLL_INTERVAL, RECHECK_INTERVAL, RETRY};
+use super::limits::{AWAITED_COMMIT_BYTES, QUEUE_POLL_INTERVAL, RECHECK_INTERVAL, RETRY};
 use super::metrics;
-use super::queue::{Event, QueueReceiver};
+use super::queue::{CommitRequest, Event, QueueReceiver};
 use super::segment::{OpenFlows, SegmentWriter};
 use super::stream::WriteContext;
 
 pub(super) struct Worker {
     receiver: QueueReceiver,
+    deferred: DeferredEvents,
     writer: SegmentWriter,
     gap_log: GapLog,
     keys: Arc<dyn DataKeyProvider>,
@@ -40,7 +43,7 @@ pub(super) struct Worker {
     flushes: Vec<oneshot::Sender<()>>,
     /// Answers that wait for the commit of what their flow sent to its service; it is the next one,
     /// unless the flow still waits for a data key.
-    commits: Vec<(FlowId, oneshot::Sender<()>)>,
+    commits: Vec<CommitRequest>,
     /// Set while the disk does not take what is written.
     stalled: bool,
     /// What the queue dropped until this is past was dropped because of the disk.
@@ -67,6 +70,7 @@ impl Worker {
         } = resources;
         Self {
             receiver,
+            deferred: DeferredEvents::default(),
             writer,
             gap_log: GapLog::new(on_gap),
             keys,
@@ -110,7 +114,7 @@ impl Worker {
         metrics::waiting(self.receiver.waiting_bytes());
         let (mut busy, mut is_empty) = (false, false);
         while !self.writer.is_full() && !self.stalled {
-            let Some(event) = self.receiver.next() else {
+            let Some(event) = self.deferred.next(&mut self.receiver) else {
                 self.storage_loss = false;
                 is_empty = true;
                 break;
@@ -118,6 +122,9 @@ impl Worker {
             busy = true;
             self.event(event);
             self.write_ahead();
+            if self.delays_answers() {
+                break;
+            }
         }
         // The rest waits for data keys, maybe for long. Each stream checks for itself whether the
         // queue is too full for it.
@@ -125,6 +132,16 @@ impl Worker {
             self.backpressure.queue_has_capacity();
         }
         busy
+    }
+
+    /// Whether durable devices wait for a commit that is large enough, and no other is about to
+    /// join them. A stop takes all events first.
+    fn delays_answers(&self) -> bool {
+        let has_key = |request: &CommitRequest| !self.waiting.contains(&request.flow);
+        self.commits.last().is_some_and(has_key)
+            && self.writer.pending_bytes() >= AWAITED_COMMIT_BYTES
+            && !self.receiver.has_commit()
+            && !self.receiver.stopping()
     }
 
     fn event(&mut self, event: Event) {
@@ -135,7 +152,7 @@ impl Worker {
                 self.flows.insert(id, flow);
             }
             Event::Flush(done) => self.flushes.push(done),
-            Event::Commit { flow, done } => self.commits.push((flow, done)),
+            Event::Commit(request) => self.commits.push(request),
             Event::EndSegment => self.writer.end_segment(),
             Event::Piece(piece) => {
                 self.with_flow(piece.flow, |flow, context| flow.piece(piece, context));
@@ -224,15 +241,21 @@ impl Worker {
         self.backpressure.set_without_key(devices.collect());
     }
 
-    /// Ends the objects whose commit an answer waits for.
+    /// Ends the objects whose commit an answer waits for. Before the answer, a commit is of use
+    /// only to a message that has ended.
     fn end_awaited(&mut self) {
-        for (id, done) in std::mem::take(&mut self.commits) {
-            if self.waiting.contains(&id) {
-                self.commits.push((id, done));
-                continue;
+        for request in std::mem::take(&mut self.commits) {
+            if !request.has_answer.load(Ordering::Relaxed) {
+                let flow = self.flows.get(&request.flow);
+                if flow.is_some_and(ArchivedFlow::is_between_requests) {
+                    self.flushes.push(request.done);
+                }
+            } else if self.waiting.contains(&request.flow) {
+                self.commits.push(request);
+            } else {
+                self.with_flow(request.flow, ArchivedFlow::end_now);
+                self.flushes.push(request.done);
             }
-            self.with_flow(id, ArchivedFlow::end_now);
-            self.flushes.push(done);
         }
     }
 

@@ -31,6 +31,83 @@ fn may_answer(flow: &mut TestFlow) -> bool {
     matches!(answer, Poll::Ready(Ok(1))) && to_device.poll_ready(&mut context).is_ready()
 }
 
+/// What the pump does while the service works.
+fn await_answer(flow: &mut TestFlow) {
+    let mut context = Context::from_waker(Waker::noop());
+    let to_device = &mut flow.taps.to_device;
+    let answer = to_device.poll_reply(&mut context, &mut |_| Poll::Pending);
+    assert!(answer.is_pending());
+}
+
+// Mutation: the commit begins only with the answer.
+#[test]
+fn a_whole_message_is_committed_while_the_service_works() {
+    let mut rig = durable();
+    let mut flow = rig.open(Protocol::Hl7);
+    flow.taps.to_service.record(&message(0));
+    await_answer(&mut flow);
+    // The first flush may be answered just before the early commit that shares its sync.
+    rig.flush();
+    rig.flush();
+    let hung = hang(&rig, &mut rig.open_of("mon-2", Protocol::Hl7));
+    assert!(may_answer(&mut flow));
+    drop(hung);
+    rig.cut_power();
+    assert_eq!(rig.get(&rig.objects()[0]).unwrap(), message(0));
+}
+
+// Mutation: an early commit is answered with an open object, or without a data key.
+#[test]
+fn an_early_commit_does_not_count_for_bytes_that_are_not_sealed() {
+    for (protocol, lacks_key) in [(Protocol::Tcp, false), (Protocol::Hl7, true)] {
+        let mut rig = durable();
+        let mut flow = rig.open(protocol);
+        rig.keys.withhold(lacks_key);
+        flow.taps.to_service.record(&message(0));
+        await_answer(&mut flow);
+        rig.flush();
+        rig.flush();
+        assert!(!(lacks_key && may_answer(&mut flow)));
+        rig.keys.withhold(false);
+        until("the commit", || may_answer(&mut flow).then_some(()));
+        rig.cut_power();
+        assert_eq!(rig.joined(&rig.objects(), Direction::ToService), message(0));
+    }
+}
+
+/// Stops the archive's thread in a message of this flow, until the result is dropped.
+fn hang<'a>(rig: &'a TestArchive, flow: &mut TestFlow) -> impl Drop + use<'a> {
+    let (hung, before) = (rig.keys.hang(), rig.keys.requests());
+    flow.taps.to_service.record(&message(9));
+    until("the request for a data key", || {
+        (rig.keys.requests() > before).then_some(())
+    });
+    hung
+}
+
+// Mutation: a stop leaves deferred pieces unwritten.
+#[test]
+fn a_study_beside_a_durable_request_is_archived_whole_even_at_a_stop() {
+    let mut rig = durable();
+    let mut scanner = rig.open_of("ct-1", Protocol::Tcp);
+    let mut monitor = rig.open(Protocol::Hl7);
+    let study = Vec::from_iter(0..251).repeat(50_000);
+    rig.flush();
+    let hung = hang(&rig, &mut monitor);
+    scanner.taps.to_service.record(&study);
+    rig.close(scanner);
+    monitor.taps.to_service.record(&message(0));
+    assert!(!may_answer(&mut monitor));
+    rig.close(monitor);
+    rig.running().queue.stop();
+    drop(hung);
+    rig.stop();
+    let mut objects = rig.objects();
+    objects.retain(|object| object.device == "ct-1");
+    assert!(rig.joined(&objects, Direction::ToService) == study);
+    assert!(rig.gaps().is_empty());
+}
+
 // Mutation: the commit is answered before `fdatasync`, or an open object is left out of it.
 #[test]
 fn an_answer_waits_until_its_request_is_durable() {
