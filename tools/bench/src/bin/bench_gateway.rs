@@ -63,7 +63,7 @@ struct Args {
     /// Measure the memory of bare TLS sessions instead.
     #[arg(long, conflicts_with_all = ["peers", "reporting", "instructions"])]
     sessions: bool,
-    /// Measure what `archive observe` adds to the latency of one connection instead.
+    /// Measure what the archive adds to the latency of one connection instead.
     #[arg(long, conflicts_with_all = ["peers", "reporting", "instructions", "sessions"])]
     #[arg(conflicts_with_all = ["compare", "seconds"])]
     observe: bool,
@@ -187,7 +187,7 @@ fn compare(runtime: &Runtime, args: &Args, home: &Path) -> io::Result<()> {
     let (mut columns, mut disks) = (args.columns(), Vec::new());
     let has_archive = columns.iter().any(|(column, _)| column.peer.has_archive());
     for round in 1..=args.common.rounds {
-        for (column, ward) in &mut columns {
+        for (index, (column, ward)) in columns.iter_mut().enumerate() {
             println!("round {round}: {}", column.name);
             let dir = tempfile::tempdir()?;
             let ward = handshake::program(column.peer, ward, dir.path())?;
@@ -204,11 +204,12 @@ fn compare(runtime: &Runtime, args: &Args, home: &Path) -> io::Result<()> {
                 .push(bench.measure(round == 1).inspect_err(|_| {
                     eprintln!("kept {} to look into", dir.keep().display());
                 })?);
-        }
-        if has_archive {
-            let disk = Disk::measure(runtime, home)?;
-            println!("round {round}: the disk, {:.1} Gbit/s", disk.gbit);
-            disks.push(disk);
+            // After the first column, which would otherwise use the disk right after this load.
+            if has_archive && index == 0 {
+                let disk = Disk::measure(runtime, home)?;
+                println!("round {round}: the disk, {:.1} Gbit/s", disk.gbit);
+                disks.push(disk);
+            }
         }
     }
     let columns: Vec<Column> = columns.into_iter().map(|(column, _)| column).collect();

@@ -46,6 +46,7 @@ struct Args {
 #[derive(Clone, Copy)]
 enum System {
     Echo,
+    Minimal,
     Disk,
     Vault(transit::Op),
     /// `ward agent`, which chooses the node itself.
@@ -87,9 +88,10 @@ struct Load {
 
 /// What is measured, under which name and where.
 #[rustfmt::skip]
-const ALL: [(&str, System, &[NodeRole]); 23] = [
+const ALL: [(&str, System, &[NodeRole]); 24] = [
     (table::ECHO, System::Echo, ONLY),
     ("append and fdatasync", System::Disk, ONLY),
+    ("minimal node", System::Minimal, ONLY),
     (table::PEER_DATA_KEY[0], System::Vault(transit::Op::DataKey), LEADER),
     (table::AGENT_DATA_KEY, System::Agent(transit::Op::DataKey), ONLY),
     (table::PEER_DATA_KEY[1], System::Etcd(etcd::Op::Get), BOTH),
@@ -127,6 +129,7 @@ const AGENT_ROWS: [&str; 4] = [
 struct Systems {
     dir: PathBuf,
     echo: Echo,
+    minimal: Echo,
     vault: Option<Vault>,
     etcd: Option<Etcd>,
     /// That of `--ward` alone: earlier releases have none.
@@ -192,10 +195,12 @@ impl Systems {
         });
         let builds: Vec<Ward> = builds.collect();
         let needs_agent = args.selects(table::AGENT_DATA_KEY) || args.selects(table::AGENT_ENCRYPT);
+        let echo = Echo::start(&pki, None)?;
         Ok(Self {
             agent: needs_agent.then(|| Agent::start(&builds[0])).transpose()?,
             builds,
-            echo: Echo::start(&pki)?,
+            minimal: bench::kms::minimal::start(runtime, &pki, &echo, &dir)?,
+            echo,
             dir,
             vault,
             etcd,
@@ -206,7 +211,7 @@ impl Systems {
     fn count(&self, system: System) -> usize {
         match system {
             // Earlier releases have no hybrid key exchange.
-            System::Echo | System::Disk | System::WardHybrid(_) => 1,
+            System::Echo | System::Minimal | System::Disk | System::WardHybrid(_) => 1,
             System::Vault(_) => self.vault.iter().len(),
             System::Agent(_) => self.agent.iter().len(),
             System::Etcd(_) => self.etcd.iter().len(),
@@ -220,6 +225,7 @@ impl Systems {
             System::Vault(_) => self.vault.as_ref().map(|it| &it.transit),
             System::Agent(_) => self.agent.as_ref().map(|it| &it.transit),
             System::Echo
+            | System::Minimal
             | System::Disk
             | System::Etcd(_)
             | System::Ward(_)
@@ -272,7 +278,7 @@ fn measure(
     args: &Args,
 ) -> Result<Figures, String> {
     let pids: Vec<Pid> = match load.system {
-        System::Echo | System::Disk => Vec::new(),
+        System::Echo | System::Minimal | System::Disk => Vec::new(),
         System::Vault(_) => systems.vault.as_ref().map(Vault::pids).unwrap_or_default(),
         System::Agent(_) => {
             let agent = systems.agent.iter().map(Agent::pid);
@@ -323,6 +329,7 @@ async fn caller(systems: &Systems, load: Load, own: usize) -> Result<Caller, Str
     let at_leader = load.role == NodeRole::Leader;
     match load.system {
         System::Echo => systems.echo.caller().await,
+        System::Minimal => systems.minimal.caller().await,
         System::Disk => disk::caller(&systems.dir),
         System::Vault(op) | System::Agent(op) => {
             let transit = systems.transit(load.system).ok_or("it is not started")?;

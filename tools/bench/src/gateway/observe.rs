@@ -1,10 +1,10 @@
-//! What `archive observe` adds to the latency of one connection. That is less than the machine
-//! varies between two rounds of the large table, so here the pairs run side by side and get the
-//! load in many short turns. A second pair without an archive shows the error of the method.
+//! What the archive adds to the latency of one connection. That can be less than the machine varies
+//! between two rounds of the large table, so here the pairs run side by side and get the load in
+//! many short turns. A second pair without an archive shows the error of the method.
 
 use std::fmt::Write as _;
-use std::io::{self, Write as _};
-use std::net::SocketAddr;
+use std::io::{self, Read as _, Write as _};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
@@ -22,13 +22,31 @@ use crate::goal::heading;
 use cluster_tests::peers::echo::Echo;
 use cluster_tests::statistics::median;
 
-/// The name of each row, its pair, and whether [`minimal_archive`] runs beside that.
-const ROWS: [(&str, Peer, bool); 4] = [
-    ("archive off", Peer::Ward, false),
-    ("archive off, another pair", Peer::Ward, false),
-    ("archive off, beside a minimal archive", Peer::Ward, true),
-    ("observe", Peer::WardObserve, false),
+#[rustfmt::skip]
+const ROWS: [(&str, Peer, Setup); 8] = [
+    ("archive off", Peer::Ward, Setup::Echo),
+    ("archive off, another pair", Peer::Ward, Setup::Echo),
+    ("archive off, beside a minimal archive", Peer::Ward, Setup::MinimalArchive),
+    ("observe", Peer::WardObserve, Setup::Echo),
+    ("archive off, the server syncs", Peer::Ward, Setup::SyncingServer),
+    ("durable", Peer::WardDurable, Setup::Echo),
+    ("archive off, the server takes 1 ms", Peer::Ward, Setup::SlowServer),
+    ("durable, the server takes 1 ms", Peer::WardDurable, Setup::SlowServer),
 ];
+
+/// What a pair leads to, and what runs beside it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Setup {
+    Echo,
+    /// The echo, and [`minimal_archive`].
+    MinimalArchive,
+    /// The minimal program for `durable`: an echo that first appends to a file and syncs it.
+    SyncingServer,
+    SlowServer,
+}
+
+/// What the archive writes for a request and its answer.
+const EXCHANGE_BYTES: usize = 1_450;
 
 /// The archive's commit interval.
 const COMMIT_INTERVAL: Duration = Duration::from_millis(50);
@@ -37,7 +55,7 @@ const COMMIT_INTERVAL: Duration = Duration::from_millis(50);
 const CONTEXT_BYTES: usize = 300;
 
 /// Turns of the same processes. New ones follow: each has a layout in memory of its own.
-const TURNS: usize = 12;
+const TURNS: usize = ROWS.len();
 
 const TURN: Duration = Duration::from_millis(400);
 
@@ -51,11 +69,25 @@ type Figures = [f64; 3];
 /// When a flow is cut, or an archive has gaps.
 pub fn run(runtime: &Runtime, arguments: &BenchArguments, dir: &Path) -> io::Result<String> {
     let echo = Echo::start(runtime.handle());
+    let mut file = tempfile::tempfile_in(dir)?;
+    let syncing = echo_after(move || {
+        file.write_all(&[0x5a; EXCHANGE_BYTES])?;
+        sys::durable::sync_data(&file)
+    })?;
+    let slow = echo_after(|| {
+        std::thread::park_timeout(Duration::from_millis(1));
+        Ok(())
+    })?;
     let mut turns = Vec::new();
     for round in 0..arguments.rounds {
-        let start = |(row, (_, peer, _))| {
+        let start = |(row, (_, peer, setup))| {
+            let server = match setup {
+                Setup::Echo | Setup::MinimalArchive => echo.address,
+                Setup::SyncingServer => syncing,
+                Setup::SlowServer => slow,
+            };
             let dir = dir.join(format!("{round}-{row}"));
-            Pair::start(peer, &arguments.ward, &dir, ("hl7", echo.address))
+            Pair::start(peer, &arguments.ward, &dir, ("hl7", server))
         };
         let pairs = ROWS.into_iter().enumerate().map(start);
         let pairs = pairs.collect::<io::Result<Vec<Pair>>>()?;
@@ -66,7 +98,7 @@ pub fn run(runtime: &Runtime, arguments: &BenchArguments, dir: &Path) -> io::Res
             // Each is first as often as the others.
             for row in (0..ROWS.len()).map(|row| (row + turn) % ROWS.len()) {
                 let load = || measure(runtime, pairs[row].address);
-                figures[row] = if ROWS[row].2 {
+                figures[row] = if ROWS[row].2 == Setup::MinimalArchive {
                     with_minimal_archive(dir, rate, load)?
                 } else {
                     load()?
@@ -86,6 +118,24 @@ pub fn run(runtime: &Runtime, arguments: &BenchArguments, dir: &Path) -> io::Res
         writeln!(text, "| {name} | {p50} | {p99} |").expect("a string grows");
     }
     Ok(text)
+}
+
+/// Starts a server for one connection at a time, which does `work` before it returns a request. A
+/// failure ends the connection, and with that the measurement.
+fn echo_after(mut work: impl FnMut() -> io::Result<()> + Send + 'static) -> io::Result<SocketAddr> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let address = listener.local_addr()?;
+    let mut serve = move |mut stream: TcpStream| -> io::Result<()> {
+        stream.set_nodelay(true)?;
+        let mut request = [0; MESSAGE_BYTES];
+        loop {
+            stream.read_exact(&mut request)?;
+            work()?;
+            stream.write_all(&request)?;
+        }
+    };
+    std::thread::spawn(move || listener.incoming().flatten().for_each(|it| drop(serve(it))));
+    Ok(address)
 }
 
 fn measure(runtime: &Runtime, address: SocketAddr) -> io::Result<Figures> {

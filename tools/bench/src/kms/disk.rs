@@ -7,7 +7,7 @@ use std::path::Path;
 use super::load::Caller;
 
 /// About a record of GenerateDataKey.
-const LINE_BYTES: usize = 512;
+pub(super) const LINE_BYTES: usize = 512;
 
 /// A client that appends to a new file in `dir`. It blocks its thread.
 ///

@@ -1,7 +1,6 @@
 //! The floor: a gRPC server over mutual TLS that answers what it is sent and does nothing else.
 
 use std::convert::Infallible;
-use std::future::{Ready, ready};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::pin::Pin;
@@ -13,6 +12,7 @@ use net::tls::CoalescingStream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
+use tokio::sync::{mpsc, oneshot};
 use tokio_rustls::TlsAcceptor;
 use tonic::body::Body;
 use tonic::codegen::BoxFuture;
@@ -33,12 +33,15 @@ pub struct Echo {
     _runtime: Runtime,
 }
 
+/// Releases the answer to one call. If it is dropped, the call fails.
+pub type HeldAnswer = oneshot::Sender<()>;
+
 impl Echo {
-    /// Starts it.
+    /// Starts it. With `holder`, each answer waits until that releases it.
     ///
     /// # Errors
     /// When no port is free.
-    pub fn start(pki: &Pki) -> io::Result<Self> {
+    pub fn start(pki: &Pki, holder: Option<mpsc::Sender<HeldAnswer>>) -> io::Result<Self> {
         let runtime = Runtime::new()?;
         let listener = runtime.block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))?;
         let address = listener.local_addr()?;
@@ -46,7 +49,7 @@ impl Echo {
         drop(sys::task::spawn_on(
             runtime.handle(),
             "echo",
-            serve(listener, acceptor),
+            serve(listener, acceptor, Service(holder)),
         ));
         Ok(Self {
             pki: pki.clone(),
@@ -73,7 +76,7 @@ impl Echo {
     }
 }
 
-async fn serve(listener: TcpListener, acceptor: TlsAcceptor) {
+async fn serve(listener: TcpListener, acceptor: TlsAcceptor, service: Service) {
     let accepted = futures::stream::unfold(listener, move |listener| {
         let acceptor = acceptor.clone();
         async move {
@@ -81,7 +84,7 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor) {
             Some((stream, listener))
         }
     });
-    let serving = Server::builder().add_service(Service);
+    let serving = Server::builder().add_service(service);
     let ended = serving.serve_with_incoming(accepted).await;
     ended.expect("it serves until it is dropped");
 }
@@ -101,7 +104,7 @@ struct Payload {
 }
 
 #[derive(Clone)]
-struct Service;
+struct Service(Option<mpsc::Sender<HeldAnswer>>);
 
 impl NamedService for Service {
     const NAME: &'static str = "bench.Echo";
@@ -117,21 +120,31 @@ impl tower::Service<http::Request<Body>> for Service {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        let same = Same(self.0.clone());
         Box::pin(async move {
             let codec = ProstCodec::<Payload, Payload>::default();
-            Ok(Grpc::new(codec).unary(Same, request).await)
+            Ok(Grpc::new(codec).unary(same, request).await)
         })
     }
 }
 
-struct Same;
+struct Same(Option<mpsc::Sender<HeldAnswer>>);
 
 impl UnaryService<Payload> for Same {
     type Response = Payload;
-    type Future = Ready<Result<tonic::Response<Payload>, tonic::Status>>;
+    type Future = BoxFuture<tonic::Response<Payload>, tonic::Status>;
 
     fn call(&mut self, request: tonic::Request<Payload>) -> Self::Future {
-        ready(Ok(tonic::Response::new(request.into_inner())))
+        let holder = self.0.clone();
+        Box::pin(async move {
+            if let Some(holder) = holder {
+                let (held, released) = oneshot::channel();
+                drop(holder.send(held).await);
+                let failed = |_| tonic::Status::internal("the answer was not released");
+                released.await.map_err(failed)?;
+            }
+            Ok(tonic::Response::new(request.into_inner()))
+        })
     }
 }
 

@@ -7,6 +7,7 @@ pub mod disk;
 pub mod echo;
 pub mod etcd;
 pub mod load;
+pub mod minimal;
 pub mod pki;
 pub mod table;
 pub mod transit;
