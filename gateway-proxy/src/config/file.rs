@@ -472,7 +472,7 @@ pub struct Archive {
     /// While the archive cannot store: `gap` (the default) forwards and records what is missing,
     /// `stop` makes devices wait.
     pub fail_mode: Option<FailMode>,
-    /// Holds the server's answer until the request is on the disk, which takes one disk sync.
+    /// Holds the server's answer until the request is on the disk: for at least one sync.
     pub durable: Option<bool>,
     /// The KMS key that signs closed segments; by default they are not signed.
     pub sign_with: Option<String>,

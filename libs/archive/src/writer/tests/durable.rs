@@ -50,8 +50,9 @@ fn a_whole_message_is_committed_while_the_service_works() {
     rig.flush();
     rig.flush();
     let hung = hang(&rig, &mut rig.open_of("mon-2", Protocol::Hl7));
-    assert!(may_answer(&mut flow));
+    let is_released = may_answer(&mut flow);
     drop(hung);
+    assert!(is_released);
     rig.cut_power();
     assert_eq!(rig.get(&rig.objects()[0]).unwrap(), message(0));
 }
@@ -91,13 +92,17 @@ fn a_study_beside_a_durable_request_is_archived_whole_even_at_a_stop() {
     let mut rig = durable();
     let mut scanner = rig.open_of("ct-1", Protocol::Tcp);
     let mut monitor = rig.open(Protocol::Hl7);
-    let study = Vec::from_iter(0..251).repeat(50_000);
+    let study = Vec::from_iter(0..251).repeat(60_000);
     rig.flush();
     let hung = hang(&rig, &mut monitor);
-    scanner.taps.to_service.record(&study);
+    // The stop has to get past this commit, which is deferred with the study.
+    let (first, rest) = study.split_at(13_000_000);
+    scanner.taps.to_service.record(first);
+    await_answer(&mut scanner);
+    scanner.taps.to_service.record(rest);
     rig.close(scanner);
     monitor.taps.to_service.record(&message(0));
-    assert!(!may_answer(&mut monitor));
+    await_answer(&mut monitor);
     rig.close(monitor);
     rig.running().queue.stop();
     drop(hung);
