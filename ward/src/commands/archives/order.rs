@@ -9,7 +9,7 @@ use common::error::Error;
 
 #[derive(Args, Debug)]
 pub(super) struct OrderArguments {
-    /// Sort by this [default: the order of the archive, which is oldest first].
+    /// Sort by this [default: the order in which they were archived].
     #[arg(long, value_name = "COLUMN", value_enum)]
     sort: Option<SortKey>,
     /// List the last one first.
