@@ -75,8 +75,8 @@ fuzz seconds="60":
 fuzz-one target seconds="60":
     cargo +nightly fuzz run --fuzz-dir tools/fuzz {{ target }} -- -max_total_time={{ seconds }}
 
-# The figures and the plot of docs/reference/performance.md, with the program of the packages (over
-# an hour).
+# The figures and the plot of docs/reference/performance.md, with the program of the packages (about
+# two hours).
 bench:
     deploy/package/compile
     cargo build --release -p bench --features programs
@@ -84,7 +84,8 @@ bench:
     target/release/bench_gateway --ward target/dist/ward --plot docs/images/requests.svg
     target/release/bench_gateway --ward target/dist/ward --observe
     target/release/bench_gateway --ward target/dist/ward --udp --seconds 10
-    target/release/bench_kms --ward target/dist/ward
+    # With `--release`, which has no LTO at all, the clients' code takes more CPU than the nodes'.
+    cargo run --profile dist -p bench --features programs --bin bench_kms -- --ward target/dist/ward
 
 # Ward beside stunnel, haproxy, nginx and no encryption, under the same load. Peers from Debian:
 # stunnel4, haproxy, nginx-light, libnginx-mod-stream; who is not installed is named and left out.

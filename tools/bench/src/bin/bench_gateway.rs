@@ -63,7 +63,7 @@ struct Args {
     /// Measure the memory of bare TLS sessions instead.
     #[arg(long, conflicts_with_all = ["peers", "reporting", "instructions"])]
     sessions: bool,
-    /// Measure what the archive adds to the latency of one connection instead.
+    /// Measure what the archive adds to the latency of one connection instead, also after bulk.
     #[arg(long, conflicts_with_all = ["peers", "reporting", "instructions", "sessions"])]
     #[arg(conflicts_with_all = ["compare", "seconds"])]
     observe: bool,
@@ -162,7 +162,9 @@ fn main() -> io::Result<()> {
         return Ok(());
     }
     if args.observe {
-        println!("{}", observe::run(&runtime, &args.common, home.path())?);
+        for table in observe::TABLES {
+            println!("{}", table.run(&runtime, &args.common, home.path())?);
+        }
         return Ok(());
     }
     if args.udp {
@@ -199,11 +201,9 @@ fn compare(runtime: &Runtime, args: &Args, home: &Path) -> io::Result<()> {
                 ward: &ward,
                 dir: dir.path(),
             };
-            column
-                .rounds
-                .push(bench.measure(round == 1).inspect_err(|_| {
-                    eprintln!("kept {} to look into", dir.keep().display());
-                })?);
+            column.rounds.push(bench.measure(round).inspect_err(|_| {
+                eprintln!("kept {} to look into", dir.keep().display());
+            })?);
             // After the first column, which would otherwise use the disk right after this load.
             if has_archive && index == 0 {
                 let disk = Disk::measure(runtime, home)?;
@@ -270,9 +270,10 @@ impl Upstreams {
 }
 
 impl Bench<'_> {
-    fn measure(&self, is_first: bool) -> io::Result<Figures> {
+    fn measure(&self, round: usize) -> io::Result<Figures> {
         type Step<'a> = fn(&Bench<'a>, &mut Figures) -> io::Result<()>;
-        let steps: [(Load, bool, Step<'_>); 9] = [
+        let is_first = round == 1;
+        let mut steps: [(Load, bool, Step<'_>); 9] = [
             (Load::Bulk, true, Self::bulk),
             (Load::FourStreams, true, Self::four_streams),
             (Load::Requests, true, Self::requests),
@@ -287,6 +288,10 @@ impl Bench<'_> {
                 Self::counts,
             ),
         ];
+        // Otherwise four streams would always get the disk right after the load of one.
+        if round.is_multiple_of(2) {
+            steps.swap(0, 1);
+        }
         let mut figures = Figures::NONE;
         for (load, is_due, step) in steps {
             if is_due && self.args.has(load) {

@@ -37,6 +37,12 @@ impl Server {
         Ok(Self { address, received })
     }
 
+    /// Sends as the pair's last device; returns the bytes that arrived within `length`.
+    pub(super) fn bulk(&self, pair: &Pair, length: Duration) -> io::Result<u64> {
+        let scanner = *pair.addresses.last().expect("a pair has an address");
+        load::bulk(scanner, &self.received, length)
+    }
+
     /// Measures for `length` during the bulk, and as long after it, on a pair that leads here.
     ///
     /// # Errors
@@ -53,9 +59,8 @@ impl Server {
     ) -> io::Result<()> {
         let requests = |monitor, length| runtime.block_on(load::requests(monitor, length));
         let monitor = runtime.block_on(load::connect(pair.address, 1))?;
-        let scanner = *pair.addresses.last().expect("a pair has an address");
         let (bytes, during) = std::thread::scope(|scope| {
-            let bulk = scope.spawn(|| load::bulk(scanner, &self.received, WARM_UP + length));
+            let bulk = scope.spawn(|| self.bulk(pair, WARM_UP + length));
             let during = requests(monitor, WARM_UP).and_then(|(_, it)| requests(it, length));
             (bulk.join().expect("it does not panic"), during)
         });
