@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use collector_api::refusal::RefusalReason;
 use collector_api::tls::CertificateUsage;
-use collector_api::{fact, v1};
+use collector_api::{DeviceTable, fact, v1};
 use findings::limits::UNUSED_MS;
 
 use crate::cluster::view::ClusterView;
@@ -37,14 +37,14 @@ impl<'a> Summaries<'a> {
     }
 
     /// All devices, by id.
-    pub(crate) fn list(&self) -> v1::ListObservedDevicesResponse {
+    pub(crate) fn list(&self) -> impl Iterator<Item = v1::ObservedDevice> {
         let devices = self.observations.devices.iter();
-        v1::ListObservedDevicesResponse {
-            devices: devices
-                .map(|(id, device)| self.device(id, device))
-                .collect(),
-            now_ms: self.now_ms,
-        }
+        devices.map(|(id, device)| self.device(id, device))
+    }
+
+    /// The same as a response.
+    pub(crate) fn table(&self) -> DeviceTable {
+        DeviceTable::new(self.list(), self.now_ms)
     }
 
     /// One device with its details; empty if nothing was reported of it.
@@ -110,11 +110,11 @@ impl<'a> Summaries<'a> {
             fingerprint: fingerprint.value,
             fingerprint_facts: fingerprint.facts,
             former_fingerprints: fingerprint.former,
-            equipment: equipment::agreed(device),
-            first_equipment: equipment::first(device),
+            equipment: equipment::agreed(device).map(Box::new),
+            first_equipment: equipment::first(device).map(Box::new),
             software_version: version.unwrap_or_default().to_owned(),
             conversations: conversations.map(|it| self.conversation(id, it)).collect(),
-            last_refusal: open_refusal(device).cloned(),
+            last_refusal: open_refusal(device).cloned().map(Box::new),
             silent_since_ms: silent::since_ms(
                 self.observations,
                 self.view,

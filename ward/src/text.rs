@@ -1,5 +1,7 @@
 //! How answers look to people: tables without lines, and identities.
 
+use std::borrow::Cow;
+
 pub(crate) use common::text::identity;
 use sys::terminal::visible_value;
 
@@ -21,7 +23,10 @@ impl Table {
     }
 
     pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = String>) {
-        let cells = cells.into_iter().map(|it| visible_value(&it).into_owned());
+        let cells = cells.into_iter().map(|cell| match visible_value(&cell) {
+            Cow::Borrowed(_) => cell,
+            Cow::Owned(escaped) => escaped,
+        });
         self.rows.push(cells.collect());
     }
 

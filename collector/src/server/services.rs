@@ -5,7 +5,7 @@ use std::sync::Arc;
 use collector_api::v1::discovery_service_server::DiscoveryService;
 use collector_api::v1::query_service_server::QueryService;
 use collector_api::v1::report_service_server::ReportService;
-use collector_api::{to_status, v1};
+use collector_api::{DeviceTable, to_status, v1};
 use common::error::Error;
 use common::ids::GatewayId;
 use common::reason::Reason;
@@ -70,8 +70,8 @@ impl QueryService for Api {
     async fn list_observed_devices(
         &self,
         _: Request<v1::ListObservedDevicesRequest>,
-    ) -> Answer<v1::ListObservedDevicesResponse> {
-        self.answer(|collector| Ok(summarise(collector, |it| it.list())))
+    ) -> Answer<DeviceTable> {
+        self.answer(|collector| Ok(summarise(collector, |it| it.table())))
             .await
     }
 

@@ -287,7 +287,7 @@ impl Collector {
             now_ms: Some(now_ms),
             devices: Summaries::new(&observations, &view, &self.vendors, now_ms)
                 .list()
-                .devices,
+                .collect(),
             hosts: discovery::list::list(&observations, &view, &self.vendors, now_ms),
             status,
             ..Observed::default()

@@ -18,7 +18,7 @@ pub(crate) fn current_refusal<'a>(
     now_ms: u64,
 ) -> Option<&'a v1::Event> {
     let observed = row.observed.as_ref()?;
-    let event = observed.last_refusal.as_ref()?;
+    let event = observed.last_refusal.as_deref()?;
     let refused = event.refused.as_ref()?;
     let is_released = refused.is(RefusalReason::DeviceContained)
         && device.containment.level < ContainLevel::Restrict;

@@ -84,7 +84,8 @@ impl Join<'_> {
         };
         crate::class::assign(&mut row, &self.declared.classes);
         row.absences.sort_by_key(|it| it.period_ms.start);
-        row.refusal = current_refusal(&row, device, self.diagnoser.refusals, self.now_ms).cloned();
+        let refusal = current_refusal(&row, device, self.diagnoser.refusals, self.now_ms);
+        row.refusal = refusal.cloned().map(Box::new);
         row.gateway = gateway(&row, device);
         row.is_port_filtered = self.is_port_filtered(device);
         self.summarize(&mut row);

@@ -49,8 +49,7 @@ pub fn collector_client(
 impl Observed {
     /// Reads all devices and hosts. A collector that does not answer gives a notice.
     pub async fn load(collector: &CollectorClient) -> Self {
-        let devices = collector.list_observed_devices(v1::ListObservedDevicesRequest {});
-        let devices = async { devices.await.map(|list| list.devices) };
+        let devices = collector.list_observed_devices();
         let mut observed = Self::read_with_refusals(collector, devices).await;
         Box::pin(observed.read_port_audits(collector, None)).await;
         observed

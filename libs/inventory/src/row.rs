@@ -85,7 +85,7 @@ pub struct Row {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reverse_routes: Vec<RowReverseRoute>,
     /// The refusal that keeps it from getting through.
-    pub refusal: Option<v1::Event>,
+    pub refusal: Option<Box<v1::Event>>,
     /// Its current and future planned absences, the earliest first.
     pub absences: Vec<Absence>,
     /// The containment order in force; `None` for an unknown host.
@@ -354,7 +354,7 @@ impl Row {
     /// What its images agree on, if it has sent any with equipment attributes.
     #[must_use]
     pub fn equipment(&self) -> Option<&v1::Equipment> {
-        self.observed.as_ref()?.equipment.as_ref()
+        self.observed.as_ref()?.equipment.as_deref()
     }
 
     /// The model that it states of itself, not in its images; or empty.

@@ -48,7 +48,15 @@ pub(crate) fn generate(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
     std::fs::write(out.join("collector.d.ts"), declarations)?;
     let mut builder = tonic_prost_build::configure()
         .out_dir(out)
-        .emit_rerun_if_changed(false);
+        .emit_rerun_if_changed(false)
+        .extern_path(
+            ".ward.collector.v1.ListObservedDevicesResponse",
+            "crate::DeviceTable",
+        )
+        // Rare and large: each device of every list would have room for them.
+        .boxed(".ward.collector.v1.ObservedDevice.last_refusal")
+        .boxed(".ward.collector.v1.ObservedDevice.equipment")
+        .boxed(".ward.collector.v1.ObservedDevice.first_equipment");
     for message in messages {
         let path = format!(".{}", message.full_name());
         builder = builder.type_attribute(path, "#[derive(serde::Serialize)]");

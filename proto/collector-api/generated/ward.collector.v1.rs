@@ -1795,8 +1795,8 @@ pub struct ObservedDevice {
     #[prost(message, repeated, tag = "11")]
     pub conversations: ::prost::alloc::vec::Vec<Conversation>,
     /// The latest refusal, if no flow of that service has opened since.
-    #[prost(message, optional, tag = "12")]
-    pub last_refusal: ::core::option::Option<Event>,
+    #[prost(message, optional, boxed, tag = "12")]
+    pub last_refusal: ::core::option::Option<::prost::alloc::boxed::Box<Event>>,
     /// It has always sent, and has been silent since this time for longer than ever before; 0 if it is
     /// not silent, is absent as planned, is contained, or its gateway does not report.
     #[prost(uint64, tag = "13")]
@@ -1826,11 +1826,11 @@ pub struct ObservedDevice {
     #[prost(uint64, tag = "22")]
     pub reported_silent_since_ms: u64,
     /// What its images agree on; absent if it has stored none with equipment attributes.
-    #[prost(message, optional, tag = "30")]
-    pub equipment: ::core::option::Option<Equipment>,
+    #[prost(message, optional, boxed, tag = "30")]
+    pub equipment: ::core::option::Option<::prost::alloc::boxed::Box<Equipment>>,
     /// The first value of each equipment attribute.
-    #[prost(message, optional, tag = "31")]
-    pub first_equipment: ::core::option::Option<Equipment>,
+    #[prost(message, optional, boxed, tag = "31")]
+    pub first_equipment: ::core::option::Option<::prost::alloc::boxed::Box<Equipment>>,
     /// Fingerprints whose classes it keeps, the most specific first.
     #[prost(message, repeated, tag = "32")]
     pub former_fingerprints: ::prost::alloc::vec::Vec<FormerFingerprint>,
@@ -2136,16 +2136,6 @@ pub struct Event {
 /// Requests all devices.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListObservedDevicesRequest {}
-/// All devices, by id; at most 64 MiB.
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct ListObservedDevicesResponse {
-    /// The devices.
-    #[prost(message, repeated, tag = "1")]
-    pub devices: ::prost::alloc::vec::Vec<ObservedDevice>,
-    /// The collector's clock.
-    #[prost(uint64, tag = "2")]
-    pub now_ms: u64,
-}
 /// Requests one device.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DescribeObservedDeviceRequest {
@@ -2426,10 +2416,7 @@ pub mod query_service_client {
         pub async fn list_observed_devices(
             &mut self,
             request: impl tonic::IntoRequest<super::ListObservedDevicesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListObservedDevicesResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<crate::DeviceTable>, tonic::Status> {
             self.inner
                 .ready()
                 .await
@@ -2608,10 +2595,7 @@ pub mod query_service_server {
         async fn list_observed_devices(
             &self,
             request: tonic::Request<super::ListObservedDevicesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListObservedDevicesResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<crate::DeviceTable>, tonic::Status>;
         /// Returns what was observed of one device, with its facts and certificates.
         async fn describe_observed_device(
             &self,
@@ -2737,7 +2721,7 @@ pub mod query_service_server {
                         T: QueryService,
                     > tonic::server::UnaryService<super::ListObservedDevicesRequest>
                     for ListObservedDevicesSvc<T> {
-                        type Response = super::ListObservedDevicesResponse;
+                        type Response = crate::DeviceTable;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,

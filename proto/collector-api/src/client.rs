@@ -18,6 +18,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 use tonic_prost::ProstCodec;
 
+use crate::device_table::DeviceTable;
 use crate::limits::{CALL_MAX, CONNECT_MAX, PING_INTERVAL, RESPONSE_BYTES_MAX};
 use crate::status::to_error;
 use crate::v1;
@@ -73,15 +74,12 @@ impl CollectorClient {
             .await
     }
 
-    pub async fn list_observed_devices(
-        &self,
-        request: v1::ListObservedDevicesRequest,
-    ) -> Result<v1::ListObservedDevicesResponse, Error> {
-        self.call(
-            "/ward.collector.v1.QueryService/ListObservedDevices",
-            request,
-        )
-        .await
+    /// Lists all devices, by id.
+    pub async fn list_observed_devices(&self) -> Result<Vec<v1::ObservedDevice>, Error> {
+        let path = "/ward.collector.v1.QueryService/ListObservedDevices";
+        let table: DeviceTable = self.call(path, v1::ListObservedDevicesRequest {}).await?;
+        let devices = table.devices();
+        devices.map_err(|error| to_error(&Status::internal(error.to_string()), &self.address))
     }
 
     pub async fn describe_observed_device(

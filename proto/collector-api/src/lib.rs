@@ -9,6 +9,7 @@
 pub mod alarm;
 pub mod alert;
 mod client;
+mod device_table;
 pub mod event;
 pub mod fact;
 pub mod finding;
@@ -21,6 +22,7 @@ mod tests;
 pub mod tls;
 
 pub use client::CollectorClient;
+pub use device_table::DeviceTable;
 pub use status::to_status;
 
 /// How the warning in a collector's status begins when its store lacks records that it once had.

@@ -155,10 +155,10 @@ mod tests {
         };
         let row = Row {
             state: State::Refused,
-            refusal: Some(v1::Event {
+            refusal: Some(Box::new(v1::Event {
                 time_ms: 2_000,
                 ..v1::Event::default()
-            }),
+            })),
             peers: vec![Peer {
                 conversation: Some(conversation),
                 ..Peer::default()

@@ -9,6 +9,9 @@ use cluster_tests::scenario::hospital::measure::{self, Figures};
 use cluster_tests::scenario::hospital::{Case, Hospital, Size};
 use cluster_tests::stack::Plan;
 
+/// A list that coincides with an evaluation of findings takes longer than others.
+const DEVICE_LISTS: usize = 7;
+
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Devices. A cluster has at most 10 000 routes, so further devices have none there.
@@ -48,7 +51,10 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: Arguments) {
         }
         let figures = measure::run(&hospital, &data_dir).await;
         print(&hospital, size, &figures.expect("the collector answers"));
-        print_device_list(&Plan::new(ward, &data_dir));
+        for _ in 0..DEVICE_LISTS {
+            let minimal = Box::pin(measure::minimal_device_list(&data_dir)).await;
+            print_device_list(&Plan::new(ward, &data_dir), minimal.expect("both answer"));
+        }
         if arguments.stay {
             let stop = sys::shutdown::requested(false);
             println!(
@@ -74,13 +80,13 @@ async fn print_load(hospital: &Hospital, data_dir: &Path, seconds: u64) {
     );
 }
 
-fn print_device_list(plan: &Plan) {
+fn print_device_list(plan: &Plan, minimal: Duration) {
     let list = archive_size::measure(plan, "device list", Duration::from_secs(300));
     let exit = list
         .exit_code
         .map_or_else(|| "ended".to_owned(), |code| format!("exit {code}"));
     println!(
-        "ward device list: {:.2?}, at most {} MiB, {exit}",
+        "ward device list: {:.2?}, at most {} MiB, {exit}; merely fetching: {minimal:.2?}",
         list.took,
         list.peak_kib / 1024
     );

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use collector_api::v1;
 use common::error::Error;
+use kms_client::Client;
 use prost::Message;
 use rustix::process::Pid;
 
-use super::Hospital;
+use super::{Hospital, gateway};
 use crate::process::usage;
 
 /// The figures of one collector.
@@ -53,11 +54,10 @@ pub struct Load {
 /// What the collector answers.
 pub async fn run(hospital: &Hospital, data_dir: &Path) -> Result<Figures, Error> {
     let mut times = Vec::new();
-    let mut table = v1::ListObservedDevicesResponse::default();
+    let mut table = Vec::new();
     for _ in 0..10 {
         let begun = sys::clock::monotonic();
-        let request = v1::ListObservedDevicesRequest {};
-        let answer = hospital.collector.list_observed_devices(request).await?;
+        let answer = hospital.collector.list_observed_devices().await?;
         times.push(begun.elapsed());
         table = answer;
     }
@@ -74,9 +74,9 @@ pub async fn run(hospital: &Hospital, data_dir: &Path) -> Result<Figures, Error>
     device_times.sort();
     let files = ["collector.db", "collector.db-wal"].map(|it| data_dir.join("collector").join(it));
     Ok(Figures {
-        devices: table.devices.len(),
-        conversations: table.devices.iter().map(|it| it.conversations.len()).sum(),
-        table_bytes: table.encoded_len(),
+        devices: table.len(),
+        conversations: table.iter().map(|it| it.conversations.len()).sum(),
+        table_bytes: table.iter().map(Message::encoded_len).sum(),
         first_table,
         table: times[times.len() / 2],
         one_device: device_times[device_times.len() / 2],
@@ -119,6 +119,24 @@ pub async fn load(hospital: &Hospital, data_dir: &Path, seconds: u64) -> Result<
         report_age_max: Duration::from_millis(age_ms),
         records,
     })
+}
+
+/// Times the minimal program for `ward device list`. It connects, and requests the four large lists
+/// at once. It decodes them, but starts no process and makes no rows.
+///
+/// # Errors
+/// What the node or the collector answers.
+pub async fn minimal_device_list(data_dir: &Path) -> Result<Duration, Error> {
+    let begun = sys::clock::monotonic();
+    let client = Client::open(data_dir)?;
+    let collector = gateway::connect(&client, &client).await;
+    let _lists = futures::try_join!(
+        client.list_devices(),
+        client.list_all_routes(None),
+        collector.list_observed_devices(),
+        collector.list_hosts(v1::ListHostsRequest {})
+    )?;
+    Ok(begun.elapsed())
 }
 
 async fn one_device(hospital: &Hospital, id: &str) -> Result<usize, Error> {

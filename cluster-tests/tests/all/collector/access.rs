@@ -112,9 +112,7 @@ async fn the_cluster_decides_on_callers_and_only_gateways_go_on_without_it() {
     let app = enroll(&site.operator, &site.path("app"), Role::App, "edge-1").await;
     let app = connect(&site.operator, &app).await;
     for caller in [&app, &edge.collector] {
-        let refused = caller
-            .list_observed_devices(v1::ListObservedDevicesRequest {})
-            .await;
+        let refused = caller.list_observed_devices().await;
         assert_eq!(refused.unwrap_err().reason(), Reason::Denied);
     }
     for caller in [&app, &site.collector] {

@@ -16,11 +16,8 @@ async fn its_special_devices_are_found_and_its_inventory_is_not_stored() {
     };
     let hospital = Box::pin(Hospital::generate(site.stack.dir(), size)).await;
     let devices = until("a silent device", async || {
-        let listed = site
-            .collector
-            .list_observed_devices(v1::ListObservedDevicesRequest {})
-            .await;
-        Some(listed.unwrap().devices).filter(|all| all.iter().any(|it| it.silent_since_ms != 0))
+        let listed = site.collector.list_observed_devices().await;
+        Some(listed.unwrap()).filter(|all| all.iter().any(|it| it.silent_since_ms != 0))
     })
     .await;
     let with = |is_so: &dyn Fn(&v1::ObservedDevice) -> bool| -> Vec<&str> {

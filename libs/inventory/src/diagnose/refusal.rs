@@ -25,7 +25,7 @@ type Refusal<'a> = (&'a v1::Event, &'a v1::Refused);
 pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
     let event = row
         .refusal
-        .as_ref()
+        .as_deref()
         .or_else(|| refused_message(row, events, now_ms))?;
     let event = at_core(row, event, events).unwrap_or(event);
     describe(row, event, events, now_ms)

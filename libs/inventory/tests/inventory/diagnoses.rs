@@ -38,7 +38,7 @@ pub(crate) fn state_and_diagnosis(site: &Site, events: &[v1::Event]) -> (State, 
 /// The last of the events is the device's last refusal.
 fn refused(events: &[v1::Event]) -> Diagnosis {
     let mut site = site();
-    site.observed.devices[0].last_refusal = events.last().cloned();
+    site.observed.devices[0].last_refusal = events.last().cloned().map(Box::new);
     diagnose(&site, events)
 }
 
@@ -471,7 +471,7 @@ fn ftp_is_protected_only_with_its_data_ports_and_a_tls_route_only_with_tls() {
 fn a_refusal_ends_with_the_route_to_its_service() {
     let (mut site, mut event) = (site(), refusal(1, "ct-2", RefusalReason::UpstreamRefused));
     (event.time_ms, event.refused.as_mut().unwrap().service) = (NOW_MS - 9_000, "down".into());
-    site.observed.devices[0].last_refusal = Some(event);
+    site.observed.devices[0].last_refusal = Some(event.into());
     assert_eq!(site.row("ct-2").state, State::Refused);
     site.declared.routes[0].1.changed_ms = NOW_MS - 8_000;
     assert_eq!(site.row("ct-2").state, State::Active);

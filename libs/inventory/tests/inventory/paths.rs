@@ -209,7 +209,7 @@ fn a_host_with_another_mac_address_is_named_and_hides_no_refusal() {
     ] {
         let mut event = refusal(2, "ct-2", RefusalReason::SourceNotPermitted);
         event.refused.as_mut().unwrap().source_mac = mac.into();
-        site.observed.devices[0].last_refusal = Some(event.clone());
+        site.observed.devices[0].last_refusal = Some(event.clone().into());
         let mut events = vec![event];
         events.extend(is_denied.then(|| refusal(1, "ct-2", RefusalReason::Denied)));
         check(&site, &events, state, text);
@@ -224,7 +224,7 @@ fn a_refusal_of_a_server_ends_with_a_change_of_its_service() {
         (NOW_MS, State::Idle, "was changed at"),
     ] {
         let mut site = site();
-        site.observed.devices[0].last_refusal = Some(event.clone());
+        site.observed.devices[0].last_refusal = Some(event.clone().into());
         let service = serde_json::json!({"name": "lab", "protocol": "hl7", "upstream": "lab:2575"});
         let mut status = site.declared.routes[0].1.clone();
         status.changed_ms = changed_ms;

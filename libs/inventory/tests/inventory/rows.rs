@@ -89,8 +89,10 @@ fn each_state_has_its_cause_and_a_quiet_site_needs_no_attention() {
     site.see("new", "N").first_seen_ms = NOW_MS - DAY_MS;
     site.see("silent", "N").silent_since_ms = NOW_MS - DAY_MS;
     site.see("absent", "N").silent_since_ms = NOW_MS - DAY_MS;
-    site.see("refused", "N").last_refusal = Some(refusal(1, "refused", RefusalReason::Denied));
-    site.see("released", "N").last_refusal = Some(refusal(2, "", RefusalReason::DeviceContained));
+    site.see("refused", "N").last_refusal =
+        Some(refusal(1, "refused", RefusalReason::Denied).into());
+    site.see("released", "N").last_refusal =
+        Some(refusal(2, "", RefusalReason::DeviceContained).into());
     let absences = vec![Absence {
         period_ms: NOW_MS - 1..NOW_MS + 1,
         reason: String::new(),

@@ -23,8 +23,8 @@ fn store_image(row: &mut Row, model: &str, version: &str) {
     let observed = row.observed.get_or_insert_with(ObservedDevice::default);
     observed
         .first_equipment
-        .get_or_insert_with(|| equipment.clone());
-    observed.equipment = Some(equipment);
+        .get_or_insert_with(|| equipment.clone().into());
+    observed.equipment = Some(equipment.into());
 }
 
 #[test]
