@@ -9,7 +9,7 @@ use cluster_tests::scenario::hospital::measure::{self, Figures};
 use cluster_tests::scenario::hospital::{Case, Hospital, Size};
 use cluster_tests::stack::Plan;
 
-/// A list that coincides with an evaluation of findings takes longer than others.
+/// The time of a single list varies too much.
 const DEVICE_LISTS: usize = 7;
 
 #[derive(Args)]
