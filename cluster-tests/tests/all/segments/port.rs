@@ -143,8 +143,6 @@ impl Ward<'_> {
         });
         let streams = [ALARMS, SHARE].map(open);
         until("both connections are listed, and not the route", || {
-            // The segment's rules may still be on their way, and loading them resets the counters.
-            drop([ALARMS, SHARE].map(open));
             (self.blocked_ports() == [445, 24105]).then_some(())
         });
         self.json(&format!(

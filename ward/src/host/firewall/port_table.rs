@@ -65,14 +65,7 @@ impl PortTable {
             read => read.map_err(|it| Failure::io("cannot read the rules of the port", &it))?,
         };
         let filter = PortFilter::new(&rules);
-        let script = script(&filter, &inline.device_port);
-        // New rules begin with empty counters. A failure here must not delay them.
-        if self.loaded.as_ref().is_some_and(|it| it.0 != script)
-            && let Err(failure) = self.read_counters()
-        {
-            tracing::warn!("the audit lacks the last seconds: {}", failure.sentence());
-        }
-        self.load(script)?;
+        self.load(script(&filter, &inline.device_port))?;
         let now_s = sys::clock::boottime().as_secs();
         let loaded = LoadedPort {
             boot_id: sys::clock::boot_id(),
@@ -84,16 +77,7 @@ impl PortTable {
             return Ok(());
         }
         self.files.save_loaded(&loaded).map_err(not_saved)?;
-        self.recorded = Some(loaded);
-        self.read_counters()
-    }
-
-    /// Adds what the kernel has counted to the audit.
-    fn read_counters(&mut self) -> Result<(), Failure> {
-        let Some(recorded) = &self.recorded else {
-            return Ok(());
-        };
-        let devices = &recorded.rules.devices;
+        let devices = &self.recorded.insert(loaded).rules.devices;
         let counters = shell(&format!("nft -j -p list table {TABLE}\n"))?.stdout;
         if let Some(audit) = self.auditor.add(&counters, devices, sys::clock::wall_ms()) {
             self.files.save_audit(audit).map_err(not_saved)?;
