@@ -7,7 +7,7 @@ use clap::{ArgGroup, Args};
 use common::error::Error;
 use kms_client::model::{EntryStatus, RouteList, StoredReverseRoute};
 use route_changes::boxes::set_profile;
-use route_changes::edit::{Edit, Entry, set_service};
+use route_changes::edit::{Action, Edit, Entry, set_service};
 use route_changes::lookup;
 use route_changes::outdated::Progress;
 use route_changes::reverse::find as find_reverse;
@@ -159,7 +159,8 @@ pub(crate) struct RemoveArguments {
     wait: WaitArgument,
 }
 
-/// Adds a route; one that exists with the same fields is left as it is.
+/// Adds a route; one that exists with the same fields is left as it is, but gets the profile of
+/// boxes if its edge has since reported that it is one.
 pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<(), Failure> {
     if arguments.reverse {
         let (target, listen, from) = (arguments.target, arguments.listen, arguments.from);
@@ -182,10 +183,12 @@ pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<
     let listen = boxes::listen(&list, &edge, target, listen)?;
     let mut route = Route::new(device, target, &edge, listen, from);
     arguments.options.apply_to(&mut route);
-    set_profile(&list, Some(target), None, &mut route);
     let existing = lookup::route(&list, device, Some(service)).ok();
-    let edit = Edit::route(existing.map(|(route, _)| route), route);
-    if let Some(fields) = edit.changed_fields() {
+    let existing = existing.map(|(route, _)| route);
+    let is_repeated = Edit::route(existing, route.clone()).result == Action::Unchanged;
+    set_profile(&list, Some(target), existing, &mut route);
+    let edit = Edit::route(existing, route);
+    if let Some(fields) = edit.changed_fields().filter(|_| !is_repeated) {
         return Err(Failure::new(
             Reason::INVALID_ARGUMENT,
             format!(
