@@ -195,7 +195,7 @@ const SIDES: [Side; 2] = [
         always: [
             "meta protocol ip udp sport 67 udp dport 68",
             "meta protocol ip6 udp dport 546",
-            "icmpv6 type 130-137",
+            "icmpv6 type { 130-137, 143 }",
         ],
     },
 ];
