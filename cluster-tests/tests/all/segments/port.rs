@@ -44,6 +44,8 @@ fn a_box_audits_its_port_enforces_the_segment_within_the_subnet_and_isolates() {
             stack: Plan::new(WARD, dir.path().join("data")).nodes(1).start(),
             home: dir.path().join("box"),
         };
+        ward.enroll_gateway();
+        ward.add_route_before_first_start();
         let gateway = ward.start_gateway();
         let follower = ward.follow();
         ward.declare();
@@ -90,7 +92,7 @@ struct Ward<'a> {
 }
 
 impl Ward<'_> {
-    fn start_gateway(&self) -> KillOnDrop {
+    fn enroll_gateway(&self) {
         let tool = Tool {
             program: WARD.into(),
             operator: self.stack.dir().to_owned(),
@@ -107,6 +109,19 @@ impl Ward<'_> {
              [inline]\nbridge = 'br0'\ndevice_port = 'eth1'\n"
         );
         std::fs::write(self.config(), text).unwrap();
+    }
+
+    /// Nothing shows yet that the edge is a box, so the route gets no profile.
+    fn add_route_before_first_start(&self) {
+        self.json(&format!(
+            "service add lab --protocol tcp --upstream {LAB} --wait=60"
+        ));
+        let added = self.printed(&format!("{ADD_ROUTE} {ROUTE} --wait=1"));
+        assert!(added.contains("is added"), "{added}");
+        assert!(!added.contains("inline"), "{added}");
+    }
+
+    fn start_gateway(&self) -> KillOnDrop {
         let mut gateway = Command::new(WARD);
         KillOnDrop::start(gateway.args(["gateway", "--config"]).arg(self.config()))
     }
@@ -119,15 +134,14 @@ impl Ward<'_> {
     }
 
     fn declare(&self) {
-        self.json(&format!(
-            "service add lab --protocol tcp --upstream {LAB} --wait=60"
-        ));
-        let add = format!(
-            "route add mon-1 --edge bed-1 --service lab --listen {ROUTE} --from 10.20.0.0/24"
-        );
-        until("the route is in force", || {
-            self.run(&add).status.success().then_some(())
+        let add = format!("{ADD_ROUTE} {ROUTE} --wait=60");
+        until("the route is in force, with the profile of boxes", || {
+            let shown = self.printed(&add);
+            assert!(!shown.contains("differs"), "{shown}");
+            (shown.contains("profile inline") && shown.contains("in force at box-1")).then_some(())
         });
+        assert_eq!(self.json(&add)["result"], "unchanged");
+        assert_refused(&self.run(&format!("{add} --profile tls")), "differs");
         self.json("device edit mon-1 --criticality life-support");
         self.json("segment add icu --network 10.20.0.0/24");
         self.wait_for_mode("audit");
@@ -137,14 +151,22 @@ impl Ward<'_> {
     fn audit(&self) -> [TcpStream; 2] {
         let open = |address| connect(self.network, "mon-1", address, ANSWER_WAIT).unwrap();
         assert!(self.reaches(ROUTE));
+        // The station's multicast listener report reaches the port, and is no flow of the monitor.
+        let _listener = self.network.within("station", || {
+            let socket = UdpSocket::bind("[::]:0").unwrap();
+            let group = "ff02::fb".parse().unwrap();
+            socket.join_multicast_v6(&group, 0).unwrap();
+            socket
+        });
         until("the last metre is a cable", || {
             let device = self.json("device show mon-1");
             (device["observed"]["last_metre"] == "cable").then_some(())
         });
         let streams = [ALARMS, SHARE].map(open);
-        until("both connections are listed, and not the route", || {
-            (self.blocked_ports() == [445, 24105]).then_some(())
+        let ports = until("both connections are listed", || {
+            Some(self.blocked_ports()).filter(|it| it.contains(&445) && it.contains(&24105))
         });
+        assert_eq!(ports, [445, 24105], "{}", self.check());
         self.json(&format!(
             "segment allow icu out tcp {ALARMS} --device mon-1 --reason alarms"
         ));
@@ -227,6 +249,7 @@ impl Ward<'_> {
     }
 }
 
+const ADD_ROUTE: &str = "route add mon-1 --edge bed-1 --service lab --from 10.20.0.0/24 --listen";
 const ENFORCE: &str = "segment enforce icu --box bed-1 --anyway";
 const ALARMS: &str = "10.20.0.9:24105";
 const SHARE: &str = "10.20.0.9:445";
