@@ -15,9 +15,7 @@ type Imports = BTreeMap<String, BTreeMap<String, (String, Path)>>;
 pub fn check(files: &[File]) -> Vec<Violation> {
     let libraries = files
         .iter()
-        .filter_map(|file| file.path.strip_suffix("/src/lib.rs"))
-        // Stands in for a published crate, whose traits name each other.
-        .filter(|folder| *folder != "tools/openraft-rt");
+        .filter_map(|file| file.path.strip_suffix("/src/lib.rs"));
     libraries
         .flat_map(|folder| check_crate(&Crate::read(folder, files)))
         .collect()

@@ -29,11 +29,7 @@ const RESERVED: &[Reserved] = &[
     Reserved {
         names: &["openraft"],
         // `stored` holds what openraft writes to its released bytes.
-        homes: &[
-            "kms-server/crates/raft/",
-            "kms-server/src/stored/",
-            "tools/openraft-rt/",
-        ],
+        homes: &["kms-server/crates/raft/", "kms-server/src/stored/"],
         why: "the rest of the server knows `raft::Raft`, so that openraft can be replaced",
     },
     Reserved {

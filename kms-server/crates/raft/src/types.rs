@@ -10,7 +10,6 @@ openraft::declare_raft_types!(
         R = ApplyResult,
         NodeId = NodeId,
         Node = Member,
-        AsyncRuntime = openraft_rt_tokio::TokioRuntime,
 );
 
 /// A member as the Raft membership records it.
