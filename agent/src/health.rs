@@ -3,6 +3,7 @@
 
 use std::sync::{Mutex, PoisonError};
 
+use common::version::VERSION;
 use futures::future::{BoxFuture, FutureExt, Shared};
 use http::StatusCode;
 use kms_client::internal::clock;
@@ -126,5 +127,3 @@ fn health_status(request: &Request, is_sealed: bool) -> Result<StatusCode> {
         chosen("activecode", StatusCode::OK)
     }
 }
-
-const VERSION: &str = env!("CARGO_PKG_VERSION");

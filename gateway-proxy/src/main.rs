@@ -13,7 +13,7 @@ static ALLOCATOR: sys::alloc::WipingAllocator = sys::alloc::WipingAllocator;
 
 /// Ward's gateway: forwards medical devices' plain TCP inside mutual TLS.
 #[derive(Parser)]
-#[command(version)]
+#[command(version = common::version::VERSION)]
 struct Arguments {
     /// The configuration file.
     #[arg(long, value_name = "FILE")]

@@ -13,7 +13,7 @@ static ALLOCATOR: sys::alloc::WipingAllocator = sys::alloc::WipingAllocator;
 
 /// The cluster node of Ward.
 #[derive(Parser)]
-#[command(version)]
+#[command(version = common::version::VERSION)]
 struct Arguments {
     /// The node's settings (node.toml).
     #[arg(long)]

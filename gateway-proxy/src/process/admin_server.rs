@@ -171,7 +171,7 @@ impl AdminState {
         Status {
             id: file.meant.id.to_string(),
             role: role.to_owned(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: common::version::VERSION.to_owned(),
             process: std::process::id(),
             state: now.state.to_string(),
             file: file.path().to_owned(),

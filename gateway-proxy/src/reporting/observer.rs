@@ -58,7 +58,7 @@ pub(super) fn run(shared: &Shared, queue: &QueueReceiver, options: ObserverOptio
     let after_crash = shared.spool().open();
     if options.is_process_start {
         let started = v1::GatewayStarted {
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: common::version::VERSION.to_owned(),
             after_crash,
         };
         events.push(None, events.now, Event::Started(started));

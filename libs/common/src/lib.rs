@@ -37,3 +37,4 @@ pub mod signature;
 pub mod status;
 pub mod text;
 pub mod time;
+pub mod version;

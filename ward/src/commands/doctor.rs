@@ -36,7 +36,7 @@ pub(crate) fn run(
 /// hardening of this process: core dumps, swap.
 fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report {
     let mut report = Report::default();
-    report.ok("version", env!("CARGO_PKG_VERSION"));
+    report.ok("version", common::version::VERSION);
     clock(&mut report);
     open_files(&mut report);
     hardening(&mut report, warnings);

@@ -102,7 +102,8 @@ use crate::{checks, gateway_revocation, runtime};
 /// Ward secures a hospital's legacy medical devices: its gateways encrypt and archive their
 /// traffic, and it shows which devices there are and what puts them at risk.
 #[derive(Debug, Parser)]
-#[command(name = "ward", version, propagate_version = true, max_term_width = 100)]
+#[command(name = "ward", max_term_width = 100)]
+#[command(version = common::version::VERSION, propagate_version = true)]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) global: GlobalOptions,

@@ -63,6 +63,7 @@ mod mistyped;
 mod monitoring;
 mod nodes;
 mod policies;
+mod program;
 mod quotas;
 mod readers;
 mod readiness;

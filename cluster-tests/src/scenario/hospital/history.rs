@@ -126,7 +126,7 @@ pub(super) async fn live(mut gateway: SimulatedGateway, devices: Vec<Device>, mu
 
 fn started(time_ms: u64) -> Scheduled {
     let started = v1::GatewayStarted {
-        version: env!("CARGO_PKG_VERSION").to_owned(),
+        version: common::version::VERSION.to_owned(),
         after_crash: false,
     };
     (time_ms, String::new(), Event::Started(started))

@@ -228,7 +228,7 @@ fn client(
     let builder = Client::builder()
         .tls_backend_preconfigured(trust.client_config(certificate))
         .redirect(Policy::none())
-        .user_agent(concat!("ward/", env!("CARGO_PKG_VERSION")))
+        .user_agent(format!("ward/{}", common::version::VERSION))
         .connect_timeout(CONNECT_TIMEOUT)
         .read_timeout(READ_TIMEOUT)
         .timeout(DOWNLOAD_TIMEOUT);

@@ -16,7 +16,9 @@ pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> Str
         Severity::Critical => "10",
     };
     let code = header(&budget.text(&summary.code));
-    let (version, stream, number) = (env!("CARGO_PKG_VERSION"), record.stream, record.number);
+    let version = common::version::VERSION;
+    let stream = record.stream;
+    let number = record.number;
     // The standard demands a name without the particulars that other fields have.
     let mut line = format!(
         "CEF:0|Ward|Ward|{version}|{code}|{}|{severity}|cs1Label=stream cs1={stream} \

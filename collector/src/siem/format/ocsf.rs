@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 
 use collector_api::event::EventKind;
 use collector_api::v1;
+use common::version::VERSION;
 use serde_json::{Map, Value, json};
 
 use super::budget::Budget;
@@ -205,8 +206,6 @@ fn prune(value: &mut Value, budget: &Budget) -> bool {
         }
     }
 }
-
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 const BASE_EVENT: u32 = 0;
 /// Its activities: 1 Open, 3 Reset, 5 Refuse, 6 Traffic.

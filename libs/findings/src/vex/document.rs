@@ -115,7 +115,7 @@ fn head(subject: &Subject, publisher: &Publisher, id: &str) -> Value {
             "initial_release_date": now,
             "current_release_date": now,
             "revision_history": [{"date": now, "number": version, "summary": "Current state."}],
-            "generator": {"engine": {"name": "Ward", "version": env!("CARGO_PKG_VERSION")}},
+            "generator": {"engine": {"name": "Ward", "version": common::version::VERSION}},
         },
     })
 }

@@ -22,7 +22,7 @@ pub fn cyclonedx(rows: &[&Row], now_ms: u64, random: [u8; 16]) -> Value {
     let all: BTreeSet<_> = rows.iter().flat_map(|row| services(row)).collect();
     let all = all.iter();
     let all = all.map(|name| json!({"bom-ref": service_ref(name), "name": name}));
-    let tool = json!({"type": "application", "name": "ward", "version": env!("CARGO_PKG_VERSION")});
+    let tool = json!({"type": "application", "name": "ward", "version": common::version::VERSION});
     json!({
         "bomFormat": "CycloneDX",
         "specVersion": "1.6",
