@@ -1,4 +1,4 @@
-//! The `ward` tool under another name, so that these tests can start it as real processes.
+//! The `ward` tool as these tests start it: with crash points that can be armed.
 
 use std::process::ExitCode;
 
@@ -6,5 +6,6 @@ use std::process::ExitCode;
 static ALLOCATOR: sys::alloc::WipingAllocator = sys::alloc::WipingAllocator;
 
 fn main() -> ExitCode {
+    testkit::CrashPlan::arm_from_environment();
     ward::main()
 }

@@ -13,7 +13,7 @@ use cluster_tests::peers::sink::sink_server;
 use cluster_tests::process::wait;
 use cluster_tests::stack::{Plan, Stack};
 use envelope::segment::segment_name;
-use s3::testing::{Answers, S3Server};
+use s3_test_server::{Answers, S3Server};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 

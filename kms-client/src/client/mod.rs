@@ -44,7 +44,7 @@ mod seals;
 mod secrets;
 mod security;
 mod status;
-#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
 pub mod testing;
 #[cfg(test)]
 mod tests;

@@ -291,7 +291,7 @@ mod tests {
             oldest_term: 2,
             active_term: 3,
             erase_through: 3,
-            ..KeyRingRecord::default()
+            ..crate::state::commands::testing::empty_key_ring()
         };
         assert_eq!(Step::next(&ring), Some(Step::Rewrap));
         ring.oldest_term = 3;

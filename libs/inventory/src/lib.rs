@@ -34,7 +34,7 @@ pub mod rule_audit;
 mod search;
 pub mod segment;
 mod snapshot;
-#[cfg(feature = "testing")]
+#[doc(hidden)]
 pub mod testing;
 pub mod version_change;
 

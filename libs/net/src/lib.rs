@@ -14,7 +14,7 @@ pub mod limiter;
 pub mod listener;
 #[cfg(feature = "pages")]
 pub mod page_server;
-#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
 pub mod testing;
 #[warn(missing_docs)]
 pub mod tls;

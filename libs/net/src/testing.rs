@@ -1,5 +1,5 @@
 //! A certificate authority in memory, and a real S3 server, for tests of this crate and of those
-//! that build on it (feature `testing`; never part of a binary).
+//! that build on it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,10 +40,6 @@ impl Validity {
     };
 }
 
-#[expect(
-    clippy::missing_panics_doc,
-    reason = "test support: a panic is the failing test"
-)]
 impl Authority {
     #[must_use]
     pub fn new(trust_domain: &str) -> Self {

@@ -20,7 +20,7 @@ pub mod path;
 pub mod protocol;
 pub mod responses;
 pub mod rules;
-#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
 pub mod testing;
 pub mod text;
 pub mod topic;

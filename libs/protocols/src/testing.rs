@@ -1,4 +1,4 @@
-//! DICOM messages as devices send them, for tests (feature `testing`; never part of a binary).
+//! DICOM messages as devices send them, for tests.
 #![expect(clippy::unwrap_used, reason = "test data that always fits")]
 
 pub fn pdu(kind: u8, body: &[u8]) -> Vec<u8> {

@@ -6,8 +6,6 @@
 
 mod error;
 mod settings;
-#[cfg(feature = "testing")]
-pub mod testing;
 mod upload;
 mod versions;
 mod write;

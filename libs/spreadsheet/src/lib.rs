@@ -16,7 +16,7 @@ mod lines;
 mod markup;
 mod row;
 mod sheet;
-#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
 pub mod testing;
 #[cfg(test)]
 mod tests;

@@ -1,8 +1,14 @@
-//! Named points at which a test ends the process, as a power cut would between two instructions.
+//! Named points at which a test ends the process, as a power cut would between two instructions,
+//! and the place where it makes a sync fail.
 //!
-//! Compiled out unless the feature `crash-points` is on, which only the tests of whole clusters
-//! turn on. `FAILPOINTS="log-written=40*off->return"` ends the process the 41st time that it passes
-//! there.
+//! Both do nothing without a hook. The hooks are in `testkit`, which no program of the product
+//! links, so nothing in the environment of `ward` can arm them (ADR 0064).
+
+use std::fs::File;
+use std::io;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::OnceLock;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
@@ -82,54 +88,66 @@ impl Point {
         Self::FileRenamed,
     ];
 
-    /// Its name in `FAILPOINTS`.
     #[must_use]
     pub fn name(self) -> &'static str {
         self.into()
     }
 }
 
-/// Ends the process here if a test has set that.
-#[cfg(not(feature = "crash-points"))]
-#[inline(always)]
-pub fn at(_point: Point) {}
-
-/// Ends the process here if a test has set that.
-#[cfg(feature = "crash-points")]
+/// Ends or delays the process here if a test has set that.
 pub fn at(point: Point) {
-    static ARMED: std::sync::Once = std::sync::Once::new();
-    // Reads the environment once; what it holds lasts as long as the process.
-    ARMED.call_once(|| std::mem::forget(fail::FailScenario::setup()));
-    fail::fail_point!(point.name(), |_| std::process::abort());
+    if let Some(hook) = POINT_HOOK.get() {
+        hook(point);
+    }
 }
 
 /// Fails if a test has set that; called before each sync.
-#[cfg(not(any(test, feature = "testing")))]
-#[inline(always)]
-pub(crate) fn syncing(_file: &std::fs::File) -> std::io::Result<()> {
-    Ok(())
+pub(crate) fn syncing(file: &File) -> io::Result<()> {
+    SYNC_HOOKS
+        .get()
+        .map_or(Ok(()), |hooks| (hooks.syncing)(file))
 }
 
-/// As [`syncing`], for a library that syncs its files itself.
+/// Fails if a test has set that; for a library that syncs its files itself.
 ///
 /// # Errors
 /// Only in tests.
-#[cfg(not(any(test, feature = "testing")))]
-#[inline(always)]
-pub fn syncing_at(_path: &std::path::Path) -> std::io::Result<()> {
-    Ok(())
+pub fn syncing_at(path: &Path) -> io::Result<()> {
+    SYNC_HOOKS
+        .get()
+        .map_or(Ok(()), |hooks| (hooks.syncing_at)(path))
 }
 
-#[cfg(not(any(test, feature = "testing")))]
-#[inline(always)]
-pub(crate) fn written_again(_file: &std::fs::File, _range: std::ops::Range<u64>) {}
+pub(crate) fn written_again(file: &File, range: Range<u64>) {
+    if let Some(hooks) = SYNC_HOOKS.get() {
+        (hooks.written_again)(file, range);
+    }
+}
 
-#[cfg(any(test, feature = "testing"))]
-mod syncs;
-#[cfg(any(test, feature = "testing"))]
-pub use syncs::{Syncs, syncing_at};
-#[cfg(any(test, feature = "testing"))]
-pub(crate) use syncs::{syncing, written_again};
+/// Has `hook` called at every point. The first hook of a process stays.
+pub fn set_point_hook_for_tests(hook: PointHook) {
+    POINT_HOOK.get_or_init(|| hook);
+}
+
+/// Has `hooks` called for every sync. The first hooks of a process stay.
+pub fn set_sync_hooks_for_tests(hooks: SyncHooks) {
+    SYNC_HOOKS.get_or_init(|| hooks);
+}
+
+pub type PointHook = Box<dyn Fn(Point) + Send + Sync>;
+
+#[derive(Debug)]
+pub struct SyncHooks {
+    /// Called before a sync, which fails with its error.
+    pub syncing: fn(&File) -> io::Result<()>,
+    /// The same for a file that is known by its path.
+    pub syncing_at: fn(&Path) -> io::Result<()>,
+    /// Called after a part of a file was [written again](crate::durable::write_again).
+    pub written_again: fn(&File, Range<u64>),
+}
+
+static POINT_HOOK: OnceLock<PointHook> = OnceLock::new();
+static SYNC_HOOKS: OnceLock<SyncHooks> = OnceLock::new();
 
 #[cfg(test)]
 mod tests {

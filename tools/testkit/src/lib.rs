@@ -1,6 +1,10 @@
 //! What the tests of all crates share. No product code depends on it.
 
+mod crash_plan;
 mod skip;
+mod syncs;
 pub mod wait;
 
+pub use crash_plan::CrashPlan;
 pub use skip::skip;
+pub use syncs::Syncs;

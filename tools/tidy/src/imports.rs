@@ -143,6 +143,16 @@ const IMPURE: [&str; 14] = [
     "getrandom",
 ];
 
+/// Parts of the paths of further files that only tests use.
+const TEST_CODE: [&str; 6] = [
+    "_tests.rs",
+    "/testing.rs",
+    "/testing/",
+    "/measure.rs",
+    "cluster-tests/",
+    "tools/testkit/",
+];
+
 /// Finds names that are used where they must not be.
 pub fn check(files: &[File]) -> Vec<Violation> {
     let crates: Vec<&str> = layers::crates(files).into_keys().collect();
@@ -164,7 +174,7 @@ fn source_file(file: &File, crates: &[&str]) -> Vec<Violation> {
         Some((line, found?))
     });
     let product = product.into_iter().filter_map(|(path, line)| {
-        let found = impure(&file.path, &path);
+        let found = impure(&file.path, &path).or_else(|| fixture(&file.path, &path));
         Some((line, found?))
     });
     // A group of imports is one mistake.
@@ -198,6 +208,15 @@ fn impure(file: &str, path: &Path) -> Option<String> {
     let name = IMPURE.iter().find(|name| begins_with(path, name))?;
     let message = format!("`{name}`: {folder} only computes; let the caller do it");
     (!allowed.contains(name)).then_some(message)
+}
+
+/// Fixtures are always compiled (ADR 0064), so the compiler does not keep them out of the product.
+fn fixture(file: &str, path: &Path) -> Option<String> {
+    let is_fixture = |name: &&String| *name == "testing" || name.ends_with("_for_tests");
+    let name = path.iter().find(is_fixture)?;
+
+    let is_test_code = TEST_CODE.iter().any(|part| file.contains(part));
+    (!is_test_code).then(|| format!("`{name}` is for tests: use it below `#[cfg(test)]`"))
 }
 
 /// People copy the examples of the client library into projects that depend on it alone.
@@ -256,6 +275,20 @@ mod tests {
             check_one("libs/envelope/tests/a/main.rs", "use std::fs;"),
             0
         );
+    }
+
+    #[test]
+    fn only_tests_use_fixtures_and_hooks() {
+        for line in [
+            "use net::testing::Authority;",
+            "fn f() { crash::set_point_hook_for_tests(hook); }",
+        ] {
+            assert_eq!(check_one("ward/src/a.rs", line), 1, "{line}");
+            assert_eq!(check_one("ward/tests/a.rs", line), 0, "{line}");
+
+            let inline = format!("#[cfg(test)]\nmod tests {{ {line} }}");
+            assert_eq!(check_one("ward/src/a.rs", &inline), 0, "{line}");
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::archive::reader::{S3Upload, StoreSettings};
-use s3::testing::S3Server;
+use s3_test_server::S3Server;
 
 use crate::archive::{listed, message, send_messages};
 use crate::backup::save_download_and_restore;

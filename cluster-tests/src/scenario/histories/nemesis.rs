@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sys::crash::Point;
+use testkit::CrashPlan;
 use tokio::runtime::Runtime;
 
 use super::Size;
@@ -193,9 +194,12 @@ impl Nemesis {
     fn crash(&mut self, cluster: &mut Cluster, node: usize) -> bool {
         let point = Point::ALL[self.random.usize(..Point::ALL.len())];
         let passes = self.random.u32(..if is_rare(point) { 2 } else { PASSES });
-        let armed = format!("{}={passes}*off->return", point.name());
+        let plan = CrashPlan::Abort {
+            point,
+            passes: passes.into(),
+        };
         cluster.kill(node);
-        cluster.restart_with(node, &[("FAILPOINTS".into(), armed)]);
+        cluster.restart_with(node, &[plan.variable()]);
         let ended = wait::within(CRASH_TIMEOUT, || cluster.has_ended(node).then_some(()));
         // Or else it would end there some time.
         cluster.kill(node);

@@ -9,6 +9,8 @@ use cluster_tests::process::{files, wait};
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::{Batch, Client};
+use sys::crash::Point;
+use testkit::CrashPlan;
 use tokio::runtime::Runtime;
 
 pub(super) fn cluster(runtime: &Runtime, root: &Path, equipment: FaultSupport) -> Option<Cluster> {
@@ -32,8 +34,11 @@ fn a_secret_stays_where_it_is_when_its_key_is_disabled_while_its_record_is_writt
     let slow = cluster.numbers().find(|node| *node != leader);
     let slow = slow.expect("another node");
     cluster.kill(slow);
-    let armed = format!("audit-unwritten=sleep({RECORD_MS})");
-    cluster.restart_with(slow, &[("FAILPOINTS".into(), armed)]);
+    let plan = CrashPlan::Delay {
+        point: Point::AuditUnwritten,
+        delay_ms: RECORD_MS,
+    };
+    cluster.restart_with(slow, &[plan.variable()]);
     cluster.wait_all_vote();
     let timeout = Duration::from_secs(30);
     let clients = [
@@ -119,8 +124,11 @@ fn a_vote_outlives_a_power_cut() {
         unreachable!("three nodes");
     };
     cluster.kill(voter);
-    let armed = "vote-acknowledged=return".to_owned();
-    cluster.restart_with(voter, &[("FAILPOINTS".into(), armed)]);
+    let plan = CrashPlan::Abort {
+        point: Point::VoteAcknowledged,
+        passes: 0,
+    };
+    cluster.restart_with(voter, &[plan.variable()]);
     cluster.wait_all_vote();
     let term = wait::until("the term", || cluster.metric(voter, TERM));
     // Whichever of the two is a candidate, this one votes for it and ends there.

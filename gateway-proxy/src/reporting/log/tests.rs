@@ -91,7 +91,7 @@ fn a_full_log_drops_its_oldest_records_and_names_them_after_a_restart() {
 #[test]
 fn a_record_that_was_not_synced_is_never_read() {
     let dir = tempfile::tempdir().unwrap();
-    let syncs = sys::crash::Syncs::of(dir.path());
+    let syncs = testkit::Syncs::of(dir.path());
     let mut log = EventLog::open(dir.path(), BYTES_MAX).unwrap();
     for _ in 0..5 {
         syncs.fail("");

@@ -61,8 +61,8 @@ impl Audit {
     }
 
     /// A log whose files have a few lines each.
-    #[cfg(feature = "testing")]
-    pub fn open_with_small_files(config: &AuditConfig) -> Self {
+    #[doc(hidden)]
+    pub fn open_for_tests(config: &AuditConfig) -> Self {
         sys::file::create_dirs(&config.dir, 0o700).expect("the test's folder is writable");
         Self::open_on(config, 2_000, Box::new(OsDisk)).expect("the test's log opens")
     }

@@ -246,10 +246,10 @@ fn seal_ring<'a>(
 /// A term and its key.
 const ENTRY_BYTES: usize = 4 + SecretKey::BYTES;
 
-#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
 impl KeyRing {
     /// The ring of a new cluster, under a seal that nobody has.
-    pub fn generate(cluster: ClusterId) -> Self {
+    pub fn generate_for_tests(cluster: ClusterId) -> Self {
         let seal = SealSecret::of_file(SecretKey::generate());
         let new = NewKeyRing::create(&seal, cluster, 0);
         new.expect("a new ring is within every limit").ring
@@ -263,7 +263,7 @@ mod tests {
     use super::*;
 
     fn ring(cluster: u8) -> KeyRing {
-        KeyRing::generate(ClusterId::from_bytes([cluster; 16]))
+        KeyRing::generate_for_tests(ClusterId::from_bytes([cluster; 16]))
     }
 
     fn seal(ring: &KeyRing, path: &RecordPath, revision: u64, plaintext: &[u8]) -> Sealed {

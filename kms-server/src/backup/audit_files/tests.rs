@@ -22,7 +22,7 @@ impl Node {
         let dir = tempfile::tempdir().unwrap();
         let cluster_id = ClusterId::from_bytes([9; 16]);
         let name = LogName { cluster_id, node };
-        let audit = Audit::open_with_small_files(&AuditConfig {
+        let audit = Audit::open_for_tests(&AuditConfig {
             dir: dir.path().join("audit"),
             key: dir.path().join("key"),
             name,
@@ -142,7 +142,7 @@ async fn copies_in_a_folder_expire_and_the_rest_is_verified() {
 #[tokio::test]
 async fn copies_in_a_store_expire_and_the_rest_is_verified() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(server) = s3::testing::S3Server::start(dir.path()) else {
+    let Some(server) = s3_test_server::S3Server::start(dir.path()) else {
         return;
     };
     let target = Target::open(&TargetSettings::Store(server.settings("backups"))).unwrap();
@@ -272,7 +272,7 @@ async fn a_round_removes_only_some_parts() {
 #[tokio::test]
 async fn hidden_parts_are_removed_and_a_locked_file_is_no_failure() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(server) = s3::testing::S3Server::start(dir.path()) else {
+    let Some(server) = s3_test_server::S3Server::start(dir.path()) else {
         return;
     };
     let open = |locked| {
@@ -287,9 +287,9 @@ async fn hidden_parts_are_removed_and_a_locked_file_is_no_failure() {
     let (target, start, end) = (open(false), 0, 1);
     let (copy, part) = (node.copy(&target), Part { file, start, end }.to_string());
     write(&copy, &part, b"x").unwrap();
-    server.answers(s3::testing::Answers::Retain);
+    server.answers(s3_test_server::Answers::Retain);
     copy.remove(&part).unwrap_err();
-    server.answers(s3::testing::Answers::Well);
+    server.answers(s3_test_server::Answers::Well);
     assert_eq!(copy.versioned_names(&part).unwrap().len(), 1);
     node.upload(&target, 0);
     assert!(copy.versioned_names(&part).unwrap().is_empty());

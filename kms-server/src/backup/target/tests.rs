@@ -2,7 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use s3::testing::{Answers, S3Server};
+use s3_test_server::{Answers, S3Server};
 
 use super::*;
 
@@ -89,7 +89,7 @@ fn a_missing_folder_is_not_created_and_is_not_empty() {
 #[test]
 fn a_file_whose_sync_failed_replaces_none() {
     let dir = tempfile::tempdir().unwrap();
-    let (target, syncs) = (folder(dir.path()), sys::crash::Syncs::of(dir.path()));
+    let (target, syncs) = (folder(dir.path()), testkit::Syncs::of(dir.path()));
     put(&target, "a", b"old").unwrap();
     let mut upload = target.create("a").unwrap();
     upload.write_all(&large()).unwrap();

@@ -303,7 +303,7 @@ mod tests {
     fn an_order_that_cannot_be_synced_does_not_count() {
         let (dir, archive) = archive();
         archive.order_hold(&order(true, "mon-1", "case")).unwrap();
-        let syncs = sys::crash::Syncs::of(dir.path());
+        let syncs = testkit::Syncs::of(dir.path());
         syncs.fail(HOLDS);
         let refused = archive.order_hold(&order(false, "mon-1", "")).unwrap_err();
         assert_eq!(refused.reason(), Reason::Storage);

@@ -18,7 +18,7 @@ mod resolution;
 mod rule;
 mod rules;
 mod sources;
-#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
 pub mod testing;
 #[cfg(test)]
 mod tests;

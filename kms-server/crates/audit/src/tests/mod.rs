@@ -472,7 +472,7 @@ async fn a_file_whose_sync_failed_is_not_used_again() {
 #[tokio::test]
 async fn lines_of_a_failed_sync_are_written_again_before_the_chain_continues() {
     let dir = tempfile::tempdir().unwrap();
-    let syncs = sys::crash::Syncs::of(dir.path());
+    let syncs = testkit::Syncs::of(dir.path());
     let audit = Audit::open(&config(&dir)).unwrap();
     for call in 0..=limits::SYNC_LINES_MAX / 100 {
         let batch = (0..100).map(|number| audit.record(record(call * 100 + number)));

@@ -280,7 +280,7 @@ mod tests {
     #[test]
     fn after_a_failed_sync_no_file_is_removed() {
         let dir = tempfile::tempdir().unwrap();
-        let syncs = crash::Syncs::of(dir.path());
+        let syncs = testkit::Syncs::of(dir.path());
         let files = Files::new(Arc::default());
         let old = dir.path().join("0000000000000001.raftlog");
         write(&files, &old, b"entries").sync().unwrap();

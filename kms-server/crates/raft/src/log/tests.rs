@@ -267,7 +267,7 @@ async fn try_append(store: &mut LogStore, entry: EntryOf<TypeConfig>) -> std::io
 #[tokio::test]
 async fn entries_of_a_failed_sync_are_written_again_before_they_are_used() {
     let dir = tempfile::tempdir().unwrap();
-    let syncs = sys::crash::Syncs::of(dir.path());
+    let syncs = testkit::Syncs::of(dir.path());
     let mut store = reopen(dir.path()).await.store;
     append(&mut store, (0..100).map(|i| entry(1, i))).await;
     let before_last = end_of_data(dir.path());
@@ -305,7 +305,7 @@ async fn a_log_without_a_record_of_its_syncs_is_written_again_completely() {
     let dir = tempfile::tempdir().unwrap();
     super::engine::write_format(dir.path(), 1);
     let end = std::fs::metadata(newest_file(dir.path())).unwrap().len();
-    let syncs = sys::crash::Syncs::of(dir.path());
+    let syncs = testkit::Syncs::of(dir.path());
     drop(reopen(dir.path()).await);
     assert_eq!(syncs.written_again("1.raftlog").pop(), Some(0..end));
 }

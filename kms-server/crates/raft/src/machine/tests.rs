@@ -318,7 +318,7 @@ async fn a_record_rolled_back_in_the_store_or_a_snapshot_does_not_open() {
     let dir = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(dir.path()));
     let record_path = RecordPath::policy("p");
-    let ring = KeyRing::generate(genesis().cluster_id);
+    let ring = KeyRing::generate_for_tests(genesis().cluster_id);
     let sealed_at = |revision: u64| {
         let plaintext = format!("revision {revision}");
         ring.seal(&record_path, revision, 1, plaintext.as_bytes())

@@ -115,7 +115,7 @@ fn a_former_snapshot_is_freed_in_steps_after_its_last_reader() {
 #[test]
 fn a_snapshot_that_cannot_be_synced_replaces_none() {
     let dir = tempfile::tempdir().unwrap();
-    let syncs = sys::crash::Syncs::of(dir.path());
+    let syncs = testkit::Syncs::of(dir.path());
     let (folder, _) = SnapshotFolder::open(dir.path()).unwrap();
     let written = || {
         let mut incoming = folder.begin().unwrap();

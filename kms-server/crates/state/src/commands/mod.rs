@@ -48,7 +48,7 @@ mod sessions;
 mod statements;
 #[macro_use]
 mod table;
-#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
 pub mod testing;
 #[cfg(test)]
 mod tests;

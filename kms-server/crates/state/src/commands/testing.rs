@@ -98,3 +98,23 @@ pub fn public_key(key_type: KeyType, version: u32) -> Vec<u8> {
 }
 
 const CLUSTER: ClusterId = ClusterId::from_bytes([1; 16]);
+
+/// A ring without seals and terms, which no cluster has; a test fills in what it needs.
+pub fn empty_key_ring() -> crate::KeyRingRecord {
+    crate::KeyRingRecord {
+        revision: 0,
+        root_version: 0,
+        seals: Vec::new(),
+        pending_seal: None,
+        oldest_term: 0,
+        middle_terms: Vec::new(),
+        active_term: 0,
+        staged_term: None,
+        records: 0,
+        rewrapped: 0,
+        erase_through: 0,
+        unerasable_until_ms: 0,
+        erased_below: 0,
+        erased_by: Vec::new(),
+    }
+}

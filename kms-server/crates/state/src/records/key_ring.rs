@@ -6,7 +6,6 @@ use crate::NodeId;
 
 /// What is known of the key ring without opening it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(any(test, feature = "testing"), derive(Default))]
 pub struct KeyRingRecord {
     /// Grows with each change of the seals or the terms; nodes then open the ring again.
     pub revision: u64,

@@ -247,7 +247,7 @@ fn an_entry_is_anchored_only_once_it_is_synced() {
     let rig = archived(RetentionRules::default(), &["mon-1", "ct-1"]);
     let cluster = Cluster::default();
     run_retention(&rig, 0);
-    let syncs = sys::crash::Syncs::of(&rig.path());
+    let syncs = testkit::Syncs::of(&rig.path());
     syncs.fail("ledger");
     let error = cluster.check(&rig).unwrap_err();
     assert_eq!(error.reason(), Reason::Storage);

@@ -46,7 +46,7 @@ fn check_one_gap(mut rig: TestArchive, repair: impl FnOnce()) {
 #[test]
 fn a_run_that_could_not_write_its_archive_is_a_gap() {
     let rig = stopped();
-    let syncs = sys::crash::Syncs::of(&rig.path());
+    let syncs = testkit::Syncs::of(&rig.path());
     syncs.fail("");
     check_one_gap(rig, || syncs.mend());
 }
@@ -68,7 +68,7 @@ fn a_run_that_could_not_reach_its_archive_is_a_gap() {
 #[test]
 fn a_run_whose_disk_is_repaired_in_time_has_no_gap() {
     let mut rig = stopped();
-    let syncs = sys::crash::Syncs::of(&rig.path());
+    let syncs = testkit::Syncs::of(&rig.path());
     syncs.fail("");
     rig.restart();
     send(&rig);

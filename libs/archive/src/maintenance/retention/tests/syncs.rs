@@ -15,7 +15,7 @@ fn archive_more(rig: &TestArchive) {
 #[test]
 fn an_entry_of_the_ledger_whose_sync_failed_is_written_again() {
     let rig = archived(RetentionRules::default(), &["mon-1"]);
-    let syncs = sys::crash::Syncs::of(&rig.path());
+    let syncs = testkit::Syncs::of(&rig.path());
     let mut work = worker(&rig);
     run_until_done(&mut work, 0);
     let ledger = rig.path().join("ledger");
@@ -37,7 +37,7 @@ fn an_entry_of_the_ledger_whose_sync_failed_is_written_again() {
 #[test]
 fn nothing_is_deleted_for_a_record_whose_sync_failed() {
     let rig = archived(expire_after_days(&[("mon-1", 10)]), &["mon-1", "ct-1"]);
-    let syncs = sys::crash::Syncs::of(&rig.path());
+    let syncs = testkit::Syncs::of(&rig.path());
     let mut work = worker(&rig);
     run_until_done(&mut work, 0);
     syncs.fail("deletions");

@@ -118,7 +118,7 @@ fn a_move_is_reported_only_once_the_side_cars_name_is_durable() {
     let (rig, _flow, _sent) = archived();
     let kms = kms(&rig);
     kms.script().jobs = vec![job(2, 1_000)];
-    let syncs = sys::crash::Syncs::of(&rig.path());
+    let syncs = testkit::Syncs::of(&rig.path());
     let syncs = std::sync::Arc::new(syncs);
     let mut work = work(rig.running().segments(), &kms);
     let failing = syncs.clone();

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 
 use protocols::protocol::Protocol;
-use s3::testing::{Answers, S3Server};
+use s3_test_server::{Answers, S3Server};
 
 use super::*;
 use crate::reader::S3Store;

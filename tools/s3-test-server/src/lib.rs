@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use s3::{S3Store, StoreSettings};
 use testkit::skip;
-
-use crate::{S3Store, StoreSettings};
 
 /// Its bucket. There are two more: with `-versions` behind the name one that has versions, and with
 /// `-locked` one that lets none of them be removed.
@@ -59,7 +58,7 @@ impl S3Server {
             return None;
         };
         fs::create_dir_all(folder).expect("a writable folder");
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testing/s3_server.py");
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/s3_server.py");
         let mut command = Command::new(python);
         command.arg(script).arg(folder).arg(BUCKET);
         let process = command

@@ -1,4 +1,4 @@
-//! Makes syncs below a folder fail, and records what was written again there. For tests.
+//! Makes syncs below a folder fail, and records what was written again there.
 
 use std::fs::{self, File};
 use std::io;
@@ -6,6 +6,8 @@ use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use sys::crash::{self, SyncHooks};
 
 /// The syncs of the files in one folder, until this is dropped.
 #[derive(Debug)]
@@ -31,6 +33,12 @@ impl Syncs {
     /// When there is no such folder.
     #[must_use]
     pub fn of(folder: &Path) -> Self {
+        crash::set_sync_hooks_for_tests(SyncHooks {
+            syncing,
+            syncing_at,
+            written_again,
+        });
+
         let watched = Arc::new(Watched {
             // As the kernel names open files.
             folder: fs::canonicalize(folder).expect("a folder"),
@@ -79,15 +87,11 @@ fn all() -> MutexGuard<'static, Vec<Arc<Watched>>> {
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-pub(crate) fn syncing(file: &File) -> io::Result<()> {
+fn syncing(file: &File) -> io::Result<()> {
     path_of(file).map_or(Ok(()), |path| syncing_at(&path))
 }
 
-/// Fails if a test has set that; for a library that syncs its files itself.
-///
-/// # Errors
-/// Set by the test.
-pub fn syncing_at(path: &Path) -> io::Result<()> {
+fn syncing_at(path: &Path) -> io::Result<()> {
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let fails = all().iter().any(|watched| {
         let Ok(name) = path.strip_prefix(&watched.folder) else {
@@ -104,7 +108,7 @@ pub fn syncing_at(path: &Path) -> io::Result<()> {
     }
 }
 
-pub(crate) fn written_again(file: &File, range: Range<u64>) {
+fn written_again(file: &File, range: Range<u64>) {
     let Some(path) = path_of(file) else {
         return;
     };
