@@ -46,7 +46,7 @@ async fn request_join(mut requests: SendRequest<Full<Bytes>>) -> String {
 
 fn random_bytes() -> Vec<u8> {
     let mut noise = vec![0; 6_000];
-    fastrand::fill(&mut noise);
+    testkit::random::generator_for("noise").fill(&mut noise);
     noise
 }
 

@@ -302,9 +302,7 @@ mod tests {
 
     #[test]
     fn a_thousand_calls_by_eight_clients_are_searched_in_no_time() {
-        let seed = fastrand::u64(..);
-        println!("seed {seed}");
-        let mut random = fastrand::Rng::with_seed(seed);
+        let mut random = testkit::random::generator();
         let (mut lines, mut is_on, mut clock) = (Vec::new(), true, 10);
         for _ in 0..1_000 {
             // Each takes effect at `clock`, and was under way for a while before and after.

@@ -39,7 +39,7 @@ fn the_former_or_the_new_state_works_after_a_power_cut() {
     let size = power_cuts::Size {
         cuts: 5,
         keys: 50,
-        seed: fastrand::u64(..1_000_000),
+        seed: testkit::random::seed(),
     };
     if let Some(report) = alone(|ward, dir, print| power_cuts::run(ward, dir, size, print)) {
         assert_eq!(report.unusable(), 0, "{report}");

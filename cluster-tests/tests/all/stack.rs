@@ -219,7 +219,7 @@ fn every_message_around_kills_of_the_core_is_accounted_for() {
     let size = unaccounted::Size {
         messages: 2_000,
         kills: 4,
-        seed: fastrand::u64(..1_000_000),
+        seed: testkit::random::seed(),
     };
     let report = unaccounted::run(Path::new(WARD), dir.path(), size);
     eprintln!("{report}");
@@ -233,7 +233,7 @@ fn idle_associations_last_while_certificates_and_links_do_not() {
     let size = days::Size {
         hours: 12,
         connections: 3,
-        seed: fastrand::u64(..1_000_000),
+        seed: testkit::random::seed(),
     };
     let Some(report) = days::run(Path::new(WARD), dir.path(), size) else {
         return;

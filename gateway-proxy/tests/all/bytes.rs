@@ -12,10 +12,9 @@ struct Dice(u64);
 
 impl Dice {
     fn new(what: &str) -> Self {
-        let seed =
-            sys::clock::monotonic().elapsed().as_nanos() as u64 ^ (sys::clock::wall_ms() << 8) | 1;
-        println!("{what}: seed {seed}");
-        Self(seed)
+        let seed = testkit::random::seed();
+        // With a state of zero, every value would be zero.
+        Self(testkit::random::generator_for((seed, what)).u64(1..))
     }
 
     fn next(&mut self) -> u64 {

@@ -173,6 +173,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(testkit::random::cases(256))]
+
         #[test]
         fn no_limit_is_ever_exceeded(
             max_age_ms in 0..2000_u64,

@@ -509,7 +509,7 @@ fn streams() -> Vec<(Protocol, Vec<u8>)> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2_000))]
+    #![proptest_config(testkit::random::cases(2_000))]
 
     #[test]
     fn damaged_streams_are_read_alike_in_any_pieces(

@@ -1,6 +1,7 @@
 //! What the tests of all crates share. No product code depends on it.
 
 mod crash_plan;
+pub mod random;
 mod skip;
 mod syncs;
 pub mod wait;

@@ -11,3 +11,19 @@ fn the_printed_version_is_that_of_the_packages() {
     let printed = String::from_utf8(output.stdout).unwrap();
     assert_eq!(printed, format!("ward {}\n", env!("CARGO_PKG_VERSION")));
 }
+
+#[test]
+fn the_program_knows_neither_the_seed_of_tests_nor_their_crash_plans() {
+    let program = std::fs::read(WARD).unwrap();
+    let text = String::from_utf8_lossy(&program);
+
+    // The name of a variable that the program reads is found in this way.
+    assert!(text.contains("WARD_HOME"));
+    for variable in [
+        testkit::random::VARIABLE,
+        testkit::CrashPlan::VARIABLE,
+        "FAILPOINTS",
+    ] {
+        assert!(!text.contains(variable), "the program has {variable}");
+    }
+}

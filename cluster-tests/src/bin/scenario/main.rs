@@ -148,7 +148,7 @@ enum Scenario {
         /// Nodes.
         #[arg(long, default_value_t = 3)]
         nodes: usize,
-        /// The first seed; random by default.
+        /// The first seed; by default WARD_SEED, or a random one.
         #[arg(long)]
         seed: Option<u64>,
         /// Kinds of faults to inject.
@@ -273,7 +273,7 @@ fn main() {
     }
 }
 
-/// The given seed, or a random one.
+/// The given seed, or that of `WARD_SEED`, or a random one.
 fn or_random(seed: Option<u64>) -> u64 {
-    seed.unwrap_or_else(|| fastrand::u64(..1_000_000))
+    seed.unwrap_or_else(testkit::random::seed)
 }

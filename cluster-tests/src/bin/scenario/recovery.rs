@@ -66,7 +66,7 @@ pub(super) fn run(ward: &Path, dir: &Path, scenario: Recovery) {
         }
         Recovery::BackupSize { keys } => backup_size::run(ward, dir, keys, print),
         Recovery::PowerCuts { cuts, keys, seed } => {
-            let seed = super::or_random(seed);
+            let seed = seed.unwrap_or_else(testkit::random::seed);
             let size = power_cuts::Size { cuts, keys, seed };
             if let Some(report) = power_cuts::run(ward, dir, size, print) {
                 println!("{report}");

@@ -34,7 +34,7 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
         backlog: arguments.backlog,
         events_per_second: arguments.rate,
         confirm_seconds: arguments.confirm_seconds,
-        seed: arguments.seed.unwrap_or_else(|| fastrand::u64(..1_000_000)),
+        seed: arguments.seed.unwrap_or_else(testkit::random::seed),
     };
     println!("{size:?}");
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");

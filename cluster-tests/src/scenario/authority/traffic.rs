@@ -90,7 +90,8 @@ fn speak(port: SocketAddr, mut open: Vec<TcpStream>, stopped: &AtomicBool) -> Co
 }
 
 fn exchange(stream: &mut TcpStream) -> io::Result<()> {
-    let (sent, mut answer) = (fastrand::u64(..).to_be_bytes(), [0; 8]);
+    let sent = testkit::random::unique().to_be_bytes();
+    let mut answer = [0; 8];
     stream.write_all(&sent)?;
     stream.read_exact(&mut answer)?;
     (answer == sent)

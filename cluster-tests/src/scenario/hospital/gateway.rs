@@ -30,6 +30,8 @@ pub struct SimulatedGateway {
     /// By how much its clock is ahead.
     pub clock_offset_ms: i64,
     log_id: u64,
+    /// Varies the traffic that it reports.
+    pub(super) random: fastrand::Rng,
     previous_sha256: Vec<u8>,
 }
 
@@ -50,7 +52,8 @@ impl SimulatedGateway {
             sequence: 0,
             unsent: Vec::new(),
             clock_offset_ms: 0,
-            log_id: fastrand::u64(..),
+            log_id: testkit::random::unique(),
+            random: testkit::random::generator_for(id),
             previous_sha256: Vec::new(),
         }
     }

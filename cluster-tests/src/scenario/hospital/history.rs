@@ -7,6 +7,7 @@ use collector_api::refusal::RefusalReason;
 use collector_api::v1::record::Event;
 use collector_api::v1::{self, Activity, ConversationCounter, ConversationSeen};
 use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+use testkit::random::generator_for;
 
 use super::catalogue::Service;
 use super::devices::{Case, Device};
@@ -94,7 +95,7 @@ pub(super) async fn of_core(
 /// Reports as often as a real gateway does, for ever. A core has no devices here.
 pub(super) async fn live(mut gateway: SimulatedGateway, devices: Vec<Device>, mut counted_ms: u64) {
     // Real gateways have started at different times, so their minutes differ.
-    let offset_ms = fastrand::u64(..MINUTE_MS);
+    let offset_ms = gateway.random.u64(..MINUTE_MS);
     let mut due_ms = (counted_ms + MINUTE_MS).max(sys::clock::wall_ms() + offset_ms);
     loop {
         let now_ms = sys::clock::wall_ms();
@@ -106,7 +107,7 @@ pub(super) async fn live(mut gateway: SimulatedGateway, devices: Vec<Device>, mu
         let activity = active.flat_map(|device| {
             device.services().map(|service| Activity {
                 conversation: device.conversation(service),
-                age_ms: fastrand::u64(..2_000),
+                age_ms: generator_for((&device.id, service.name)).u64(..2_000),
                 answers: Some(v1::AnswerAges {
                     accepted_age_ms: Some(0),
                     delivered_age_ms: Some(0),
@@ -194,13 +195,14 @@ fn edge_events(device: &Device, now_ms: u64) -> Vec<Scheduled> {
 }
 
 fn certificate(device: &Device, usage: &str, not_after_ms: u64) -> Event {
+    let mut random = generator_for((&device.id, usage, not_after_ms));
     Event::Certificate(v1::CertificateSeen {
         usage: usage.to_owned(),
         subject: match usage {
             "tunnel" => format!("spiffe://ward.local/device/{}", device.id),
             _ => format!("CN={}", device.id),
         },
-        sha256: hex::encode([(); 32].map(|()| fastrand::u8(..))),
+        sha256: hex::encode([(); 32].map(|()| random.u8(..))),
         not_after_ms,
     })
 }
@@ -264,7 +266,7 @@ fn log_counters(gateway: &mut SimulatedGateway, devices: &[Device], period_ms: R
             }
         }
         for service in device.services().filter(|_| active_ms != 0) {
-            let bytes = service.bytes / 100 * fastrand::u64(70..130) * active_ms / HOUR_MS + 1;
+            let bytes = service.bytes / 100 * gateway.random.u64(70..130) * active_ms / HOUR_MS + 1;
             counters.push(ConversationCounter {
                 conversation: device.conversation(service),
                 flows: service.flows * active_ms / HOUR_MS,

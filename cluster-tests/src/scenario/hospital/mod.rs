@@ -55,6 +55,8 @@ impl Hospital {
     /// # Panics
     /// When the cluster or the collector refuses, as when it was filled before.
     pub async fn generate(data_dir: &Path, size: Size) -> Self {
+        // Prints it; the history draws from it.
+        testkit::random::seed();
         let operator = Client::open(data_dir).expect("a data directory of `ward up`");
         let edges = size.devices.div_ceil(1_000).max(2);
         let ids = (0..edges).map(|edge| (edge_id(edge), GatewayRole::Edge));

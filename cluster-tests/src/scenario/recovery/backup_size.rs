@@ -67,7 +67,11 @@ pub fn run(ward: &Path, dir: &Path, keys: usize, progress: Progress<'_>) {
     host.start();
     let written = wait::within(RESTORE_TIMEOUT, || {
         host.assert_running();
-        let create = ["key", "create", &format!("first-{}", fastrand::u64(..))];
+        let create = [
+            "key",
+            "create",
+            &format!("first-{}", testkit::random::unique()),
+        ];
         let output = host.tool.attempt(&create, &[]);
         output.status.success().then(|| begun.elapsed())
     });

@@ -9,12 +9,11 @@ fn check(faults: &[ClusterFault]) -> Option<Report> {
     let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let size = Size {
-        seed: fastrand::u64(..1_000_000),
+        seed: testkit::random::seed(),
         nodes: 3,
         calls: CALLS,
         faults: faults.to_vec(),
     };
-    sys::terminal::print(format_args!("seed {}", size.seed));
     let save_to = Path::new(env!("CARGO_TARGET_TMPDIR")).join("histories");
     let report = histories::run(crate::histories::ward(), dir.path(), &save_to, &size)?;
     sys::terminal::print(format_args!("seed {}: {report}", size.seed));

@@ -21,7 +21,7 @@ fn nftables_decides_ten_thousand_connections_as_the_check_does() {
     if !super::is_possible() {
         return;
     }
-    let (mut rng, now_ms) = (seeded(), sys::clock::wall_ms());
+    let (mut rng, now_ms) = (testkit::random::generator(), sys::clock::wall_ms());
     let plan = random_plan(&mut rng, now_ms);
     let network = router();
     network.shell(
@@ -66,7 +66,7 @@ fn aerleon_writes_rules_for_each_vendor_that_decide_as_the_check_does() {
     let Some(python) = python_with("aerleon") else {
         return testkit::skip("Aerleon (pip install aerleon)");
     };
-    let (mut rng, dir) = (seeded(), tempfile::tempdir().unwrap());
+    let (mut rng, dir) = (testkit::random::generator(), tempfile::tempdir().unwrap());
     let plan = random_plan(&mut rng, 0);
     for (name, content) in aerleon::files(&plan) {
         let path = dir.path().join(name);
@@ -105,12 +105,6 @@ fn aerleon_writes_rules_for_each_vendor_that_decide_as_the_check_does() {
             "{vendor}"
         );
     }
-}
-
-fn seeded() -> Rng {
-    let rng = Rng::new();
-    sys::terminal::print(format_args!("seed {}", rng.get_seed()));
-    rng
 }
 
 /// What the segment of the member decides.

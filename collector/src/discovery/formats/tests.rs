@@ -321,9 +321,7 @@ fn half_a_line_costs_no_alert_that_is_appended_to_it_and_its_payload_gives_none(
 
 #[test]
 fn random_damage_does_not_stop_the_reader() {
-    let seed = fastrand::u64(..);
-    println!("seed {seed}");
-    let mut random = fastrand::Rng::with_seed(seed);
+    let mut random = testkit::random::generator();
     let letters: Vec<_> = "{}[]<>\"\\#\t\n ,:ä\u{feff}\0".chars().collect();
     for _ in 0..1_000 {
         let mut text: Vec<_> = samples().join("\n").chars().collect();

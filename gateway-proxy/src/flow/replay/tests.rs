@@ -184,6 +184,8 @@ fn streams() -> [Vec<u8>; 2] {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     // Mutation: what was delivered and not acknowledged is sent again as if it were new.
     #[test]
     fn buffered_bytes_arrive_exactly_once(steps in steps(), bytes_max in 100..4_000_usize) {

@@ -132,7 +132,7 @@ fn a_torn_tail_is_cut_off_and_acknowledged_numbers_are_not_used_again() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32))]
+    #![proptest_config(testkit::random::cases(32))]
 
     #[test]
     fn each_number_of_a_damaged_log_is_sent_or_named_once(

@@ -252,6 +252,8 @@ fn a_reason_carries_only_reason_letters() {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     #[test]
     fn data_comes_back_over_any_chunking(
         pieces in prop::collection::vec(prop::collection::vec(any::<u8>(), 1..400), 1..20),

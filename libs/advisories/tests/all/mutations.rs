@@ -20,13 +20,6 @@ fn phrase(rng: &mut Rng) -> String {
         .collect()
 }
 
-#[expect(clippy::print_stdout, reason = "shown when the test fails")]
-fn seeded() -> Rng {
-    let seed = fastrand::u64(..);
-    println!("seed {seed}");
-    Rng::with_seed(seed)
-}
-
 fn exercise(content: &[u8], model: &str, version: &str) {
     let catalog = Catalog::new(parse(content));
     for found in catalog.check(&device("Norvane", model, version), Scope::All) {
@@ -42,7 +35,7 @@ fn exercise(content: &[u8], model: &str, version: &str) {
 
 #[test]
 fn random_names_and_versions() {
-    let mut rng = seeded();
+    let mut rng = testkit::random::generator();
     for _ in 0..1_000 {
         let [name, versions, field, remediation, more, typed] = [(); 6].map(|()| phrase(&mut rng));
         let both = format!("{versions} # {field}");
@@ -63,7 +56,7 @@ fn random_names_and_versions() {
 
 #[test]
 fn random_bytes_in_files() {
-    let mut rng = seeded();
+    let mut rng = testkit::random::generator();
     let csaf = advisory(
         "Norvane",
         &[("Lumera (LM)", "1.0 to 2.1")],

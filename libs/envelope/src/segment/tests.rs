@@ -273,6 +273,8 @@ fn file_names_sort_and_come_back() {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     #[test]
     fn parsed_entries_encode_to_the_same_bytes(
         bytes in proptest::collection::vec(any::<u8>(), 0..400),

@@ -175,6 +175,8 @@ fn sealing_twice_gives_different_bytes() {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     #[test]
     fn any_plaintext_comes_back_from_a_blob(
         plaintext in prop::collection::vec(any::<u8>(), 0..4097),

@@ -98,6 +98,8 @@ fn debug_shows_names_and_no_values() {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     #[test]
     fn any_pairs_come_back_in_one_form(
         pairs in prop::collection::btree_map("[^w].{0,20}|", ".{0,40}", 0..20),

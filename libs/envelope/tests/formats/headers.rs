@@ -186,6 +186,8 @@ fn other_texts_are_no_tokens() {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     #[test]
     fn any_bytes_are_parsed_without_a_panic_and_back(
         bytes in prop::collection::vec(any::<u8>(), 0..200),

@@ -119,7 +119,7 @@ fn an_object_must_name_its_data_key_and_include_the_wrap_context() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(testkit::random::cases(64))]
 
     #[test]
     fn any_pieces_in_and_any_pieces_out(

@@ -238,9 +238,8 @@ fn continued_lines(account: &Account) -> Vec<usize> {
 
 #[test]
 fn no_mutation_of_a_valid_list_loses_a_row_without_naming_it() {
-    let seed = fastrand::u64(..);
-    println!("seed {seed}");
-    let (mut random, site) = (fastrand::Rng::with_seed(seed), Site::new());
+    let mut random = testkit::random::generator();
+    let site = Site::new();
     let mut list = table("Asset No|Make|Serial|Notes");
     for (number, note) in ["", "a, b", "19\"", "", "two\nlines", "Süd", "", ""]
         .iter()

@@ -240,6 +240,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(testkit::random::cases(256))]
+
         #[test]
         fn any_bytes_end_without_a_panic(
             bytes in prop::collection::vec(prop::sample::select(&b"\0\x02\xfe\xff\xe0SQ"[..]), 0..99)

@@ -34,7 +34,7 @@ async fn assert_no_loss(program: Program, kills: usize) {
         backlog: 1_000,
         events_per_second: 200,
         confirm_seconds: 1,
-        seed: fastrand::u64(..),
+        seed: testkit::random::seed(),
     };
     let (dir, ward) = (folder(), Path::new(env!("CARGO_BIN_EXE_ward-cluster")));
     let Some(report) = Box::pin(siem::run(ward, dir.path(), program, size)).await else {

@@ -1,7 +1,5 @@
 //! Audit mode. Each stream of the other tests is also replayed in it, by `outcome`.
 
-use std::hash::{BuildHasher, RandomState};
-
 use protocols::testing::{associate, command, pdu, pdv};
 use routes::RulesDigest;
 
@@ -28,7 +26,7 @@ pub(super) fn replay(protocol: Protocol, allow: &str, stream: &[u8]) -> Vec<Stri
         assert_eq!((auditor.refused(), auditor.decided()), (None, 0));
         all
     };
-    let seed = RandomState::new().hash_one(0_u8);
+    let seed = testkit::random::seed();
     let whole = reported(0, usize::MAX);
     for size_max in [4, 40, 400] {
         assert_eq!(

@@ -132,6 +132,8 @@ fn what_receivers_read_in_different_ways_does_not_pass() {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     /// What passes has no message in it, for an observer, that was not allowed.
     // Mutation: behind SB in a text, nothing is decided.
     #[test]

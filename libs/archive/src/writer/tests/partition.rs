@@ -155,7 +155,7 @@ fn stream() -> impl Strategy<Value = Vec<u8>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(24))]
+    #![proptest_config(testkit::random::cases(24))]
 
     #[test]
     fn the_objects_of_a_stream_make_up_all_of_it(

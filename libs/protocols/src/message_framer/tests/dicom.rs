@@ -320,7 +320,7 @@ fn damaged() -> impl Strategy<Value = Vec<u8>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(256))]
+    #![proptest_config(testkit::random::cases(256))]
 
     #[test]
     fn objects_partition_any_stream_however_it_comes(

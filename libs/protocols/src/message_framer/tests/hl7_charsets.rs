@@ -121,6 +121,8 @@ fn utf16_is_found_after_a_loss_when_long_and_without_its_last_line_end() {
 }
 
 proptest! {
+    #![proptest_config(testkit::random::cases(256))]
+
     #[test]
     fn any_bytes_are_decoded_without_a_panic(
         bytes in prop::collection::vec(prop::sample::select(BYTES), 0..24),

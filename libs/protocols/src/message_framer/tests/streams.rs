@@ -86,7 +86,7 @@ fn talk(protocol: Protocol, events: &[(usize, Event)], sizes: &[usize]) -> Talk 
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(1_024))]
+    #![proptest_config(testkit::random::cases(1_024))]
 
     // Mutation: a step uses bytes of another position than it was given.
     #[test]
