@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use http::StatusCode;
 use hyper::body::Incoming;
 use kms_client::identity::Role;
@@ -78,15 +79,20 @@ impl Agent {
         &self.guard
     }
 
-    pub(crate) async fn respond(
+    #[inline(never)]
+    pub(crate) fn respond(
         &self,
         request: http::Request<Incoming>,
         has_token: bool,
-    ) -> Response {
-        let served = self.admit(request, has_token).await;
-        served
-            .inspect_err(log)
-            .unwrap_or_else(Refusal::into_response)
+    ) -> BoxFuture<'_, Response> {
+        // An `async fn` is compiled in the crate that polls it. Boxed here, the handlers are
+        // compiled once, and with this crate's optimisation level instead of the tool's.
+        Box::pin(async move {
+            let served = self.admit(request, has_token).await;
+            served
+                .inspect_err(log)
+                .unwrap_or_else(Refusal::into_response)
+        })
     }
 
     async fn admit(&self, request: http::Request<Incoming>, has_token: bool) -> Result {

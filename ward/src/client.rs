@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use collector_api::CollectorClient;
+use futures::future::LocalBoxFuture;
 use kms_client::Client;
 use net::identity::IdentityDir;
 
@@ -28,6 +29,14 @@ pub(crate) fn client(global: &GlobalOptions) -> Result<Client, Failure> {
 pub(crate) fn call_kms(
     global: &GlobalOptions,
     work: impl Future<Output = Result<(), Failure>>,
+) -> Result<(), Failure> {
+    call_kms_boxed(global, Box::pin(work))
+}
+
+/// Not generic, so that it is compiled once and not for each command.
+fn call_kms_boxed(
+    global: &GlobalOptions,
+    work: LocalBoxFuture<'_, Result<(), Failure>>,
 ) -> Result<(), Failure> {
     runtime::block_on(async {
         renew_if_due(global).await;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
+use futures::future::LocalBoxFuture;
 use kms_client::Client;
 use net::identity::Role;
 use tokio::net::TcpListener;
@@ -25,7 +26,14 @@ use crate::state::Collector;
 /// # Errors
 ///
 /// When its identity, its store or its ports cannot be used.
-pub async fn run(config: Config, stop: impl Future<Output = ()>) -> Result<(), Error> {
+#[inline(never)]
+pub fn run(config: Config, stop: LocalBoxFuture<'_, ()>) -> LocalBoxFuture<'_, Result<(), Error>> {
+    // An `async fn` is compiled in the crate that polls it. Boxed here, the collector is compiled
+    // once, and with this crate's optimisation level instead of the tool's.
+    Box::pin(run_until(config, stop))
+}
+
+async fn run_until(config: Config, stop: LocalBoxFuture<'_, ()>) -> Result<(), Error> {
     if config.require_hybrid_key_exchange {
         net::tls::KeyExchange::HybridRequired.set_for_process();
     }

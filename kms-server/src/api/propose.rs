@@ -123,6 +123,8 @@ pub(crate) enum OnConflict {
 /// The command, and the proof that the policies permit it.
 type Decision = Result<(Authorized, Command), ApiError>;
 
+type Decide<'a> = dyn FnMut(&ReadBarrier, &mut AuditRecord) -> Decision + Send + 'a;
+
 /// The whole of a usual write: proposes as [`propose`] does, and makes `record` durable, whatever
 /// the result.
 ///
@@ -133,7 +135,7 @@ pub(crate) async fn execute(
     intent: &WriteIntent,
     on_conflict: OnConflict,
     mut record: AuditRecord,
-    decide: impl FnMut(&ReadBarrier) -> Decision,
+    decide: impl FnMut(&ReadBarrier) -> Decision + Send,
 ) -> Result<Applied, ApiError> {
     let made = propose(call, intent, on_conflict, &mut record, decide).await;
     let (made, _durable) = call.finish(record, made).await?;
@@ -165,7 +167,7 @@ pub(crate) async fn propose(
     intent: &WriteIntent,
     on_conflict: OnConflict,
     record: &mut AuditRecord,
-    mut decide: impl FnMut(&ReadBarrier) -> Decision,
+    mut decide: impl FnMut(&ReadBarrier) -> Decision + Send,
 ) -> Result<Applied, ApiError> {
     let decide = |barrier: &ReadBarrier, _record: &mut AuditRecord| decide(barrier);
     propose_recorded(call, intent, on_conflict, record, decide).await
@@ -208,7 +210,18 @@ pub(crate) async fn propose_recorded(
     intent: &WriteIntent,
     on_conflict: OnConflict,
     record: &mut AuditRecord,
-    mut decide: impl FnMut(&ReadBarrier, &mut AuditRecord) -> Decision,
+    mut decide: impl FnMut(&ReadBarrier, &mut AuditRecord) -> Decision + Send,
+) -> Result<Applied, ApiError> {
+    propose_with_retries(call, intent, on_conflict, record, &mut decide).await
+}
+
+/// Not generic, so that it is compiled once and not for each verb.
+async fn propose_with_retries(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    on_conflict: OnConflict,
+    record: &mut AuditRecord,
+    decide: &mut Decide<'_>,
 ) -> Result<Applied, ApiError> {
     for attempt in 0..CONFLICT_RETRIES_MAX {
         let barrier = call.barrier().await?;
@@ -219,7 +232,7 @@ pub(crate) async fn propose_recorded(
         if let Some(term) = call.node.replica.read(|index| index.active_term()) {
             call.node.crypto.activate_term(term);
         }
-        let decided = decide_step(call, intent, &barrier, record, &mut decide);
+        let decided = decide_step(call, intent, &barrier, record, decide);
         // The first attempt may have been applied during this decision, and have made it fail.
         if decided.is_err()
             && let Some(first) = intent.first_outcome(call)
@@ -289,7 +302,7 @@ fn decide_step(
     intent: &WriteIntent,
     barrier: &ReadBarrier,
     record: &mut AuditRecord,
-    decide: &mut impl FnMut(&ReadBarrier, &mut AuditRecord) -> Decision,
+    decide: &mut Decide<'_>,
 ) -> Result<(Authorized, WriteStep), ApiError> {
     let (draft, denied) = match (decide(barrier, record), &intent.draft) {
         (Err(denied), Some(draft)) if denied.reason == Reason::ApprovalRequired => (draft, denied),

@@ -5,9 +5,11 @@
 //! dropped between its proposal and its audit record, or else callers could keep writes out of the
 //! log.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use common::reason::Reason;
+use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 
 use crate::api::error::ApiError;
@@ -17,6 +19,8 @@ use crate::limits::WRITES_IN_FLIGHT_MAX;
 pub(crate) struct WriteTasks {
     permits: Arc<Semaphore>,
 }
+
+type AnyResponse = Box<dyn Any + Send>;
 
 impl WriteTasks {
     pub(crate) fn new() -> Self {
@@ -34,6 +38,17 @@ impl WriteTasks {
         name: &'static str,
         write: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Result<T, ApiError> {
+        let write = async move { Ok(Box::new(write.await?) as AnyResponse) };
+        let response = self.run_boxed(name, Box::pin(write)).await?;
+        Ok(*response.downcast().expect("it was boxed with this type"))
+    }
+
+    /// Not generic, so that the task is compiled once and not for each verb.
+    async fn run_boxed(
+        &self,
+        name: &'static str,
+        write: BoxFuture<'static, Result<AnyResponse, ApiError>>,
+    ) -> Result<AnyResponse, ApiError> {
         let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| {
             let message = "this node has reached its limit of concurrent writes; try again";
             ApiError::new(Reason::Overloaded, message)

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::LocalBoxFuture;
+use futures::future::BoxFuture;
 use net::identity::IdentityDir;
 use tokio_util::sync::CancellationToken;
 
@@ -29,18 +29,13 @@ use crate::node::{
 /// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
 ///
 /// With `supervised`, it stops at the end of standard input instead of at a signal.
-#[inline(never)]
-pub fn run(config: Config, supervised: bool) -> LocalBoxFuture<'static, Result<(), NodeError>> {
-    // An `async fn` is compiled in the crate that polls it. Boxed here, the node is compiled once,
-    // and with this crate's optimisation level instead of the tool's.
-    Box::pin(async move {
-        // Before anything slow, so that a signal during the start is not lost.
-        let stop_requested = sys::shutdown::requested(supervised);
-        run_until(config, async move {
-            stop_requested.await.map_err(NodeError::Shutdown)
-        })
-        .await
+pub async fn run(config: Config, supervised: bool) -> Result<(), NodeError> {
+    // Before anything slow, so that a signal during the start is not lost.
+    let stop_requested = sys::shutdown::requested(supervised);
+    run_until(config, async move {
+        stop_requested.await.map_err(NodeError::Shutdown)
     })
+    .await
 }
 
 /// Runs the node until `stop` ends.
@@ -49,8 +44,21 @@ pub fn run(config: Config, supervised: bool) -> LocalBoxFuture<'static, Result<(
 /// When it cannot start, `stop` failed, or a listener or the replica ended by itself.
 pub async fn run_until(
     config: Config,
-    stop: impl Future<Output = Result<(), NodeError>>,
+    stop: impl Future<Output = Result<(), NodeError>> + Send + 'static,
 ) -> Result<(), NodeError> {
+    run_boxed(config, Box::pin(stop)).await
+}
+
+type NodeFuture = BoxFuture<'static, Result<(), NodeError>>;
+
+/// An `async fn` is compiled in the crate that polls it. Boxed here, the node is compiled once, and
+/// with this crate's optimisation level instead of the caller's.
+#[inline(never)]
+fn run_boxed(config: Config, stop: NodeFuture) -> NodeFuture {
+    Box::pin(run_node(config, stop))
+}
+
+async fn run_node(config: Config, stop: NodeFuture) -> Result<(), NodeError> {
     if config.require_hybrid_key_exchange {
         net::tls::KeyExchange::HybridRequired.set_for_process();
     }

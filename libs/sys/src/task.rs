@@ -1,7 +1,7 @@
 //! Named tasks. Every task of Ward starts here and has an owner that holds its handle.
 
 use std::future::Future;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::task::Context;
 
 use tokio::runtime::Handle;
@@ -22,7 +22,9 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    tokio::spawn(future.instrument(tracing::info_span!("task", name)))
+    // Boxed, so that tokio's code for a task is compiled for each type of result, not of future.
+    let future: Pin<Box<dyn Future<Output = F::Output> + Send>> = Box::pin(future);
+    tokio::spawn(future.instrument(span(name)))
 }
 
 /// As [`spawn`], for a task that is woken for every message of a connection. Its log lines carry
@@ -54,7 +56,7 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    runtime.spawn(future.instrument(tracing::info_span!("task", name)))
+    runtime.spawn(future.instrument(span(name)))
 }
 
 /// Starts `future` on the current thread's `LocalSet` or local runtime.
@@ -68,7 +70,11 @@ where
     F: Future + 'static,
     F::Output: 'static,
 {
-    tokio::task::spawn_local(future.instrument(tracing::info_span!("task", name)))
+    tokio::task::spawn_local(future.instrument(span(name)))
+}
+
+fn span(name: &'static str) -> tracing::Span {
+    tracing::info_span!("task", name)
 }
 
 /// Aborts its task when dropped, so that no task outlives its owner.

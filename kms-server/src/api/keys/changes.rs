@@ -42,7 +42,7 @@ pub(crate) struct KeyChange<'a, F> {
     pub(crate) command: F,
 }
 
-impl<F: Fn(&RequestContext, &ResolvedKey) -> Result<Command, ApiError>> KeyChange<'_, F> {
+impl<F: Fn(&RequestContext, &ResolvedKey) -> Result<Command, ApiError> + Sync> KeyChange<'_, F> {
     /// Executes it, and returns the key as it is afterwards, with the index.
     ///
     /// # Errors

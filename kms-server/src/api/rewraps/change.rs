@@ -68,7 +68,7 @@ async fn propose_for_key<M: ApprovableRequest>(
     action: Action,
     (key, write): (Option<&KeyRef>, Option<&WriteOptions>),
     request: &M,
-    command: impl Fn(&ResolvedKey) -> Result<Command, ApiError>,
+    command: impl Fn(&ResolvedKey) -> Result<Command, ApiError> + Sync,
 ) -> Result<(Rewrap, u64), ApiError> {
     let intent = WriteIntent::new(call, action.name(), request, write)?;
     let mut record = call.record(action.name(), "");

@@ -183,7 +183,7 @@ impl<'a> Change<'a> {
         self,
         intent: &WriteIntent,
         action: Action,
-        decide: impl Fn() -> Result<Command, ApiError>,
+        decide: impl Fn() -> Result<Command, ApiError> + Sync,
     ) -> Result<Applied, ApiError> {
         let (call, name, mut record) = (self.call, self.name, self.record);
         let made = propose(call, intent, OnConflict::Retry, &mut record, |_barrier| {

@@ -98,7 +98,7 @@ fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure>
                 tracing::error!(%error, "cannot wait for signals");
             }
         };
-        Ok(Box::pin(collector::run(config, stop)).await?)
+        Ok(collector::run(config, Box::pin(stop)).await?)
     })
 }
 
