@@ -51,7 +51,11 @@ fn token() -> Option<TokenSettings> {
         .args(["--init-token", "--free", "--label", "ward"])
         .args(["--pin", PIN, "--so-pin", "123456"]));
     let test = std::thread::current().name().unwrap().to_owned();
-    let text = run(Command::new(std::env::current_exe().unwrap()).args(["--exact", &test]));
+    let text = run(Command::new(std::env::current_exe().unwrap()).args([
+        "--include-ignored",
+        "--exact",
+        &test,
+    ]));
     assert!(text.contains(" 1 passed"), "{text}");
     None
 }

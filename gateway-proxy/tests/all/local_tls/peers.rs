@@ -31,7 +31,7 @@ pub(crate) fn are_installed(tools: &[&str]) -> bool {
     };
     let missing = tools.iter().find(is_missing);
     if let Some(tool) = missing {
-        println!("skipped: {tool} (not installed)");
+        testkit::skip(&format!("{tool} (not installed)"));
     }
     missing.is_none()
 }

@@ -131,15 +131,6 @@ fn seal_stream(key: &KeyOfStreams, plaintext: &[u8]) -> Vec<u8> {
     out
 }
 
-/// What cannot run here is skipped on somebody's desk, and a failure in CI.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "CI is how every CI service says that it is one"
-)]
-fn results_count() -> bool {
-    std::env::var_os("CI").is_some_and(|ci| ci == "true")
-}
-
 /// Runs the second implementation; its keys are files in a folder of its own.
 struct Python {
     folder: tempfile::TempDir,
@@ -154,9 +145,7 @@ impl Python {
             let folder = tempfile::tempdir().unwrap();
             return Some(Self { folder });
         }
-        let what = "the formats in Python (install python3 and its package cryptography)";
-        assert!(!results_count(), "not installed: {what}");
-        eprintln!("skipped: {what}");
+        testkit::skip("the formats in Python (install python3 and its package cryptography)");
         None
     }
 
