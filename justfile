@@ -22,9 +22,13 @@ test:
 quick:
     cargo test --workspace --lib --test tidy
 
-# All tests, also those with released programs, and the times of the slowest; what CI runs last.
+# The tests of the README, then those of CI, and the times of the slowest.
 test-all:
     .ci/test
+
+# What needs another build or a campaign: all, or one of versions, fuzz, planted and measurements.
+release-check *args:
+    .ci/release-check {{ args }}
 
 # Write what is generated: the code of the gRPC contracts, and the reference of settings.
 generate:
@@ -90,7 +94,6 @@ bench:
 # Ward beside stunnel, haproxy, nginx and no encryption, under the same load. Peers from Debian:
 # stunnel4, haproxy, nginx-light, libnginx-mod-stream; who is not installed is named and left out.
 bench-gateway rounds="5" *args:
-    # Apart: together the tool would have the features that only tests need.
     cargo build --release -p bench --features programs
     cargo build --release -p ward
     target/release/bench_gateway --rounds {{ rounds }} {{ args }}
@@ -103,7 +106,6 @@ screenshots devices="1000":
 
 # What reporting to a collector costs a gateway pair: CPU and latency with it and without.
 bench-reporting rounds="15" seconds="2":
-    # Apart: together the tool would have the features that only tests need.
     cargo build --release -p bench --features programs
     cargo build --release -p ward
     target/release/bench_gateway --reporting --rounds {{ rounds }} --seconds {{ seconds }}
@@ -112,7 +114,6 @@ bench-reporting rounds="15" seconds="2":
 # `vault`, in the PATH) or else of etcd (Debian's etcd-server): rates, latencies, CPU, ratios.
 # With --agent only data keys and encryptions through `ward agent` beside Vault (two minutes).
 bench-kms *args:
-    # Apart: together the tool would have the features that only tests need.
     cargo build --release -p bench --features programs
     cargo build --release -p ward
     target/release/bench_kms {{ args }}
@@ -128,7 +129,6 @@ alias show := scenario
 # routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start, captures,
 # fingerprints, collector-outage, hospital, siem, soak.
 scenario name *args:
-    # Apart: together the tool would have the features that only tests need.
     cargo build --release -p cluster-tests --no-default-features --bins
     cargo build --release -p ward
     target/release/scenario {{ name }} {{ args }}

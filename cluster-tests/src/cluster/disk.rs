@@ -296,6 +296,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "ci: needs root"]
     fn a_power_cut_keeps_what_was_synced_and_loses_what_was_not() {
         let folder = tempfile::tempdir().unwrap();
         let at = folder.path().join("mounted");
@@ -324,6 +325,7 @@ mod tests {
 
     // What the kernel does after a failed sync, and why Ward writes again what it reads.
     #[test]
+    #[ignore = "ci: needs root"]
     fn what_a_failed_sync_was_for_can_be_read_until_the_power_goes() {
         let folder = tempfile::tempdir().unwrap();
         let Some(mut disk) = failing_disk(folder.path()) else {
@@ -354,6 +356,7 @@ mod tests {
 
     // Mutation: the pages are not evicted. The range spans two windows, and is aligned to no page.
     #[test]
+    #[ignore = "ci: needs root"]
     fn the_middle_of_a_file_is_written_again_after_its_end_was_cut_off() {
         let folder = tempfile::tempdir().unwrap();
         let Some(mut disk) = failing_disk(folder.path()) else {
@@ -380,6 +383,7 @@ mod tests {
 
     // Mutation: the page is not evicted, or not synced before that.
     #[test]
+    #[ignore = "ci: needs root"]
     fn an_erase_key_that_is_stored_at_the_second_attempt_survives_a_power_cut() {
         let folder = tempfile::tempdir().unwrap();
         let Some(mut disk) = failing_disk(folder.path()) else {

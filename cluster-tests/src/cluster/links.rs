@@ -188,6 +188,7 @@ mod tests {
     use crate::process::wait;
 
     #[test]
+    #[ignore = "ci: needs root"]
     fn a_cut_holds_one_direction_and_a_slow_link_delays_one_and_nothing_is_lost() {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();

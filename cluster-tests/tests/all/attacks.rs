@@ -42,6 +42,7 @@ fn growth(target: &TargetNode, before: u64) -> u64 {
 
 // Mutations: HEADERS_BYTES_HARD_MAX at 64 MiB lets the compressed headers and CONTINUATION through.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn no_flood_of_frames_ends_a_node_or_fills_it() {
     attack(async |target| {
         let listen = target.cluster.listen(NODE);
@@ -65,6 +66,7 @@ async fn no_flood_of_frames_ends_a_node_or_fills_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn a_hello_in_the_smallest_pieces_is_understood() {
     attack(async |target| {
         let listen = target.cluster.listen(NODE);
@@ -89,6 +91,7 @@ async fn a_hello_in_the_smallest_pieces_is_understood() {
 
 // Mutation: an accept loop that ends with its first error.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn listeners_outlive_a_shortage_of_file_descriptors() {
     attack(async |target| {
         let pid = target.cluster.pid(NODE).unwrap();
@@ -117,6 +120,7 @@ async fn listeners_outlive_a_shortage_of_file_descriptors() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn unknown_clients_that_request_to_join_fill_nothing_and_block_nobody() {
     attack(async |target| {
         let join = target.cluster.listen(NODE).join.to_string();
@@ -146,6 +150,7 @@ async fn unknown_clients_that_request_to_join_fill_nothing_and_block_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn messages_that_are_bombs_are_refused_with_a_reason() {
     attack(async |target| {
         tokio::task::block_in_place(|| {
@@ -180,6 +185,7 @@ async fn messages_that_are_bombs_are_refused_with_a_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn other_spellings_of_a_path_give_no_access() {
     const CREATE: &str = "/ward.admin.v1.KeyAdminService/CreateKey";
     attack(async |target| {
@@ -214,6 +220,7 @@ async fn other_spellings_of_a_path_give_no_access() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn the_pages_for_machines_take_no_orders() {
     attack(async |target| {
         let ops = target.cluster.listen(NODE).ops;

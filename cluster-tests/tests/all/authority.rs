@@ -7,6 +7,7 @@ use cluster_tests::scenario::authority;
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 #[test]
+#[ignore = "ci: real processes"]
 #[expect(clippy::disallowed_methods, reason = "a setting of the tests")]
 fn no_flow_ends_while_the_authority_is_rotated_and_old_evidence_still_verifies() {
     let released = std::env::var_os("WARD_VERSIONS").map(|it| PathBuf::from(it).join("741cdddd"));

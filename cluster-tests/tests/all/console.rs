@@ -12,6 +12,7 @@ const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_first_screen_says_which_device_is_new_which_is_silent_and_why_one_is_refused() {
     let probe =
         "command -v chromium && node -e \"require('playwright-core'); require('axe-core')\"";

@@ -23,6 +23,7 @@ const STRANGERS: usize = 200;
 type Connection = [String; 3];
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_kernel_notes_the_connections_that_tshark_captures() {
     let has = |tool, option| Command::new(tool).arg(option).output().is_ok();
     if !(Network::is_possible() && has("nft", "-v") && has("tshark", "-v") && has("nmap", "-V")) {
@@ -81,6 +82,7 @@ fn the_kernel_notes_the_connections_that_tshark_captures() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_mirror_port_notes_frames_with_and_without_a_vlan_tag() {
     let has = |tool, option| Command::new(tool).arg(option).output().is_ok();
     if !(Network::is_possible() && has("nft", "-v") && has("python3", "-V")) {
@@ -109,6 +111,7 @@ fn a_mirror_port_notes_frames_with_and_without_a_vlan_tag() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_stranger_at_a_route_is_listed_and_traffic_through_ward_is_not() {
     let dir = tempfile::tempdir().unwrap();
     let stack = Plan::new(WARD, dir.path().join("data")).nodes(1).start();

@@ -15,6 +15,7 @@ const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 #[test]
+#[ignore = "ci: real processes"]
 fn keepalived_moves_the_address_and_no_acknowledged_message_is_lost() {
     const CUTS: usize = 2;
     let dir = tempfile::tempdir().expect("a temporary folder");
@@ -77,6 +78,7 @@ fn an_order_is_effective_while_both_are_active(group: &EdgeGroup) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_member_without_the_address_is_ready_also_after_an_upgrade_and_without_the_kms() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let Some(mut group) = EdgeGroup::start(WARD.as_ref(), dir.path()) else {
@@ -133,6 +135,7 @@ fn a_route_of_the_file_passes_the_check(group: &EdgeGroup, member: &str) {
 /// The worst case: it finds the lease of its newer program, its host has the address, and its
 /// settings are those that it understands.
 #[test]
+#[ignore = "release-check: other versions"]
 #[expect(clippy::disallowed_methods, reason = "a setting of the tests")]
 fn a_member_with_the_program_of_the_second_release_serves_nothing() {
     let Some(versions) = std::env::var_os("WARD_VERSIONS") else {

@@ -33,6 +33,7 @@ const PAGES: [&str; 5] = [
 const WORST_DAY: &str = "operate/recovery.md";
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_commands_of_the_documentation_work_unchanged() {
     if !Network::is_possible() {
         skip("five hosts in network namespaces (needs root and iproute2)");
@@ -76,6 +77,7 @@ fn the_commands_of_the_documentation_work_unchanged() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_procedures_of_the_worst_day_work_unchanged() {
     if !Network::is_possible() {
         skip("five hosts in network namespaces (needs root and iproute2)");

@@ -274,6 +274,7 @@ fn a_new_box_takes_the_settings_of_the_stolen_one(lab: &mut Lab) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_box_protects_its_device_and_leaks_nothing() {
     let Some(mut lab) = Lab::hospital() else {
         return;
@@ -321,6 +322,7 @@ fn a_box_protects_its_device_and_leaks_nothing() {
 
 /// A transparent socket is in the gateway's place: the box's test has the real one.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_router_intercepts_datagrams_with_their_fragments() {
     let Some(mut lab) = Lab::new(&[("device", "10.1.0.64"), ("edge", "10.1.0.1")], "") else {
         return;

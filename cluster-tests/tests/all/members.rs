@@ -9,6 +9,7 @@ const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 /// Every member that took part would add an entry, and one that is off would keep an order pending.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_order_and_a_route_edit_take_few_entries_and_all_members_return_after_cold_starts() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let size = Size {

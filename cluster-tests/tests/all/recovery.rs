@@ -21,6 +21,7 @@ fn alone<T>(scenario: impl FnOnce(&Path, &Path, Progress<'_>) -> T) -> T {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_lost_cluster_is_restored_by_shares_while_gateways_run() {
     let size = worst_day::Size {
         devices: 1,
@@ -30,11 +31,13 @@ fn a_lost_cluster_is_restored_by_shares_while_gateways_run() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_backup_is_saved_during_writes_and_restored() {
     alone(|ward, dir, print| backup_size::run(ward, dir, 500, print));
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_former_or_the_new_state_works_after_a_power_cut() {
     let size = power_cuts::Size {
         cuts: 5,
@@ -47,11 +50,13 @@ fn the_former_or_the_new_state_works_after_a_power_cut() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_destroyed_key_is_recovered_from_no_disk() {
     alone(|ward, dir, print| carving::run(ward, dir, 1, print));
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn each_seal_starts_the_cluster_and_wrong_shares_do_not() {
     let size = cold_start::ShareCount {
         threshold: 2,

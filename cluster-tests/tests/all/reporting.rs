@@ -21,6 +21,7 @@ use testkit::skip;
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 #[test]
+#[ignore = "ci: real processes"]
 fn programs_have_fingerprints_and_the_facts_that_tshark_finds_and_no_patient_is_reported() {
     let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let Some(report) = programs::run(Path::new(WARD), dirs[0].path()) else {
@@ -67,6 +68,7 @@ fn programs_have_fingerprints_and_the_facts_that_tshark_finds_and_no_patient_is_
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn after_an_outage_crashes_and_a_restore_each_number_is_counted_once_or_named() {
     const DAYS: usize = 2;
     let dir = tempfile::tempdir().unwrap();
@@ -93,6 +95,7 @@ fn after_an_outage_crashes_and_a_restore_each_number_is_counted_once_or_named() 
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn connections_of_servers_and_cut_flows_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let (pump, mut plan) = (
@@ -144,6 +147,7 @@ fn connections_of_servers_and_cut_flows_are_reported() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_and_an_unknown_host_on_the_edge_s_network_are_reported_with_their_mac_addresses() {
     if !Network::is_possible() {
         return skip("network namespaces (needs root)");

@@ -9,6 +9,7 @@ use testkit::skip;
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 #[test]
+#[ignore = "ci: real processes"]
 fn imported_routes_cut_no_flow_stay_within_bounds_and_outlive_the_kms() {
     const ROUTES: usize = 12;
     let dir = tempfile::tempdir().expect("a temporary folder");
@@ -31,6 +32,7 @@ fn imported_routes_cut_no_flow_stay_within_bounds_and_outlive_the_kms() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn every_job_of_an_operator_takes_one_command() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let size = operator_week::Size {
@@ -47,6 +49,7 @@ fn every_job_of_an_operator_takes_one_command() {
 
 /// `just scenario outages` has all faults, also those that take half a minute to notice.
 #[test]
+#[ignore = "ci: real processes"]
 fn nothing_calls_a_device_well_that_is_cut_off_and_its_diagnosis_names_the_cause() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let faults = [

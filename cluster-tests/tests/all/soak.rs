@@ -8,6 +8,7 @@ use cluster_tests::scenario::soak::{self, Growth};
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_short_soak_loses_nothing_and_reports_growth_as_unknown() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let out = dir.path().join("out");

@@ -14,6 +14,7 @@ fn folder() -> tempfile::TempDir {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn python_hl7_messages_are_answered_in_order_and_archived_exactly() {
     let dir = folder();
     // Each object is read by a process of its own. `just scenario hl7` sends more.
@@ -30,6 +31,7 @@ fn python_hl7_messages_are_answered_in_order_and_archived_exactly() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn dicom_files_arrive_and_come_back_and_are_archived_as_messages() {
     let dir = folder();
     let Some(report) = scenario::dicom::run(Path::new(WARD), dir.path(), 5) else {
@@ -45,6 +47,7 @@ fn dicom_files_arrive_and_come_back_and_are_archived_as_messages() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn clients_and_servers_of_all_kinds_notice_nothing() {
     let dir = folder();
     match scenario::clients::run(Path::new(WARD), dir.path()) {
@@ -54,6 +57,7 @@ fn clients_and_servers_of_all_kinds_notice_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn mosquitto_messages_arrive_and_are_archived_without_a_topic_in_clear() {
     let dir = folder();
     let Some(report) = scenario::mqtt::run(Path::new(WARD), dir.path(), 6) else {
@@ -69,6 +73,7 @@ fn mosquitto_messages_arrive_and_are_archived_without_a_topic_in_clear() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn curl_requests_are_answered_and_archived_without_a_path_in_clear() {
     let dir = folder();
     let Some(report) = scenario::http::run(Path::new(WARD), dir.path(), 100_000) else {
@@ -90,6 +95,7 @@ fn curl_requests_are_answered_and_archived_without_a_path_in_clear() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn planted_names_are_encrypted_in_the_tunnel_and_on_disk() {
     let dir = folder();
     let report = match scenario::wire::run(Path::new(WARD), dir.path(), 20) {
@@ -122,6 +128,7 @@ fn planted_names_are_encrypted_in_the_tunnel_and_on_disk() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
     let dir = folder();
     let report = scenario::canaries::run(Path::new(WARD), dir.path());
@@ -168,6 +175,7 @@ fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn every_key_is_there_after_stops_and_losses() {
     let dir = folder();
     let size = scenario::keys::Size {
@@ -190,6 +198,7 @@ fn every_key_is_there_after_stops_and_losses() {
 /// Mutations: a tunnel listener that verifies no client, an API that evaluates no policy, a segment
 /// without `client_ca`.
 #[test]
+#[ignore = "ci: real processes"]
 fn invalid_credentials_are_refused_and_scanners_find_nothing() {
     let dir = folder();
     for tool in tls::TOOLS.iter().filter(|tool| !tls::is_installed(tool)) {
@@ -204,6 +213,7 @@ fn invalid_credentials_are_refused_and_scanners_find_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn kills_lose_nothing_acknowledged() {
     let dir = folder();
     let report = scenario::kills::run(Path::new(WARD), dir.path(), 1);
@@ -214,6 +224,7 @@ fn kills_lose_nothing_acknowledged() {
 
 /// Mutation: an archive that starts after a kill records no gap for flows without an entry.
 #[test]
+#[ignore = "ci: real processes"]
 fn every_message_around_kills_of_the_core_is_accounted_for() {
     let dir = folder();
     let size = unaccounted::Size {
@@ -228,6 +239,7 @@ fn every_message_around_kills_of_the_core_is_accounted_for() {
 
 /// Mutation: an edge that takes a reset tunnel for the end of its flow.
 #[test]
+#[ignore = "ci: real processes"]
 fn idle_associations_last_while_certificates_and_links_do_not() {
     let dir = folder();
     let size = days::Size {
@@ -251,6 +263,7 @@ fn a_key_disabled_through_one_node_is_refused_by_each_other() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn endings_are_the_same_as_on_one_wire() {
     let dir = folder();
     let rows = scenario::endings::run(Path::new(WARD), dir.path(), 1);
@@ -266,6 +279,7 @@ fn endings_are_the_same_as_on_one_wire() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_contained_device_is_silent_once_its_order_is_complete() {
     let dir = folder();
     let size = contain::Size {
@@ -310,6 +324,7 @@ fn a_contained_device_is_silent_once_its_order_is_complete() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn devices_follow_their_fail_modes_during_outages() {
     let dir = folder();
     // `show failmodes` has all causes.

@@ -26,6 +26,7 @@ const LARGE: usize = 11 * 1024 * 1024;
 const SMALL: usize = 70_000;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_archive_is_read_from_a_store_that_failed_in_every_way() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let Some(server) = S3Server::start(&dir.path().join("s3")) else {

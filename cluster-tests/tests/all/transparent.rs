@@ -519,11 +519,13 @@ fn nobody_notices(family: Family) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn neither_device_nor_server_notices() {
     nobody_notices(Family::V4);
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn neither_notices_with_addresses_of_ipv6() {
     nobody_notices(Family::V6);
 }

@@ -98,6 +98,7 @@ fn wait_for_metric(ops: SocketAddr, line: &str) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn saved_routes_are_served_through_upgrades_and_reloads_until_the_bounds_exclude_them() {
     let site = site("127.0.0.1", "localhost");
     let _both = ["core", "edge"].map(|id| started(&site, id, ONE_MACHINE));
@@ -132,6 +133,7 @@ fn saved_routes_are_served_through_upgrades_and_reloads_until_the_bounds_exclude
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_port_in_use_stops_no_start_and_is_tried_again() {
     let site = site("any", "127.0.0.1");
     let other = TcpListener::bind(site.route).unwrap();
@@ -145,6 +147,7 @@ fn a_port_in_use_stops_no_start_and_is_tried_again() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn bounds_allow_neither_loopback_nor_the_ports_of_ward() {
     let site = site("any", "127.0.0.1");
     let _core = started(&site, "core", &[]);
@@ -157,6 +160,7 @@ fn bounds_allow_neither_loopback_nor_the_ports_of_ward() {
 
 /// Mutation: a core that checks a name only when its service is applied.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_name_that_leads_outside_the_bounds_is_not_connected_to() {
     // It was in force, so the start does not look it up.
     let site = site("any", "localhost");
@@ -167,6 +171,7 @@ fn a_name_that_leads_outside_the_bounds_is_not_connected_to() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_holds_each_device_to_the_addresses_of_its_route() {
     let site = site("127.0.0.2", "127.0.0.1");
     let _both = ["core", "edge"].map(|id| started(&site, id, ONE_MACHINE));
@@ -175,6 +180,7 @@ fn a_core_holds_each_device_to_the_addresses_of_its_route() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_damaged_file_of_routes_stops_no_start() {
     let site = Site::new();
     std::fs::write(

@@ -121,6 +121,7 @@ fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
 
 /// Devices that connect for each message, while the cores are killed and started in turn.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
     let two = Two::new();
     let (mut core, mut second) = (two.start("core"), two.start("core-2"));
@@ -144,6 +145,7 @@ fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
 
 // Mutation: a drain that is mistaken for a lost path.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_that_drains_keeps_its_flows_and_gets_no_others() {
     let two = Two::new();
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
@@ -158,6 +160,7 @@ fn a_core_that_drains_keeps_its_flows_and_gets_no_others() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_any_core_devices_are_reset_and_served_again_by_the_first_that_is_there() {
     let two = Two::new();
     let (core, second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
@@ -170,6 +173,7 @@ fn without_any_core_devices_are_reset_and_served_again_by_the_first_that_is_ther
 
 // The timeout and the place that each core gets are tested with `CoreSelector`.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
     let two = Two::new();
     // The kernel takes them.
@@ -185,6 +189,7 @@ fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
 /// One core has lost its way to the server.
 // Mutation: what the device has sent is lost with each refusal.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
     let two = Two::new();
     let upstream = two.site.server.local_addr().unwrap().to_string();
@@ -202,6 +207,7 @@ fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
 
 // Mutation: a core that ends a fresh tunnel without an answer is as good as any.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
     let two = Two::new();
     two.site.distrust("core");
@@ -223,6 +229,7 @@ fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
 // Mutation: an answer of another core is checked for only after an attempt that began before has
 // failed.
 #[test]
+#[ignore = "ci: real processes"]
 fn after_a_network_failure_of_the_edge_a_flow_resumes_whichever_core_returns_first() {
     // Where a try begins between the two, it fails and the flow is reset, rightly: then once more.
     assert!((0..5).any(|_| continues_after_a_pause()));
@@ -258,6 +265,7 @@ fn continues_after_a_pause() -> bool {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_server_reaches_the_device_through_either_core() {
     let two = Two::new();
     let device = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -291,6 +299,7 @@ fn a_server_reaches_the_device_through_either_core() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn cores_come_and_go_by_a_reload() {
     let two = Two::new();
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());

@@ -29,6 +29,7 @@ pub(crate) fn start_with(listener: Option<TcpListener>, notify: &Path, config: &
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn connections_from_before_the_start_are_served() {
     let site = Site::new();
     let held = TcpListener::bind(site.route).unwrap();
@@ -49,6 +50,7 @@ fn connections_from_before_the_start_are_served() {
 /// Mutations: a start, or an upgrade, that refuses what a reload has accepted; one that closes the
 /// port.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_unused_port_of_the_service_manager_prevents_no_start_and_may_be_configured_again() {
     let site = Site::new();
     let held = TcpListener::bind(site.route).unwrap();
@@ -70,6 +72,7 @@ fn an_unused_port_of_the_service_manager_prevents_no_start_and_may_be_configured
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_service_manager_is_notified_of_ready_alive_and_stopping() {
     let site = Site::new();
     let path = site.dir.path().join("notify");

@@ -17,6 +17,7 @@ use crate::site::{HOUR, Site, get, start};
 const A_WHILE: Duration = Duration::from_secs(5);
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_the_kms_a_saved_order_stays_in_force() {
     let site = Site::new();
     let lease = Some(sys::clock::boottime());
@@ -31,6 +32,7 @@ fn without_the_kms_a_saved_order_stays_in_force() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_a_first_lease_nothing_is_forwarded_and_the_gateway_is_not_ready() {
     let site = Site::new();
     site.save_state("edge", None, ContainLevel::None, HOUR);
@@ -48,6 +50,7 @@ fn without_a_first_lease_nothing_is_forwarded_and_the_gateway_is_not_ready() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_the_kms_a_gateway_forwards_for_the_allowance_and_then_stops() {
     let site = Site::new();
     let lease = sys::clock::boottime();
@@ -94,6 +97,7 @@ fn without_the_kms_a_gateway_forwards_for_the_allowance_and_then_stops() {
 /// A paused process cannot check a timer; what it forwards after the pause is checked when it is
 /// written.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_gateway_paused_beyond_its_lease_forwards_nothing() {
     for victim in ["edge", "core"] {
         let site = Site::new();
@@ -131,6 +135,7 @@ fn a_gateway_paused_beyond_its_lease_forwards_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn paused_while_it_streams_a_gateway_completes_one_write_at_most() {
     for victim in ["edge", "core"] {
         let site = Site::new();

@@ -7,6 +7,7 @@ use crate::pair::TIMEOUT;
 use crate::site::{Site, get};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_loop_through_one_or_two_pairs_of_gateways_is_stopped() {
     for pairs in [1, 2] {
         let sites: Vec<_> = (0..pairs).map(|_| Site::new()).collect();

@@ -21,6 +21,7 @@ fn status(site: &Site, id: &str) -> Status {
 
 // Mutations: what waits is not counted; one device may have all of it.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_that_does_not_read_takes_no_memory_from_another() {
     let servers = servers();
     let site = shared(&servers, "replay_kib = 16384\n", "127.0.0.0/8");
@@ -70,6 +71,7 @@ fn a_device_that_does_not_read_takes_no_memory_from_another() {
 // Mutation: the edge requests to resume only when the device has taken all that the lost tunnel
 // still holds.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_flow_to_a_slow_device_is_resumed_in_time_without_memory() {
     let (site, relay) = (Site::new(), Relay::start());
     let direct = format!("core = \"{}\"", site.tunnel);

@@ -19,6 +19,7 @@ fn receives_nothing(tcp: &mut TcpStream) {
 
 // Mutation: the edge leaves a tunnel that is only idle, and the server's message is lost with it.
 #[test]
+#[ignore = "ci: needs root"]
 fn a_flow_without_replay_survives_a_pause_of_its_path() {
     let (relay, pair) = Setup::default().relayed();
     let (mut device, mut server) = pair.connect();
@@ -43,6 +44,7 @@ fn a_flow_without_replay_survives_a_pause_of_its_path() {
 /// After an upgrade the core's listener belongs to another process, which does not know the flow.
 // Mutation: the edge has left the tunnel before it requests to resume.
 #[test]
+#[ignore = "ci: needs root"]
 fn a_flow_of_a_former_core_process_survives_a_pause_of_its_path() {
     let authority = Authority::new();
     let next = Setup {

@@ -34,6 +34,7 @@ fn without_the_kms_they_serve_what_is_on_disk() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_drain_lets_a_flow_end() {
     let site = Site::new();
     let (mut edge, _core) = site.start_both();
@@ -58,6 +59,7 @@ fn a_drain_lets_a_flow_end() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_supervised_gateway_ends_with_its_supervisor() {
     let site = Site::new();
     let _core = start(&site.config("core"), &[]);
@@ -76,6 +78,7 @@ fn a_supervised_gateway_ends_with_its_supervisor() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_killed_gateway_resets_its_flows() {
     for victim in ["edge", "core"] {
         let site = Site::new();
@@ -100,6 +103,7 @@ fn a_killed_gateway_resets_its_flows() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_failed_start_is_explained_in_one_line() {
     let site = Site::new();
     let config = site.config("edge");
@@ -122,6 +126,7 @@ fn a_failed_start_is_explained_in_one_line() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_broken_certificate_keeps_only_its_own_device_waiting() {
     let site = Site::new();
     let broken = site.dir.path().join("edge/devices/mon-1/cert.pem");

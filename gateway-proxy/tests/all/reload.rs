@@ -133,6 +133,7 @@ fn a_flow_outlives_changes_of_its_route() {
 
 /// Mutation: services that a tunnel keeps for as long as it lasts.
 #[test]
+#[ignore = "ci: real processes"]
 fn new_flows_reach_the_new_server_on_the_same_tunnel() {
     let site = Site::new();
     let _both = site.start_both();
@@ -156,6 +157,7 @@ fn new_flows_reach_the_new_server_on_the_same_tunnel() {
 
 /// Mutation: accept loops that are ended before the new ones have the listener.
 #[test]
+#[ignore = "ci: real processes"]
 fn connections_during_a_reload_are_served() {
     let site = Site::new();
     let _both = site.start_both();
@@ -179,6 +181,7 @@ fn connections_during_a_reload_are_served() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_rejected_reload_changes_nothing_and_is_reported() {
     let site = Site::new();
     let (edge, _core) = site.start_both();
@@ -241,6 +244,7 @@ fn a_rejected_reload_changes_nothing_and_is_reported() {
 
 /// Mutations: a mode that depends on the umask; a peer whose user is not checked.
 #[test]
+#[ignore = "ci: real processes"]
 fn only_the_gateway_s_user_may_use_the_admin_socket() {
     let site = Site::new();
     let _both = site.start_both();
@@ -278,6 +282,7 @@ fn only_the_gateway_s_user_may_use_the_admin_socket() {
 ///
 /// Mutation: a call that is tried again at once.
 #[test]
+#[ignore = "ci: real processes"]
 fn accepting_without_descriptors_does_not_spin() {
     let site = Site::new();
     let (mut edge, _core) = site.start_both();
@@ -325,6 +330,7 @@ fn cpu_time(process: Pid) -> Duration {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_drain_waits_for_flows_and_cuts_none() {
     let site = Site::new();
     let (mut edge, _core) = site.start_both();
@@ -361,6 +367,7 @@ fn a_drain_waits_for_flows_and_cuts_none() {
 
 /// Mutations: a deadline that is read at the start alone; a flow that is cut without a record.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_stop_resets_what_is_open_at_the_deadline_of_the_settings() {
     let site = Site::new();
     site.edit("edge", "threads = 2", "threads = 2\ndrain_seconds = 3600");

@@ -127,6 +127,7 @@ fn receives(node: &MockNode, call: &Call) {
 
 /// Mutation: an order is dropped for its lower revision, and acknowledged all the same.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
     let clusters = Clusters::new(ContainLevel::None);
     let _gateways = clusters.site.start_both();
@@ -154,6 +155,7 @@ fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_release_that_the_restore_undid_is_named() {
     let clusters = Clusters::new(ContainLevel::None);
     let _edge = start(&clusters.site.config("edge"), &[]);
@@ -168,6 +170,7 @@ fn a_release_that_the_restore_undid_is_named() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn until_the_report_succeeds_orders_hold_and_there_is_no_lease() {
     let clusters = Clusters::new(ContainLevel::Isolate);
     let [gateway, device] = ["gateway/lost#1", "device/moved#1"].map(|it| it.parse().unwrap());
@@ -193,6 +196,7 @@ fn until_the_report_succeeds_orders_hold_and_there_is_no_lease() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_restarted_gateway_reports_its_saved_orders_and_refuses_the_former_cluster() {
     let clusters = Clusters::new(ContainLevel::Isolate);
     let config = clusters.site.config("edge");
@@ -231,6 +235,7 @@ fn a_restarted_gateway_reports_its_saved_orders_and_refuses_the_former_cluster()
 
 /// Mutation: the former process compares the epoch with that of the former generation.
 #[test]
+#[ignore = "ci: real processes"]
 fn both_processes_of_an_upgrade_follow_a_restore() {
     let clusters = Clusters::new(ContainLevel::None);
     let _gateways = clusters.site.start_both();
@@ -253,6 +258,7 @@ fn both_processes_of_an_upgrade_follow_a_restore() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_reports_an_archive_that_has_no_store() {
     let clusters = Clusters::new(ContainLevel::None);
     let site = &clusters.site;

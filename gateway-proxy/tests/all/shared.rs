@@ -58,6 +58,7 @@ pub(crate) fn servers() -> [TcpListener; 2] {
 
 /// Mutation: only single addresses are looked up.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_found_by_its_network_beside_one_with_a_single_address() {
     let servers = servers();
     let site = shared(&servers, "", "127.0.0.0/8");
@@ -75,6 +76,7 @@ fn a_device_is_found_by_its_network_beside_one_with_a_single_address() {
 
 /// Mutation: the first route for everybody.
 #[test]
+#[ignore = "ci: real processes"]
 fn each_device_reaches_its_own_server_and_an_unknown_one_none() {
     let servers = servers();
     let site = shared(&servers, "", "127.0.0.0/8");
@@ -94,6 +96,7 @@ fn each_device_reaches_its_own_server_and_an_unknown_one_none() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn devices_behind_one_proxy_are_distinguished_by_their_addresses() {
     let servers = servers();
     let site = shared(&servers, "accept_proxy = [\"127.0.0.9\"]\n", "127.0.0.0/8");
@@ -109,6 +112,7 @@ fn devices_behind_one_proxy_are_distinguished_by_their_addresses() {
 
 /// Mutation: `Services::find` that does not check the source.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_refuses_an_address_that_its_service_does_not_name() {
     let servers = servers();
     let site = shared(&servers, "", "127.0.0.2");

@@ -118,6 +118,7 @@ fn datagrams_stay_whole_and_a_session_outlives_a_reload_but_not_an_upgrade() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_server_reaches_a_device() {
     let (site, device, server) = (Site::new(), socket(2), socket(2));
     let both = "device = \"mon-1\"\nprotocol = \"udp\"\nservice = \"poll\"\n";
@@ -147,6 +148,7 @@ fn a_server_reaches_a_device() {
 
 /// Mutations: the time of a datagram is when it was read, or when it was sent into the tunnel.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_late_datagram_is_dropped_wherever_it_has_waited() {
     let limit_ms = 5 * MAX_DELAY_MS_MIN;
     let (site, device, server) = site(4, &format!("max_delay_ms = {limit_ms}\n"));
@@ -171,6 +173,7 @@ fn a_late_datagram_is_dropped_wherever_it_has_waited() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_server_that_restarts_costs_no_flow() {
     let (site, device, server) = site(5, "");
     let _both = site.start_both();
@@ -187,6 +190,7 @@ fn a_server_that_restarts_costs_no_flow() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn every_datagram_of_a_flood_is_counted_and_none_is_answered() {
     let (site, device, server) = site(6, "");
     let until_now = Some(sys::clock::boottime());

@@ -99,6 +99,7 @@ fn connections_during_an_upgrade_are_served_and_flows_continue() {
 
 /// Mutation: an old process that takes no orders any more.
 #[test]
+#[ignore = "ci: real processes"]
 fn the_old_process_reports_which_orders_it_has_enforced() {
     let site = Site::new();
     let (_edge, _core) = site.start_both();
@@ -129,6 +130,7 @@ fn the_old_process_reports_which_orders_it_has_enforced() {
 ///
 /// Mutation: an old process that continues with its flows.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_old_process_ends_when_the_one_that_took_over_dies() {
     let site = Site::new();
     let (mut edge, _core) = site.start_both();
@@ -142,6 +144,7 @@ fn an_old_process_ends_when_the_one_that_took_over_dies() {
 
 /// Mutation: one that ends whenever its successor does.
 #[test]
+#[ignore = "ci: real processes"]
 fn flows_outlive_two_upgrades() {
     let site = Site::new();
     let _both = site.start_both();
@@ -161,6 +164,7 @@ fn flows_outlive_two_upgrades() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_new_process_that_fails_costs_nothing() {
     let site = Site::new();
     let (_edge, _core) = site.start_both();
@@ -208,6 +212,7 @@ impl Actor {
 
 /// Mutations: an old process that waits for a dead one; one that does not accept again.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_new_process_that_dies_at_the_switch_costs_a_moment() {
     let site = Site::new();
     let (edge, _core) = site.start_both();
@@ -229,6 +234,7 @@ fn a_new_process_that_dies_at_the_switch_costs_a_moment() {
 
 /// Mutation: an edge that has handed over once does not probe its cores any more.
 #[test]
+#[ignore = "ci: real processes"]
 fn after_a_failed_upgrade_an_edge_still_checks_its_cores() {
     let site = Site::new();
     let _edge = start(&site.config("edge"), &[]);
@@ -241,6 +247,7 @@ fn after_a_failed_upgrade_an_edge_still_checks_its_cores() {
 
 /// Mutation: an order that waits until the last flow of the old process has ended.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_order_that_comes_during_the_switch_is_refused_after_it() {
     let site = Site::new();
     let (_edge, _core) = site.start_both();
@@ -271,6 +278,7 @@ fn archive(site: &Site) -> PathBuf {
 
 /// Mutation: a new process that accepts while the old one still writes the archive.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_with_an_archive_changes_over_while_connections_wait() {
     let site = Site::new();
     let archive = archive(&site);
@@ -320,6 +328,7 @@ impl Manager {
 
 /// Mutation: a watchdog that belongs to the former process.
 #[test]
+#[ignore = "ci: real processes"]
 fn the_service_manager_is_notified_of_the_main_process() {
     let site = Site::new();
     let manager = Manager::new(&site);
@@ -340,6 +349,7 @@ fn the_service_manager_is_notified_of_the_main_process() {
 ///
 /// Mutation: one that is named as the gateway before the old one has ended.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_core_with_an_archive_is_the_gateway_until_it_has_ended() {
     let site = Site::new();
     archive(&site);
@@ -363,6 +373,7 @@ fn a_core_with_an_archive_is_the_gateway_until_it_has_ended() {
 
 /// Mutation: a link that is followed when the gateway starts, as `current_exe` does.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_upgrade_starts_the_program_that_its_path_names_then() {
     let site = Site::new();
     let name = site.dir.path().join("newest");
@@ -378,6 +389,7 @@ fn an_upgrade_starts_the_program_that_its_path_names_then() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn taking_over_needs_a_running_gateway() {
     let site = Site::new();
     let line = last_line(start(&site.config("edge"), &["--take-over"]));

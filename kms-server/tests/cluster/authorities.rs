@@ -242,6 +242,7 @@ fn openssl(dir: &Path, arguments: &str) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: needs another program"]
 async fn openssl_certifies_the_authority_and_verifies_its_certificates_up_to_its_root() {
     if !openssl(Path::new("."), "version") {
         return testkit::skip("openssl");

@@ -78,6 +78,7 @@ fn refusal(token: &TokenSettings, label: &str, ciphertext: &[u8]) -> TokenError 
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_secret_is_decrypted_only_by_its_key() {
     let Some(token) = token() else { return };
     let secret = SecretKey::generate();
@@ -96,6 +97,7 @@ fn a_secret_is_decrypted_only_by_its_key() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_signing_key_stays_in_the_token_and_its_signatures_verify() {
     use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 
@@ -130,6 +132,7 @@ fn a_signing_key_stays_in_the_token_and_its_signatures_verify() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn one_key_is_generated_and_cannot_be_extracted() {
     let Some(token) = token() else { return };
     std::thread::scope(|scope| {
@@ -150,6 +153,7 @@ fn one_key_is_generated_and_cannot_be_extracted() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_wrong_pin_is_tried_once_until_its_file_changes() {
     let Some(token) = token() else { return };
     let ciphertext = encrypted(&token);
@@ -168,6 +172,7 @@ fn a_wrong_pin_is_tried_once_until_its_file_changes() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn unusable_files_are_refused_before_a_login() {
     let Some(token) = token() else { return };
     let without_module = TokenSettings {
@@ -186,6 +191,7 @@ fn unusable_files_are_refused_before_a_login() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_token_that_was_away_or_full_works_again() {
     let Some(token) = token() else { return };
     let ciphertext = encrypted(&token);
@@ -204,6 +210,7 @@ fn a_token_that_was_away_or_full_works_again() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_module_that_hangs_blocks_one_thread_and_no_caller() {
     let Some(token) = token() else { return };
     let ciphertext = encrypted(&token);
@@ -236,6 +243,7 @@ fn a_module_that_hangs_blocks_one_thread_and_no_caller() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn the_last_attempt_of_a_pin_is_left_to_a_person() {
     let Some(token) = token() else { return };
     let ciphertext = encrypted(&token);
@@ -246,6 +254,7 @@ fn the_last_attempt_of_a_pin_is_left_to_a_person() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn modules_work_as_their_vendors_describe_them() {
     let Some(token) = token() else { return };
     let secret = SecretKey::generate();

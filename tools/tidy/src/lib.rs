@@ -20,6 +20,7 @@ pub mod sizes;
 pub mod source;
 pub mod style;
 pub mod terms;
+pub mod tiers;
 pub mod tree;
 pub mod unfinished;
 

@@ -1,5 +1,5 @@
 //! Nothing that is still to do is committed: the issue tracker is the place for it. Clippy refuses
-//! unfinished code, and tests that are ignored without a reason.
+//! unfinished code.
 
 use crate::Violation;
 use crate::tree::File;

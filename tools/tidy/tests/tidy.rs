@@ -6,7 +6,7 @@ use tidy::sizes::{self, FILE_LINES_P95, FUNCTION_LINES_P95, Size};
 use tidy::tree::{self, File};
 use tidy::{
     Violation, commands, cycles, dependencies, glossary, headers, imports, layers, lines, links,
-    metrics, module_names, style, terms, unfinished,
+    metrics, module_names, style, terms, tiers, unfinished,
 };
 
 /// The files of the repository, read once for all tests.
@@ -54,6 +54,11 @@ fn reserved_names_stay_in_their_places() {
 #[test]
 fn modules_import_each_other_without_cycles() {
     check(cycles::check);
+}
+
+#[test]
+fn every_ignored_test_is_in_a_tier() {
+    check(tiers::check);
 }
 
 #[test]

@@ -76,6 +76,7 @@ fn check(dir: &Path, line: &str) -> (String, String) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn each_advisory_of_the_vendor_has_a_line_and_refused_files_stop_nothing() {
     let dir = folder();
     let (text, messages) = check(
@@ -108,6 +109,7 @@ fn each_advisory_of_the_vendor_has_a_line_and_refused_files_stop_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_single_file_and_all_answer_for_other_vendors_too() {
     let dir = folder();
     let objects = |line: &str| -> Vec<Value> {
@@ -146,6 +148,7 @@ fn a_single_file_and_all_answer_for_other_vendors_too() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_a_product_every_entry_is_listed_with_its_reading() {
     let dir = folder();
     let (text, messages) = check(dir.path(), "--from csaf");
@@ -164,6 +167,7 @@ fn without_a_product_every_entry_is_listed_with_its_reading() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn there_is_no_answer_without_advisories_or_without_a_model() {
     let dir = folder();
     assert_eq!(

@@ -14,6 +14,7 @@ use crate::servers::{Server, mllp};
 use crate::typing::{assert_prints, assert_refused};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_query_a_changed_identity_and_a_burst_are_findings_and_cut_nothing() {
     if !is_installed(&format!("{DCMTK}/findscu"), "--version") || !is_installed("python3", "-V") {
         return skip("alarms of real clients (install dcmtk and python3)");
@@ -81,6 +82,7 @@ fn a_query_a_changed_identity_and_a_burst_are_findings_and_cut_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_simulation_needs_no_cluster_and_names_bad_rows() {
     let folder = tempfile::tempdir().unwrap();
     let mut table = "time,device,service,flows,bytes_sent,bytes_received\n".to_owned();

@@ -136,6 +136,7 @@ fn remove(dir: &Path, sequence: u64) {
 
 // Mutation: the anchor is compared with what the ledger says of its own length.
 #[test]
+#[ignore = "ci: real processes"]
 fn removed_segments_are_found_even_if_the_gateway_is_compromised() {
     let (stack, _server) = archived(3);
     let whole = copy(&stack, "whole");
@@ -203,6 +204,7 @@ fn removed_segments_are_found_even_if_the_gateway_is_compromised() {
 
 // Mutation: a recreated archive replaces the former one in the cluster.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_archive_that_was_removed_as_a_whole_is_missed() {
     let (mut stack, _server) = archived(1);
     let former = stack.json(&["archive", "verify"])["ledger"]["archive_id"].clone();

@@ -148,6 +148,7 @@ when {
 "#;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_grant_ends_by_itself() {
     let stack = Stack::up(&["--nodes", "1", "--collector", "off"]);
     let portal = application(&stack, "portal");

@@ -173,6 +173,7 @@ fn holds_no_canary(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn what_is_archived_is_counted_held_and_exported_by_device() {
     let hl7 = Server::hl7();
     let (first, second) = (free_address(), free_address());
@@ -245,6 +246,7 @@ fn what_is_archived_is_counted_held_and_exported_by_device() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn objects_begun_a_second_after_a_rotation_use_the_new_version() {
     let hl7 = Server::hl7();
     let monitor = free_address();
@@ -305,6 +307,7 @@ fn a_restore_names_the_rotation_and_its_objects_as_lost(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_route_may_be_of_ipv6() {
     let Ok(probe) = TcpListener::bind("[::1]:0") else {
         return skip("a route of IPv6 (this machine has none)");
@@ -318,6 +321,7 @@ fn a_route_may_be_of_ipv6() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_an_archive_nothing_is_kept() {
     let echo = Server::echo();
     let pump = free_address();
@@ -344,6 +348,7 @@ fn assert_an_empty_archive_is_not_verified(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_counts_of_an_archive_fail_when_a_closed_segment_is_missing() {
     let released = "../cluster-tests/released/site/core/archive";
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join(released);

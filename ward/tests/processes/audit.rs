@@ -270,6 +270,7 @@ fn finds_changes(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_copy_in_a_backup_target_is_verified_alone_and_may_lack_what_has_expired() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     verified_logs(&stack);
@@ -300,6 +301,7 @@ fn a_copy_in_a_backup_target_is_verified_alone_and_may_lack_what_has_expired() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_log_that_was_rolled_back_while_its_node_was_stopped_is_reported_for_good() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     let audit = stack.dir().join("node-1/audit");

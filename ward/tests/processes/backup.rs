@@ -82,6 +82,7 @@ fn a_backup_is_saved_verified_and_deleted() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
     let mut nodes = Nodes::of(2);
     let (file, seal) = (nodes.text("a.wbk"), nodes.text("seal"));
@@ -124,6 +125,7 @@ fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn cut_changed_newer_and_foreign_backups_are_refused() {
     let (nodes, other) = (Nodes::of(1), Nodes::of(1));
     let (file, seal, out) = (
@@ -187,6 +189,7 @@ fn cut_changed_newer_and_foreign_backups_are_refused() {
 const VERSION_OFFSET: usize = 7;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_full_disk_leaves_no_file_and_no_listed_backup() {
     let nodes = Nodes::of(1);
     let dir = PathBuf::from(nodes.text("small"));
@@ -264,6 +267,7 @@ fn a_cluster_is_restored_by_shares_and_its_identities_continue() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_interrupted_restore_is_repeated_as_a_later_generation() {
     let nodes = Nodes::of(1);
     let (file, seal, out) = (nodes.text("a.wbk"), nodes.text("seal"), nodes.text("out"));
@@ -291,12 +295,14 @@ fn an_interrupted_restore_is_repeated_as_a_later_generation() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn scheduled_backups_are_downloaded_and_restored_with_their_increments() {
     let target = tempfile::tempdir().unwrap();
     save_download_and_restore(&format!("folder = \"{}\"", target.path().display()));
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn neither_a_shorter_copy_nor_a_removed_backup_counts_as_verified() {
     let (mut nodes, target) = (Nodes::of(1), tempfile::tempdir().unwrap());
     nodes.stop(1);
@@ -389,6 +395,7 @@ pub(crate) fn save_download_and_restore(target: &str) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn endpoints_are_set_only_to_nodes_of_the_same_cluster() {
     let (nodes, mut other) = (Nodes::of(1), Nodes::of(1));
     let address_of = |nodes: &Nodes| {
@@ -412,6 +419,7 @@ fn endpoints_are_set_only_to_nodes_of_the_same_cluster() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_archive_without_a_store_is_named_and_a_gateway_gets_endpoints() {
     let stack = Stack::up(&["--nodes", "1"]);
     let status = wait_for("the core's report", || {

@@ -15,6 +15,7 @@ use crate::replay::is_installed;
 use crate::routes::json_of;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_team_is_mailed_about_an_alarm_and_a_drill_until_somebody_reacts() {
     let sink = Command::new("python3")
         .args(["-c", "import aiosmtpd"])

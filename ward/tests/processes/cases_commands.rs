@@ -36,6 +36,7 @@ fn at_once(stack: &Stack, commands: &[String]) -> Vec<Output> {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_case_runs_from_the_plan_to_its_closing() {
     let stack = &Stack::up(&["--nodes", "1"]);
     expect(stack, 0, "device add pump-7", "");

@@ -113,6 +113,7 @@ fn findings(stack: &Stack) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn files_of_other_tools_are_read_as_they_read_them_and_a_match_is_a_finding() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

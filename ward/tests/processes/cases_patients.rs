@@ -81,6 +81,7 @@ fn counted(stack: &Stack, options: &str) -> Value {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_patients_that_were_sent_are_counted_and_named_only_in_the_file() {
     let storescp = format!("{DCMTK}/storescp");
     if !is_installed("python3", "-cimport hl7.client") || !is_installed(&storescp, "--version") {
@@ -162,6 +163,7 @@ fn a_denied_reader_gets_no_number(stack: &Stack, both: &str) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_gap_and_a_destroyed_key_make_the_count_of_a_case_incomplete() {
     let (engine, monitor) = (Server::hl7(), free_address());
     let route = format!("--route=mon-1:hl7@{monitor}={}", engine.address);

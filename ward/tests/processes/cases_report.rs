@@ -12,6 +12,7 @@ use serde_json::Value;
 use crate::harness::{Stack, free_address, python, refused, skip, succeeded, wait_for};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_timeline_equals_the_audit_log_and_a_changed_report_is_found() {
     let route = |id: &str| format!("{id}:tcp@{}={}", free_address(), free_address());
     let stack = Stack::up(&[

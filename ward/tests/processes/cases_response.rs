@@ -37,6 +37,7 @@ fn check_flow((device, server): &mut (TcpStream, TcpStream)) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_case_contains_its_devices_a_drill_cuts_nothing_and_they_return_in_stages() {
     let site = Site::up();
     site.stack.wait_for_collector();

@@ -105,6 +105,7 @@ fn plant(stack: &Stack) -> String {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn only_approved_bytes_without_hospital_data_leave() {
     let (stack, _lab) = with_lab();
     stack.wait_for_collector();

@@ -81,6 +81,7 @@ impl Site {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_stack_that_was_off_for_a_year_comes_up_by_itself() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -109,6 +110,7 @@ fn a_stack_that_was_off_for_a_year_comes_up_by_itself() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_stack_founded_in_1970_comes_up_when_the_clocks_are_right_and_when_they_are_lost_again() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -149,6 +151,7 @@ fn a_stack_founded_in_1970_comes_up_when_the_clocks_are_right_and_when_they_are_
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn certificates_are_renewed_before_half_their_lifetime_without_ending_flows() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -190,6 +193,7 @@ fn certificates_are_renewed_before_half_their_lifetime_without_ending_flows() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_clock_that_is_set_right_in_the_middle_of_the_work_stops_nothing() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -215,6 +219,7 @@ fn a_clock_that_is_set_right_in_the_middle_of_the_work_stops_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_expired_identity_is_renewed_or_must_join_again() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -246,6 +251,7 @@ fn an_expired_identity_is_renewed_or_must_join_again() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_leader_whose_clock_is_lost_steps_down() {
     let Some(clock) = WallClock::find() else {
         return;

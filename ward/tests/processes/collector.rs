@@ -73,6 +73,7 @@ fn up_starts_a_collector_and_does_without_a_broken_one() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_collector_of_its_own_is_ready_once_it_is_registered() {
     let stack = Stack::up(&["--nodes", "1", "--collector", "off"]);
     assert_eq!(stack.pid("collector"), None);
@@ -137,6 +138,7 @@ fn a_collector_of_its_own_is_ready_once_it_is_registered() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_folder_of_the_release_gets_a_collector_unless_an_application_has_its_id() {
     let Some(released) = &builds::find(builds::FIRST) else {
         return;

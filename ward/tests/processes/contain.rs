@@ -284,6 +284,7 @@ fn checks_find_no_fault_in_what_runs(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn one_order_contains_several_devices_whatever_is_mistyped_or_noted() {
     let site = Site::up();
     let flows = [site.flow(), site.flow_of(site.other)];
@@ -315,6 +316,7 @@ fn one_order_contains_several_devices_whatever_is_mistyped_or_noted() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_order_outlives_a_restart_of_everything() {
     let mut site = Site::up();
     assert_eq!(site.contain("isolate")["complete"], true);
@@ -326,6 +328,7 @@ fn an_order_outlives_a_restart_of_everything() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_restricted_to_a_service_and_observed() {
     let site = Site::up();
     let flow = site.flow();
@@ -361,6 +364,7 @@ fn a_device_is_restricted_to_a_service_and_observed() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_paused_gateway_is_waited_for_while_it_may_forward_and_then_forwards_nothing() {
     let site = Site::up();
     site.allow_nothing_without_the_kms();
@@ -401,6 +405,7 @@ fn a_paused_gateway_is_waited_for_while_it_may_forward_and_then_forwards_nothing
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn cut_off_from_the_kms_a_gateway_stops_when_its_time_is_over_and_comes_back() {
     let site = Site::up();
     site.allow_nothing_without_the_kms();

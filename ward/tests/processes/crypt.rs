@@ -30,6 +30,7 @@ fn streams_of_every_size_come_back() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn what_was_changed_does_not_open() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.json(&["key", "create", "lab"]);

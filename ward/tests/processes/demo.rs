@@ -46,6 +46,7 @@ fn the_demo_runs_to_its_end_and_leaves_its_data_in_the_folder() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_folder_with_anything_in_it_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("mine"), "precious").unwrap();
@@ -96,6 +97,7 @@ fn stay(temporary: &Path) -> (Running, String, Lines<BufReader<ChildStdout>>) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn ctrl_c_while_the_stack_starts_leaves_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let mut demo = Command::new(WARD);
@@ -113,6 +115,7 @@ fn ctrl_c_while_the_stack_starts_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_demo_ends_with_a_failure_and_leaves_nothing_when_its_stack_is_killed() {
     let dir = tempfile::tempdir().unwrap();
     let (mut demo, printed, _lines) = stay(dir.path());
@@ -133,6 +136,7 @@ fn the_demo_ends_with_a_failure_and_leaves_nothing_when_its_stack_is_killed() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_demo_stays_as_a_hospital_whose_printed_commands_work() {
     let dir = tempfile::tempdir().unwrap();
     // The printed commands must also work with such a name.

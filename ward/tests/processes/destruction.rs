@@ -16,6 +16,7 @@ use crate::typing::{assert_prints, assert_refused};
 use crate::wall_clock::{Offset, WallClock};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_destruction_is_scheduled_and_cancelled() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.json(&["key", "create", "k"]);
@@ -60,6 +61,7 @@ fn a_destruction_is_scheduled_and_cancelled() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_destroyed_key_is_irrecoverable_once_no_backup_has_it() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -117,6 +119,7 @@ fn a_destroyed_key_is_irrecoverable_once_no_backup_has_it() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_key_of_a_held_device_is_destroyed_only_after_its_release() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -184,6 +187,7 @@ forbid (
 "#;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_policy_makes_destruction_and_deletion_wait_for_a_second_operator() {
     let stack = Stack::up(&["--nodes", "1"]);
     let bob = entered(&stack, "operator", "bob");

@@ -12,6 +12,7 @@ use crate::routes::{column, connect, json_of, run, with_lab};
 use crate::typing::{assert_prints, assert_refused};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_updated_found_and_retired_and_its_id_is_used_again() {
     let (stack, _server) = with_lab();
     let listen = connect(&stack, "mon-8");
@@ -82,6 +83,7 @@ impl Drop for SecondEdge {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_moved_with_its_route() {
     let (stack, _server) = with_lab();
     let (before, after) = (connect(&stack, "mon-1"), free_address());

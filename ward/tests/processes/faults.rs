@@ -6,6 +6,7 @@ use rustix::process::{Signal, kill_process};
 use crate::harness::{Stack, WARD, is_alive, reason_of, wait_for};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_process_is_started_again_after_the_program_was_replaced() {
     let dir = tempfile::tempdir().unwrap();
     let program = dir.path().join("ward");
@@ -31,6 +32,7 @@ fn a_process_is_started_again_after_the_program_was_replaced() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_node_that_cannot_start_has_no_pid_and_leaves_no_pid_file() {
     let mut stack = Stack::up(&[]);
     // One of two voters is no quorum: the third node must have become a voter first.
@@ -62,6 +64,7 @@ fn a_node_that_cannot_start_has_no_pid_and_leaves_no_pid_file() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_a_quorum_a_verb_is_refused_in_time() {
     let stack = Stack::up(&[]);
     let silent = ["node-2", "node-3"].map(|name| stack.pid(name).unwrap());
@@ -90,6 +93,7 @@ fn without_a_quorum_a_verb_is_refused_in_time() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_ready_file_that_cannot_be_written_ends_in_order() {
     let folder = tempfile::tempdir().unwrap();
     let removed = folder.path().join("gone");

@@ -119,6 +119,7 @@ fn shows_and_refuses(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_changed_version_reopens_its_acceptance_and_nothing_else() {
     let mut stack = hospital();
     shows_and_refuses(&stack);
@@ -198,6 +199,7 @@ fn refuses_ends_by_a_wrong_clock(stack: &mut Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_decision_needs_a_role_and_two_people_where_a_policy_says_so() {
     let stack = hospital();
     let viewer = entered_with(&stack, &["--role", "operator", "--as", "viewer"], "viewer");

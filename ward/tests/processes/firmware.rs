@@ -141,6 +141,7 @@ fn add(file: &str, signature: &str) -> String {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn only_a_file_that_the_vendor_has_signed_reaches_a_device() {
     let Some(site) = Site::new() else { return };
     for key in [
@@ -352,6 +353,7 @@ fn a_finding_follows_the_approvals(site: &Site) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn keys_and_images_take_two_operators_and_their_removal_one() {
     let Some(mut site) = Site::new() else { return };
     let role = ["--role", "operator", "--as", "clinical-engineer"];

@@ -36,6 +36,7 @@ fn why(site: &Site) -> Value {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends() {
     let site = Site::up();
     let (device, server) = site.flow();
@@ -70,6 +71,7 @@ fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_that_gives_itself_another_name_is_reported_and_served() {
     let (hl7, monitor) = (Server::hl7(), free_address());
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);
@@ -93,6 +95,7 @@ fn a_device_that_gives_itself_another_name_is_reported_and_served() {
 
 // Mutation: policies are not stored.
 #[test]
+#[ignore = "ci: real processes"]
 fn gateways_that_restart_without_the_kms_use_their_stored_policies() {
     let site = Site::up();
     forbid(&site);

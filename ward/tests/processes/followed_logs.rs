@@ -13,6 +13,7 @@ use crate::routes::{json_of, run};
 use crate::typing::assert_refused;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn alerts_of_suricata_become_findings_through_a_rotation_and_an_outage() {
     if !is_installed("suricata", "-V") {
         return skip("a followed eve.json (install suricata)");

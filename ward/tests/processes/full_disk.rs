@@ -53,6 +53,7 @@ impl Drop for SmallDisk {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_full_disk_stops_writes_and_no_device() {
     let server = Server::hl7();
     let monitor = free_address();

@@ -33,6 +33,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_operator_changes_the_routes_of_a_gateway_that_runs() {
     let (listen, other) = (free_address(), free_address());
     let route = format!("mon-1:tcp@{listen}={}", echo());
@@ -97,6 +98,7 @@ impl Drop for Gateway {
 
 /// Mutations: an upgrade is reported before the new process serves; `--timeout` is ignored.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_upgrade_of_a_core_with_an_archive_prints_what_happens_to_flows() {
     let route = format!("mon-1:tcp@{}={}", free_address(), echo());
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route]);
@@ -124,6 +126,7 @@ fn an_upgrade_of_a_core_with_an_archive_prints_what_happens_to_flows() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn two_files_are_compared_without_a_gateway() {
     let dir = tempfile::tempdir().unwrap();
     let files = ["now.toml", "next.toml"].map(|name| dir.path().join(name));

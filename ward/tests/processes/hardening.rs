@@ -26,6 +26,7 @@ fn wait_for_states(stack: &Stack, rule: &str, expected: &[&str]) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn imported_answers_and_old_passwords_are_findings_until_there_is_evidence() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.wait_for_collector();

@@ -15,6 +15,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_check_reports_all_problems_at_once() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("node.toml");
@@ -49,6 +50,7 @@ fn a_check_reports_all_problems_at_once() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_check_covers_the_routes_to_devices() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("gateway.toml");
@@ -92,6 +94,7 @@ fn a_check_covers_the_routes_to_devices() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_gateway_that_cannot_start_reports_all_problems_of_its_settings() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("gateway.toml");
@@ -114,6 +117,7 @@ fn a_gateway_that_cannot_start_reports_all_problems_of_its_settings() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn rules_are_printed_for_a_gateway_that_needs_them() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("gateway.toml");
@@ -141,6 +145,7 @@ fn rules_are_printed_for_a_gateway_that_needs_them() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_cluster_is_created_once_and_its_folders_are_printed() {
     let dir = tempfile::tempdir().unwrap();
     let home = dir.path().join("node");
@@ -163,6 +168,7 @@ fn a_cluster_is_created_once_and_its_folders_are_printed() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_invalid_token_is_refused_before_any_file_is_made() {
     let dir = tempfile::tempdir().unwrap();
     let out = dir.path().join("new");

@@ -179,6 +179,7 @@ fn has_planted(bytes: &[u8]) -> bool {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn passwords_of_four_protocols_are_found_and_only_the_sealed_archive_has_them() {
     let python = Command::new("python3")
         .args(["-c", "import pynetdicom"])
@@ -307,6 +308,7 @@ end
 "#;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_server_sends_a_password_without_an_archive_and_other_tools_add_findings() {
     if !is_installed("nmap", "-V") || !is_installed("curl", "--version") {
         return skip("findings of a scan (install nmap and curl)");

@@ -11,6 +11,7 @@ use crate::routes::{column, json_of, run};
 use crate::typing::{assert_prints, assert_refused};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_person_has_the_roles_of_the_invitation_until_they_are_changed_or_revoked() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.wait_for_collector();
@@ -80,6 +81,7 @@ fn a_person_has_the_roles_of_the_invitation_until_they_are_changed_or_revoked() 
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn keys_under_a_passphrase_and_in_a_token_join_and_approve() {
     if !Path::new(SOFTHSM).exists() {
         return skip("SoftHSM (install softhsm2)");

@@ -29,6 +29,7 @@ fn holds(hay: &[u8], needle: &[u8]) -> bool {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn imported_material_is_sealed_by_the_tool_and_nowhere_in_clear() {
     let mut stack = Stack::up(&["--nodes", "3"]);
     let folder = tempfile::tempdir().unwrap();
@@ -87,6 +88,7 @@ fn imported_material_is_sealed_by_the_tool_and_nowhere_in_clear() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn what_another_implementation_seals_is_imported() {
     let Some(mut python) = python() else {
         return;

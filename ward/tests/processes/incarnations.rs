@@ -77,6 +77,7 @@ fn copy(from: &Path, to: &Path) {
 
 // Mutation: a core that checks only dates accepts the former certificate for a day.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_edge_that_was_revoked_comes_back_and_its_former_certificates_do_not() {
     if python().is_none() {
         return;

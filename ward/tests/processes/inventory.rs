@@ -47,6 +47,7 @@ const CMMS: &[u8] = b"Ger\xe4teliste;;;;;\r\nStand 01.12.2026;;;;;\r\n\r\n\
     4716;Acme;S6;;04. Jan;\r\n";
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_list_of_a_maintenance_system_is_compared_imported_and_imported_again() {
     let stack = without_collector();
     json_of(&stack, "device enroll mon-1 --serial S1 --location ICU-2");
@@ -194,6 +195,7 @@ fn an_export_is_imported_unchanged_and_has_no_formula() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_contact_is_named_before_a_containment_and_ends_with_its_device() {
     let stack = without_collector();
     json_of(

@@ -56,6 +56,7 @@ fn run_program(line: &str) {
 
 #[cfg(feature = "demo")]
 #[test]
+#[ignore = "ci: real processes"]
 fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
     let python = Command::new("python3")
         .args(["-c", "import hl7, pynetdicom"])
@@ -208,6 +209,7 @@ fn check_shared_listener(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_that_does_not_get_through_is_diagnosed_until_it_does() {
     let ((stack, _lab), listen) = (with_lab(), free_address());
     json_of(&stack, "device enroll ct-2 --contact 4711");
@@ -267,6 +269,7 @@ fn a_device_that_does_not_get_through_is_diagnosed_until_it_does() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn changes_are_reported_and_signed_and_no_output_names_a_patient() {
     let (stack, _lab) = with_lab();
     let listen = connect(&stack, "mon-1");
@@ -348,6 +351,7 @@ fn assert_no_output_has_the_canary(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_collector_that_lost_its_store_says_so_and_gets_the_names_again() {
     let (stack, _lab) = with_lab();
     let listen = connect(&stack, "mon-1");

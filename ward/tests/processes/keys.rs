@@ -36,6 +36,7 @@ fn a_key_is_created_rotated_disabled_and_enabled() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn one_version_is_disabled_and_versions_have_a_minimum() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.json(&["key", "create", "lab", "--type", "ed25519"]);
@@ -70,6 +71,7 @@ fn one_version_is_disabled_and_versions_have_a_minimum() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn keys_have_labels_and_are_listed_by_them() {
     let stack = Stack::up(&["--nodes", "1"]);
     let made = stack.json(&[
@@ -107,6 +109,7 @@ fn keys_have_labels_and_are_listed_by_them() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_alias_is_another_name_that_moves() {
     let stack = Stack::up(&["--nodes", "1"]);
     for key in ["lab", "lab-2"] {
@@ -162,6 +165,7 @@ fn an_alias_is_another_name_that_moves() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_enrolled_once_with_its_key() {
     let stack = Stack::up(&["--nodes", "1"]);
     let enroll = [
@@ -194,6 +198,7 @@ fn a_device_is_enrolled_once_with_its_key() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_contained_released_and_revoked_for_good() {
     let stack = Stack::up(&["--nodes", "1"]);
     let enroll = ["device", "enroll", "pump-7", "--offline-allowance", "60"];
@@ -238,6 +243,7 @@ fn a_device_is_contained_released_and_revoked_for_good() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_status_names_nodes_gateways_and_their_processes() {
     let stack = Stack::up(&["--nodes", "1"]);
     let status = stack.json(&["cluster", "status"]);
@@ -265,6 +271,7 @@ fn the_status_names_nodes_gateways_and_their_processes() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn old_keys_are_listed_and_rotated_together() {
     let stack = Stack::up(&["--nodes", "1"]);
     for line in [

@@ -114,6 +114,7 @@ pub(crate) fn has(program: &str, probe: &[&str]) -> bool {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_python_program_uses_keys_finds_the_leader_and_checks_health() {
     if !has(
         "python3",
@@ -154,6 +155,7 @@ fn a_python_program_uses_keys_finds_the_leader_and_checks_health() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_node_js_program_uses_keys() {
     let probe = "require('@grpc/grpc-js'); require('@grpc/proto-loader')";
     if !has("node", &["-e", probe]) {
@@ -173,6 +175,7 @@ fn a_node_js_program_uses_keys() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_page_repeats_what_may_pass() {
     let reasons_in = |text: &str| -> BTreeSet<String> {
         let parts = text.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');

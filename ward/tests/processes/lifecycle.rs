@@ -24,6 +24,7 @@ fn ping(stack: &Stack, address: std::net::SocketAddr) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_same_directory_is_the_same_cluster() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     let seal = stack.dir().join("seal/root");
@@ -55,6 +56,7 @@ fn the_same_directory_is_the_same_cluster() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn another_number_of_nodes_and_a_second_up_are_refused() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     let dir = stack.dir();
@@ -89,6 +91,7 @@ fn ctrl_c_stops_edge_core_and_nodes_in_that_order() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn no_child_survives_the_supervisor() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     let made = stack.json(&["key", "create", "lab"]);
@@ -122,6 +125,7 @@ fn after_everything_was_killed_at_once_all_is_there() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_process_that_dies_is_started_again() {
     let echo = Server::echo();
     let device = free_address();
@@ -149,6 +153,7 @@ fn a_process_that_dies_is_started_again() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_failed_start_is_reported_in_one_line() {
     let stack = Stack::new(&["--nodes", "1"]);
     std::fs::create_dir(stack.dir()).unwrap();
@@ -159,6 +164,7 @@ fn a_failed_start_is_reported_in_one_line() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_cluster_without_any_node_directory_is_reported_in_one_line() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     stack.stop();
@@ -170,6 +176,7 @@ fn a_cluster_without_any_node_directory_is_reported_in_one_line() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_port_taken_meanwhile_is_replaced_and_announced() {
     let echo = Server::echo();
     let device = free_address();
@@ -204,6 +211,7 @@ fn a_port_taken_meanwhile_is_replaced_and_announced() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_ports_of_a_process_that_is_down_are_not_given_away() {
     let stack = Stack::up(&["--nodes", "1"]);
     let cluster = std::fs::read_to_string(stack.dir().join("cluster.toml")).unwrap();

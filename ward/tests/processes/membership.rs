@@ -93,6 +93,7 @@ fn create(stack: &Stack, name: &str) {
 
 // Mutation: without the background job that removes superseded members, the first wait times out.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_lost_disk_leaves_no_dead_voter_behind_however_often() {
     let mut stack = Stack::up(&[]);
     for (node, members) in [("node-2", [1, 3, 4]), ("node-3", [1, 4, 5])] {
@@ -109,6 +110,7 @@ fn a_lost_disk_leaves_no_dead_voter_behind_however_often() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
     let mut stack = Stack::up(&[]);
     assert_eq!(stack.reason(&["node", "remove", "9"]), "INVALID_ARGUMENT");
@@ -172,6 +174,7 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_removal_that_would_cost_the_quorum_is_refused_and_names_the_missing_nodes() {
     let stack = Stack::up(&[]);
     let nodes = all_well(&stack, 3);
@@ -199,6 +202,7 @@ fn a_removal_that_would_cost_the_quorum_is_refused_and_names_the_missing_nodes()
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn leadership_is_transferred_and_the_status_has_the_failure_tolerance() {
     let stack = Stack::up(&[]);
     wait_for("a healthy cluster", || {

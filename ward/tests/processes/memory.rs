@@ -7,6 +7,7 @@ use std::thread;
 use crate::harness::{Stack, WARD, wait_for};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_long_stream_needs_no_more_memory_than_a_short_one() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.json(&["key", "create", "lab"]);

@@ -14,6 +14,7 @@ fn talk(output: &Output) -> String {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn unknown_names_in_policies_have_warnings_with_suggestions() {
     let hl7 = Server::hl7();
     let monitor = free_address();

@@ -38,6 +38,7 @@ fn assert_accepted(arguments: &[&str], input: &str) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn every_page_of_a_running_stack_has_help_texts_and_passes_promtool() {
     let (server, device) = (Server::echo(), free_address());
     let route = format!("pump-1:tcp@{device}={}", server.address);
@@ -67,12 +68,14 @@ fn every_page_of_a_running_stack_has_help_texts_and_passes_promtool() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn each_alert_fires_for_its_fault_and_not_without_it() {
     assert_accepted(&["check", "rules", "--lint-fatal", "ward.rules.yml"], "");
     assert_accepted(&["test", "rules", "ward.rules.test.yml"], "");
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_queries_of_the_dashboard_are_valid() {
     let dashboard = std::fs::read(format!("{FOLDER}/ward.dashboard.json")).unwrap();
     let dashboard: Value = serde_json::from_slice(&dashboard).unwrap();

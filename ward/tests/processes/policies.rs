@@ -58,6 +58,7 @@ fn put(stack: &Stack, name: &str, text: &str) -> Output {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_application_may_do_what_a_policy_permits() {
     let hl7 = Server::hl7();
     let monitor = free_address();
@@ -121,6 +122,7 @@ fn an_application_may_do_what_a_policy_permits() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_policy_that_cannot_be_meant_is_refused_with_its_line() {
     let stack = Stack::up(&["--nodes", "1", "--collector", "off"]);
     let unknown = "\n\n@id(\"x\")\npermit (principal is Ward::Nurse, action, resource);\n";
@@ -168,6 +170,7 @@ fn file(stack: &Stack, name: &str, text: &str) -> String {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn decisions_are_explained_with_and_without_a_draft() {
     let stack = Stack::up(&["--nodes", "1", "--collector", "off"]);
     stack.json(&["key", "create", "lab"]);
@@ -200,6 +203,7 @@ fn decisions_are_explained_with_and_without_a_draft() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn decisions_that_are_written_down_are_tried() {
     let stack = Stack::up(&["--nodes", "1"]);
     let cases = file(
@@ -223,6 +227,7 @@ fn decisions_that_are_written_down_are_tried() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_impossible_request_is_not_explained() {
     let stack = Stack::up(&["--nodes", "1"]);
     let why = ["policy", "why", "app:portal"];
@@ -252,6 +257,7 @@ fn an_impossible_request_is_not_explained() {
 
 // Mutation: whatever is denied to a gateway counts as its revocation.
 #[test]
+#[ignore = "ci: real processes"]
 fn gateways_that_may_not_see_the_cluster_start_again() {
     let route = format!("mon-1:tcp@{}={}", free_address(), free_address());
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route]);

@@ -4,6 +4,7 @@ use crate::harness::{Stack, refused, succeeded};
 use crate::policies::application;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_application_without_quota_gets_the_time_of_the_next_try() {
     let stack = Stack::up(&["--nodes", "1"]);
     let portal = application(&stack, "portal");

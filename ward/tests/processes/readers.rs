@@ -25,6 +25,7 @@ forbid (principal, action == Ward::Action::"ReadArchive", resource) when { conte
 "#;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn each_reading_is_one_line_with_its_purpose_count_and_reason() {
     let hl7 = Server::hl7();
     let (first, second) = (free_address(), free_address());

@@ -31,6 +31,7 @@ pub(crate) fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> Soc
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_process_that_cannot_do_its_job_is_named() {
     let (stack, _server) = with_lab();
     let node = address(&stack, "node-1/node.toml", ["listen", "ops"]);
@@ -79,6 +80,7 @@ fn a_process_that_cannot_do_its_job_is_named() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_lost_seal_and_a_restore_elsewhere_are_named() {
     let nodes = Nodes::of(1);
     let until = |expected: &str, metric: &str, value: &str| {

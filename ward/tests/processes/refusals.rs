@@ -15,6 +15,7 @@ fn code(arguments: &[&str]) -> Option<i32> {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn wrong_usage_exits_with_2() {
     for arguments in [
         &["up", "--route", "mon-1:hl7@127.0.0.1=127.0.0.1:1"][..],
@@ -29,6 +30,7 @@ fn wrong_usage_exits_with_2() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_unknown_protocol_is_refused_with_the_list_of_known_ones() {
     let route = "mon-1:ftp@127.0.0.1:1=127.0.0.1:2";
     let output = Command::new(WARD)
@@ -43,6 +45,7 @@ fn an_unknown_protocol_is_refused_with_the_list_of_known_ones() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_port_in_use_is_refused_with_its_route() {
     let holder = TcpListener::bind("127.0.0.1:0").unwrap();
     let route = format!("mon-1:tcp@{}=192.0.2.1:1", holder.local_addr().unwrap());
@@ -56,6 +59,7 @@ fn a_port_in_use_is_refused_with_its_route() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn listening_on_every_address_needs_a_flag() {
     let stack = Stack::new(&[
         "--nodes",
@@ -71,6 +75,7 @@ fn listening_on_every_address_needs_a_flag() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_newer_directory_is_refused_and_left_as_it_is() {
     let stack = Stack::new(&[]);
     std::fs::create_dir(stack.dir()).unwrap();
@@ -86,6 +91,7 @@ fn a_newer_directory_is_refused_and_left_as_it_is() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_second_up_is_refused_by_the_lock() {
     let stack = Stack::new(&[]);
     std::fs::create_dir(stack.dir()).unwrap();
@@ -96,6 +102,7 @@ fn a_second_up_is_refused_by_the_lock() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_command_without_a_cluster_prints_what_to_do() {
     let stack = Stack::new(&[]);
     let output = stack.ward(&["key", "list"]);
@@ -105,6 +112,7 @@ fn a_command_without_a_cluster_prints_what_to_do() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn every_command_reports_a_folder_without_a_cluster() {
     let stack = Stack::new(&[]);
     let verbs: [&[&str]; 7] = [
@@ -134,6 +142,7 @@ fn every_command_reports_a_folder_without_a_cluster() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_folder_that_another_user_closed_is_not_called_missing() {
     if !rustix::process::geteuid().is_root() {
         return skip("a folder that another user closed (only root can be another user)");
@@ -158,6 +167,7 @@ fn a_folder_that_another_user_closed_is_not_called_missing() {
 const NOBODY: u32 = 65_534;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_empty_ward_home_is_one_that_is_not_set() {
     let nowhere = tempfile::tempdir().unwrap();
     let output = Command::new(WARD)
@@ -172,6 +182,7 @@ fn an_empty_ward_home_is_one_that_is_not_set() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_reader_that_went_away_is_no_panic() {
     let mut child = Command::new(WARD)
         .arg("--help")

@@ -18,6 +18,7 @@ fn until_tolerance(nodes: &Nodes, tolerance: u64, node_id: u64) -> Option<Value>
 // Mutations: a tolerance that counts all voters stays at 2; one that counts removed nodes is 1 of
 // four after the removal only by accident, and the third wait detects it.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_dead_node_of_five_is_replaced_while_writes_continue() {
     let mut nodes = Nodes::of(5);
     let writer = Writer::start(&nodes, "replace");

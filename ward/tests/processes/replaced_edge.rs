@@ -52,6 +52,7 @@ fn run_with_bounds(dir: &Path, listen: &str) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn stored_settings_are_used_only_after_they_were_seen() {
     let stack = Stack::up(&["--nodes", "1"]);
     let new_token = || stack.json(&["token", "create", "--id", "edge-9", "--role", "edge"]);

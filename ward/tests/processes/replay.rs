@@ -91,6 +91,7 @@ impl ScriptedReceiver {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_replay_asks_leaves_orders_out_and_stops_at_an_error() {
     let (stack, edge) = stack_with_route("hl7", Server::hl7().address);
     let hidden_order = "MSH|^~\\&|||||||ORM^O01|x|P|2.5\r";
@@ -371,6 +372,7 @@ asyncio.run(main())
 "#;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn python_hl7_receives_over_tls_what_it_received_first() {
     if !is_installed("python3", "-cimport hl7.mllp") || !is_installed("openssl", "version") {
         return skip("a replay to python-hl7 (install openssl, python3 and its package hl7)");
@@ -439,6 +441,7 @@ fn image(number: usize) -> String {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn storescp_receives_the_images_that_it_received_first() {
     if !is_installed(&format!("{DCMTK}/storescp"), "--version") {
         return skip("a replay to storescp (install dcmtk)");

@@ -10,6 +10,7 @@ use crate::routes::{column, json_of, run};
 use crate::typing::{assert_prints, assert_refused};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_server_moves_an_image_to_a_device_through_a_reverse_route() {
     if !is_installed(&format!("{DCMTK}/movescu"), "--version") {
         return skip("C-MOVE through a reverse route (install dcmtk)");

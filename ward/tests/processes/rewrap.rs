@@ -126,6 +126,7 @@ fn what_was_archived_still_opens_after_the_old_version_is_disabled() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_rewrap_is_blocked_while_its_key_is_disabled_and_can_be_cancelled() {
     let (server, monitor) = (Server::hl7(), free_address());
     let mut stack = with_route(monitor, &server, "1");

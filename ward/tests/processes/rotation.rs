@@ -50,6 +50,7 @@ fn recorded(stack: &Stack) -> usize {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn keys_are_rotated_once_a_period_also_when_the_leader_is_killed() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -120,6 +121,7 @@ fn keys_are_rotated_once_a_period_also_when_the_leader_is_killed() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
     let Some(clock) = WallClock::find() else {
         return;
@@ -166,6 +168,7 @@ fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
     let Some(clock) = WallClock::find() else {
         return;

@@ -133,6 +133,7 @@ fn is_answered(device: &mut TcpStream) -> bool {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_service_has_the_connections_of_its_removed_routes() {
     let (stack, _server) = with_lab();
     let mut device = open_connection(connect(&stack, "mon-1"));
@@ -146,6 +147,7 @@ fn a_service_has_the_connections_of_its_removed_routes() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
     let ((stack, _server), other) = (with_lab(), Server::hl7());
     let (listen, upstream) = (connect(&stack, "mon-1"), other.address);
@@ -255,6 +257,7 @@ fn a_dry_run_names_the_contained_device(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_gateway_that_cannot_apply_a_route_or_is_offline_is_named() {
     let (stack, _server) = with_lab();
     let (taken, later) = (free_address(), free_address());
@@ -282,6 +285,7 @@ fn a_gateway_that_cannot_apply_a_route_or_is_offline_is_named() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_change_that_takes_two_operators_is_repeated_after_its_approval() {
     let (stack, _server) = with_lab();
     let (listen, other) = (connect(&stack, "mon-1"), Server::hl7());
@@ -307,6 +311,7 @@ fn a_change_that_takes_two_operators_is_repeated_after_its_approval() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_import_stores_all_rows_or_none() {
     let (stack, server) = with_lab();
     let (first, shared) = (connect(&stack, "mon-1"), free_address());

@@ -31,6 +31,7 @@ fn import(stack: &Stack, file: &str, options: &[&str]) -> Output {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn rules_are_learned_audited_and_enforced() {
     let (stack, _lab) = with_lab();
     let (first, second) = (connect(&stack, "mon-1"), connect(&stack, "mon-2"));

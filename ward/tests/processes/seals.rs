@@ -24,6 +24,7 @@ fn active_seals(nodes: &Nodes) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn shares_count_only_when_each_is_typed_back() {
     let nodes = Nodes::of(1);
     let (shown, output) = ceremony(&nodes, &["add"], |shown| mistyped(&shown[0]));
@@ -72,6 +73,7 @@ fn read_from_screen(terminal: &mut PseudoTerminal) -> String {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_terminal_shows_one_share_a_screen_and_echoes_none() {
     let nodes = Nodes::of(1);
     let add = "seal add shares --count 2 --threshold 2";
@@ -114,6 +116,7 @@ fn a_terminal_shows_one_share_a_screen_and_echoes_none() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn ctrl_c_clears_the_share_and_restores_the_terminal() {
     let nodes = Nodes::of(1);
     let add = "seal add shares --count 2 --threshold 2";
@@ -132,6 +135,7 @@ fn ctrl_c_clears_the_share_and_restores_the_terminal() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn sealing_by_hand_stops_keys_until_it_is_undone() {
     let mut nodes = Nodes::of(1);
     nodes.json(&["key", "create", "k"]);
@@ -148,6 +152,7 @@ fn sealing_by_hand_stops_keys_until_it_is_undone() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_rotation_ends_with_the_erasure_pending_on_a_member_that_is_down() {
     let mut nodes = Nodes::of(3);
     nodes.json(&["key", "create", "k"]);
@@ -178,6 +183,7 @@ fn a_rotation_ends_with_the_erasure_pending_on_a_member_that_is_down() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn replacing_shares_lists_and_deletes_the_backups_that_the_old_ones_open() {
     let nodes = Nodes::of(1);
     let ([old, ..], _) = new_shares(&nodes, &["add"]);
@@ -223,6 +229,7 @@ fn replacing_shares_lists_and_deletes_the_backups_that_the_old_ones_open() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_file_seal_is_replaced_by_the_new_file() {
     let mut nodes = Nodes::of(1);
     let before = active_seals(&nodes);
@@ -240,6 +247,7 @@ fn the_file_seal_is_replaced_by_the_new_file() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn nodes_with_shares_alone_start_when_enough_are_entered() {
     let mut nodes = Nodes::of(2);
     let ([one, two, _], _) = new_shares(&nodes, &["add"]);
@@ -295,6 +303,7 @@ fn remove_seal_file(config: &Path) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_node_with_a_token_alone_starts_and_opens_backups() {
     if !Path::new(SOFTHSM).exists() {
         return skip("SoftHSM (install softhsm2)");

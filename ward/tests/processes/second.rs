@@ -13,6 +13,7 @@ use crate::harness::{Stack, free_address, python, wait_for};
 use crate::servers::Server;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_exported_archive_opens_in_python() {
     if python().is_none() {
         return;

@@ -44,6 +44,7 @@ fn files_with(nodes: &Nodes, text: &[u8]) -> usize {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
     let mut nodes = granted();
     let (input, backup) = (nodes.text("input"), nodes.text("a.wbk"));
@@ -87,6 +88,7 @@ fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_script_puts_rotates_confirms_lists_and_deletes() {
     let nodes = granted();
     let echoed = with_lines(&nodes, &["secret", "put", PUMP], &["first"]);
@@ -140,6 +142,7 @@ fn a_script_puts_rotates_confirms_lists_and_deletes() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn mistakes_are_refused_with_a_remedy_and_without_the_value() {
     let nodes = granted();
     let large = nodes.text("large");
@@ -169,6 +172,7 @@ fn mistakes_are_refused_with_a_remedy_and_without_the_value() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_person_types_twice_without_echo_and_a_terminal_gets_no_control_characters() {
     let nodes = granted();
     for (second, code) in [("other", 1), ("Größe 7", 0)] {
@@ -195,6 +199,7 @@ fn a_person_types_twice_without_echo_and_a_terminal_gets_no_control_characters()
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_application_changes_its_keys_and_secrets_once_it_is_granted_that() {
     let nodes = Nodes::of(1);
     let home = nodes.enroll_app("db", 1, Path::new(WARD));

@@ -17,6 +17,7 @@ fn ids(objects: &[Value]) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn parts_and_copies_of_an_archive_are_read_as_one() {
     let (hl7, monitor) = (Server::hl7(), free_address());
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);

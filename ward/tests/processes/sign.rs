@@ -10,6 +10,7 @@ fn text(stack: &Stack, arguments: &[&str], message: &[u8]) -> String {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn what_is_signed_is_verified_and_what_is_not_is_refused() {
     let stack = Stack::up(&["--nodes", "1"]);
     for (key_type, make, verify) in [
@@ -57,6 +58,7 @@ fn what_is_signed_is_verified_and_what_is_not_is_refused() {
 
 /// An independent library checks conformance to the standard.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_signature_is_verified_in_python_with_the_public_key() {
     let Some(mut python) = python() else {
         return;

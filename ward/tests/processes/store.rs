@@ -16,6 +16,7 @@ use crate::typing::{assert_prints, assert_refused};
 use crate::wall_clock::{Offset, WallClock};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn backups_in_a_store_are_downloaded_and_restored() {
     let dir = tempfile::tempdir().unwrap();
     let Some(server) = S3Server::start(dir.path()) else {
@@ -26,6 +27,7 @@ fn backups_in_a_store_are_downloaded_and_restored() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_archive_in_a_store_does_not_open_after_its_key_is_destroyed() {
     let dir = tempfile::tempdir().unwrap();
     let (Some(server), Some(clock)) = (S3Server::start(dir.path()), WallClock::find()) else {

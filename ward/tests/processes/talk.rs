@@ -30,6 +30,7 @@ fn supervises_and_stops_in_order(stderr: Stdio) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_listener_that_went_away_is_no_end() {
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
@@ -37,11 +38,13 @@ fn a_listener_that_went_away_is_no_end() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_full_disk_under_the_talk_is_no_end() {
     supervises_and_stops_in_order(full().into());
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_full_disk_under_its_log_does_not_end_a_node() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     stack.stop();
@@ -61,6 +64,7 @@ fn a_full_disk_under_its_log_does_not_end_a_node() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_failure_has_its_exit_code_even_if_standard_error_is_closed() {
     let status = Command::new(WARD)
         .args(["node", "--config", "/nowhere"])
@@ -71,6 +75,7 @@ fn a_failure_has_its_exit_code_even_if_standard_error_is_closed() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_full_disk_is_a_failure_and_a_closed_pipe_is_none() {
     let stack = Stack::up(&["--nodes", "1"]);
     let run = |line: &str, stdout: Stdio| {
@@ -114,6 +119,7 @@ fn a_full_disk_is_a_failure_and_a_closed_pipe_is_none() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_revocation_at_a_terminal_must_be_confirmed() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.json(&["device", "enroll", "mon-1"]);

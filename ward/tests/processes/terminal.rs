@@ -27,6 +27,7 @@ fn run(stack: &Stack, line: &str) -> std::process::Output {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_terminal_gets_fitted_tables_short_answers_and_progress() {
     let stack = Stack::up(&["--nodes", "1"]);
     assert_prints(run(&stack, "device add mon-1"), &["key id"]);
@@ -68,6 +69,7 @@ fn a_terminal_gets_fitted_tables_short_answers_and_progress() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_terminal_shows_what_has_changed() {
     let stack = Stack::up(&["--nodes", "1"]);
     for line in ["device add mon-1", "key add k", "secret add s --generate"] {
@@ -121,6 +123,7 @@ fn a_terminal_shows_what_has_changed() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn exports_take_a_file_and_a_token_its_id() {
     let stack = Stack::up(&["--nodes", "1"]);
     assert_prints(run(&stack, "device add mon-1"), &[]);
@@ -144,6 +147,7 @@ fn exports_take_a_file_and_a_token_its_id() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn devices_and_their_records_are_found_by_what_a_person_knows() {
     let stack = Stack::up(&["--nodes", "1"]);
     assert_prints(

@@ -16,6 +16,7 @@ fn roles(status: &Value) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn every_node_serves_and_refuses_alike() {
     let stack = Stack::up(&[]);
     let status = stack.json(&["cluster", "status"]);
@@ -105,6 +106,7 @@ fn the_leader_may_die_and_all_may_die_at_once() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_node_that_lost_its_disk_joins_again_under_its_name() {
     let mut stack = Stack::up(&[]);
     let made = stack.json(&["key", "create", "lab"]);

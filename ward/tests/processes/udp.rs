@@ -33,6 +33,7 @@ fn program(path: &str, arguments: &str, dir: &Path) -> Command {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn syslog_and_snmp_pass_the_gateways() {
     let programs = [SNMPD, SNMPGET, RSYSLOGD].map(Path::new);
     if !programs.iter().all(|path| path.exists()) {

@@ -39,6 +39,7 @@ fn not_applied(stack: &Stack, command: &str, why: &str) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn routes_are_added_while_it_runs_and_a_start_without_any_goes_on_with_all() {
     let server = Server::echo();
     let (given, added, upstream) = (free_address(), free_address(), server.address);
@@ -86,6 +87,7 @@ fn routes_are_added_while_it_runs_and_a_start_without_any_goes_on_with_all() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_change_that_cannot_be_applied_leaves_the_device_connected() {
     let server = Server::echo();
     let (first, second, upstream) = (free_address(), free_address(), server.address);

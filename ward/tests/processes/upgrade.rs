@@ -16,6 +16,7 @@ fn format_of(nodes: &Nodes) -> u64 {
 // snapshots or logs marked with the newest supported format, not that of their content, lock the
 // older build out too early; a log not marked with its format is finally reported as damaged.
 #[test]
+#[ignore = "release-check: other versions"]
 fn three_nodes_go_to_a_newer_format_one_by_one_and_no_write_fails() {
     let Some(newer) = builds::find(builds::NEWER) else {
         return;

@@ -14,6 +14,7 @@ use rustix::process::Signal;
 use crate::collector::site::{Site, conversation, facts, folder, log_traffic, seen, until};
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn an_edge_reports_only_about_what_it_serves_or_served() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -60,6 +61,7 @@ async fn an_edge_reports_only_about_what_it_serves_or_served() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn a_core_reports_only_its_side_of_its_services() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -104,6 +106,7 @@ async fn a_core_reports_only_its_side_of_its_services() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn the_cluster_decides_on_callers_and_only_gateways_go_on_without_it() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -152,6 +155,7 @@ async fn the_cluster_decides_on_callers_and_only_gateways_go_on_without_it() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn nothing_is_dropped_while_the_list_of_devices_cannot_be_read() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -186,6 +190,7 @@ async fn nothing_is_dropped_while_the_list_of_devices_cannot_be_read() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn a_gateway_changes_no_host_of_a_device_that_it_does_not_serve() {
     let dir = folder();
     let site = Site::start(&dir).await;

@@ -9,6 +9,7 @@ use common::time::{DAY_MS, HOUR_MS};
 use crate::collector::site::{Site, conversation, facts, folder, log_traffic, seen};
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn siblings_share_a_fingerprint_that_an_update_does_not_change() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -75,6 +76,7 @@ async fn siblings_share_a_fingerprint_that_an_update_does_not_change() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn two_names_side_by_side_are_no_daily_change() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -104,6 +106,7 @@ async fn two_names_side_by_side_are_no_daily_change() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn one_hardware_number_is_no_merge_and_a_refusal_ends_with_the_next_flow() {
     let dir = folder();
     std::fs::create_dir_all(dir.path().join("data/collector")).unwrap();
@@ -161,6 +164,7 @@ async fn one_hardware_number_is_no_merge_and_a_refusal_ends_with_the_next_flow()
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn malformed_records_are_bounded_or_ignored_and_hold_up_nothing() {
     let dir = folder();
     let site = Site::start(&dir).await;

@@ -6,6 +6,7 @@ use collector_api::v1;
 use crate::collector::site::{Site, folder, until};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn its_special_devices_are_found_and_its_inventory_is_not_stored() {
     let dir = folder();
     let site = Site::start(&dir).await;

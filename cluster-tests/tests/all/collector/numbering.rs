@@ -8,6 +8,7 @@ use common::time::{DAY_MS, HOUR_MS};
 use crate::collector::site::{Site, folder, log_traffic, seen, until};
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn repeats_count_once_and_restored_logs_and_gaps_are_named() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -71,6 +72,7 @@ async fn repeats_count_once_and_restored_logs_and_gaps_are_named() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn wrong_clocks_are_corrected() {
     let dir = folder();
     let site = Site::start(&dir).await;
@@ -115,6 +117,7 @@ async fn wrong_clocks_are_corrected() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn hours_expire_after_a_month_and_the_rest_after_a_year() {
     let dir = folder();
     let site = Site::start(&dir).await;

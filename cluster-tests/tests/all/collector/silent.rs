@@ -34,6 +34,7 @@ const DEVICES: [(&str, Habit); 12] = [
 ];
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn only_a_device_that_breaks_its_habit_without_a_known_cause_is_silent() {
     let dir = folder();
     let site = Site::start(&dir).await;

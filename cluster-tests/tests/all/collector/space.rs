@@ -15,6 +15,7 @@ const DEVICES: usize = 100;
 const HOURS: u64 = 29 * 24;
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn a_full_store_deletes_its_oldest_hours_first_and_says_so() {
     let dir = folder();
     let home = dir.path().join("data/collector");
@@ -31,6 +32,7 @@ async fn a_full_store_deletes_its_oldest_hours_first_and_says_so() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn on_a_full_disk_new_reports_replace_the_oldest_hours() {
     let dir = folder();
     let Some(disk) = SmallDisk::mount(dir.path().join("data/collector")) else {

@@ -10,6 +10,7 @@ use testkit::skip;
 use crate::collector::site::{Site, folder, log_traffic, until};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn a_backup_during_reports_has_one_moment() {
     if !has_sqlite() {
         return;
@@ -71,6 +72,7 @@ async fn a_backup_during_reports_has_one_moment() {
 }
 
 #[tokio::test]
+#[ignore = "ci: real processes"]
 async fn the_time_without_reports_does_not_count_as_a_pause() {
     if !has_sqlite() {
         return;

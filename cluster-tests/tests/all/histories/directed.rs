@@ -24,6 +24,7 @@ pub(super) fn cluster(runtime: &Runtime, root: &Path, equipment: FaultSupport) -
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_secret_stays_where_it_is_when_its_key_is_disabled_while_its_record_is_written() {
     let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
@@ -106,6 +107,7 @@ fn allowed(records: &Path, key: &str) -> usize {
 
 // Mutation: a vote that is sent before it is synced.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_vote_outlives_a_power_cut() {
     let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");

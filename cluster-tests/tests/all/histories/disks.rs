@@ -18,6 +18,7 @@ const DISK_BYTES: u64 = 64 << 20;
 // Mutation: a start that relies on what it reads, without writing it again, loses the policy or the
 // leader: the kernel had marked the pages clean that it could not write.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_acknowledged_write_outlives_a_failed_sync_and_a_power_cut() {
     let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
@@ -97,6 +98,7 @@ fn wait_for_reserves(cluster: &Cluster) {
 
 // Mutation: without the reserve the log waits for space, and the order with it.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_contained_while_every_disk_is_full() {
     let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
@@ -138,6 +140,7 @@ fn a_device_is_contained_while_every_disk_is_full() {
 // Mutation: a leader that checks only its own disk continues to append, and its followers must
 // write all that before the order, into the space that is reserved for orders.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_device_is_contained_while_two_of_three_disks_are_full() {
     let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");

@@ -31,27 +31,32 @@ fn check(faults: &[ClusterFault]) -> Option<Report> {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn answers_are_consistent_while_nodes_are_killed_and_replaced() {
     check(&[&ClusterFault::PROCESSES[..], &ClusterFault::MEMBERS].concat());
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn answers_are_consistent_while_nodes_are_cut_off() {
     check(&ClusterFault::NETWORK);
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn answers_around_power_cuts_are_consistent() {
     check(&ClusterFault::DISKS);
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn answers_are_consistent_while_nodes_crash_at_any_point() {
     let report = check(&ClusterFault::CRASHES);
     assert!(report.is_none_or(|report| !report.crashes.is_empty()));
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn clocks_that_jump_and_return_do_no_lasting_harm() {
     check(&[
         ClusterFault::ClocksAhead(Clocks::Leader),

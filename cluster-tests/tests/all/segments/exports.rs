@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use socket2::{Domain, Socket, Type};
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn nftables_decides_ten_thousand_connections_as_the_check_does() {
     if !super::is_possible() {
         return;
@@ -62,6 +63,7 @@ fn nftables_decides_ten_thousand_connections_as_the_check_does() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn aerleon_writes_rules_for_each_vendor_that_decide_as_the_check_does() {
     let Some(python) = python_with("aerleon") else {
         return testkit::skip("Aerleon (pip install aerleon)");

@@ -21,6 +21,7 @@ use super::router::{ANSWER_WAIT, NO_ANSWER_WAIT, assert_refused, connect, echo, 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_box_audits_its_port_enforces_the_segment_within_the_subnet_and_isolates() {
     if !super::is_possible() {
         return;

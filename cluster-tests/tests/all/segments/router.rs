@@ -17,6 +17,7 @@ use testkit::wait::until;
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_ward_is_observed_enforced_and_a_device_isolated_while_its_neighbour_goes_on() {
     if !super::is_possible() {
         return;

@@ -128,6 +128,7 @@ fn in_audit_mode_bytes_and_endings_are_those_of_a_route_without_rules() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_reload_changes_the_mode_of_new_connections_only() {
     let site = Site::new();
     let rules = format!("allow_mode = 'audit'\nallow = {{ {RESULTS} }}\n");

@@ -34,6 +34,7 @@ fn output_text(output: &Output) -> String {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn dcmtk_receives_which_title_is_refused_and_an_abort_for_a_class() {
     if !are_installed(&["/usr/bin/dump2dcm"]) {
         return;
@@ -83,6 +84,7 @@ fn dcmtk_receives_which_title_is_refused_and_an_abort_for_a_class() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn mosquitto_receives_not_authorized() {
     if !are_installed(&["mosquitto", "mosquitto_pub"]) {
         return;
@@ -113,6 +115,7 @@ fn mosquitto_receives_not_authorized() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn curl_gets_403() {
     if !are_installed(&["curl"]) {
         return;

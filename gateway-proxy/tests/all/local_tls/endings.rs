@@ -185,6 +185,7 @@ fn an_empty_tls_session_leaves_nothing_to_deliver() {
 
 /// Mutation: the edge reports an end to the core that the core has reported to it.
 #[test]
+#[ignore = "ci: real processes"]
 fn an_end_without_close_notify_is_reported_once() {
     let (site, hospital) = (Site::new(), Hospital::new());
     end_tls(&site, &hospital.issue("edge.hospital"));

@@ -46,6 +46,7 @@ fn shown(site: &Site, gateway: &str) -> Vec<Option<String>> {
 
 /// Mutations: a TLS profile, or the verification of a server, that stays as before.
 #[test]
+#[ignore = "ci: real processes"]
 fn new_connections_after_a_reload_use_tls_and_existing_ones_continue() {
     let (site, hospital) = (Site::new(), Hospital::new());
     let _both = site.start_both();
@@ -75,6 +76,7 @@ fn new_connections_after_a_reload_use_tls_and_existing_ones_continue() {
 
 /// Mutation: a reload that reads the files of a segment which stays as it is.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_reload_does_not_touch_certificates_in_use() {
     let (site, hospital) = (Site::new(), Hospital::new());
     let own = hospital.issue("edge.hospital");
@@ -91,6 +93,7 @@ fn a_reload_does_not_touch_certificates_in_use() {
 
 /// Mutation: files that are read when the first device comes.
 #[test]
+#[ignore = "ci: real processes"]
 fn files_that_cannot_be_used_change_nothing() {
     let site = Site::new();
     let _both = site.start_both();

@@ -14,6 +14,7 @@ use crate::pair::accept;
 use crate::site::Site;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn versions_certificates_and_failed_handshakes_are_reported() {
     let (site, hospital) = (Site::new(), Hospital::new());
     let [edge_files, device_files, server_files] =

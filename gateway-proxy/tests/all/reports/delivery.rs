@@ -63,6 +63,7 @@ impl Clock {
 
 /// Mutations: records are deleted when they are sent; a start begins at number 1 again.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
     let site = Site::speaking("hl7");
     let Some(clock) = Clock::new(site.dir.path()) else {
@@ -129,6 +130,7 @@ fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn an_edge_whose_clock_says_1970_logs_its_refusals() {
     let site = Site::speaking("hl7");
     let Some(clock) = Clock::new(site.dir.path()) else {
@@ -147,6 +149,7 @@ fn an_edge_whose_clock_says_1970_logs_its_refusals() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn what_does_not_fit_into_the_log_is_named_and_facts_are_repeated() {
     let site = Site::speaking("hl7");
     let collector = site.report_with("edge", "log_max_mib = 1");
@@ -181,6 +184,7 @@ fn what_does_not_fit_into_the_log_is_named_and_facts_are_repeated() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_torn_tail_is_named_and_the_numbers_continue() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");
@@ -210,6 +214,7 @@ fn a_torn_tail_is_named_and_the_numbers_continue() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn without_a_disk_events_are_sent_from_memory_until_it_is_back() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");
@@ -241,6 +246,7 @@ fn without_a_disk_events_are_sent_from_memory_until_it_is_back() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_collector_that_hangs_or_has_another_identity_hinders_nothing() {
     let site = Site::speaking("hl7");
     let collector = site.report_with("edge", "");
@@ -268,6 +274,7 @@ fn a_collector_that_hangs_or_has_another_identity_hinders_nothing() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_successor_sends_what_its_predecessor_has_left() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");

@@ -12,6 +12,7 @@ use crate::pair::{TIMEOUT, order, pass};
 use crate::site::{Site, get, start};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn both_gateways_report_their_side_of_a_conversation() {
     let site = Site::speaking("hl7");
     let (edge, core) = (site.report("edge"), site.report("core"));
@@ -72,6 +73,7 @@ fn both_gateways_report_their_side_of_a_conversation() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_name_is_reported_when_it_is_new_or_has_changed_back() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");
@@ -89,6 +91,7 @@ fn a_name_is_reported_when_it_is_new_or_has_changed_back() {
 
 /// Each connection has a name of its own for as long as one device may have new ones.
 #[test]
+#[ignore = "ci: real processes"]
 fn a_storm_of_reconnects_loses_no_fact_and_no_byte() {
     const CONNECTIONS: usize = 5_000;
     let site = Site::speaking("hl7");
@@ -133,6 +136,7 @@ fn a_storm_of_reconnects_loses_no_fact_and_no_byte() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_reload_starts_moves_and_ends_reporting_while_a_flow_continues() {
     let site = Site::speaking("hl7");
     let _both = site.start_both();
@@ -171,6 +175,7 @@ fn a_reload_starts_moves_and_ends_reporting_while_a_flow_continues() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_flow_in_plain_text_is_reported_as_such() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");
@@ -198,6 +203,7 @@ fn a_flow_in_plain_text_is_reported_as_such() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn tls_that_passes_unchanged_has_the_version_of_its_server() {
     let site = Site::speaking("tls");
     let collectors = [site.report("edge"), site.report("core")];
@@ -212,6 +218,7 @@ fn tls_that_passes_unchanged_has_the_version_of_its_server() {
 
 /// Without a KMS there is no data key.
 #[test]
+#[ignore = "ci: real processes"]
 fn gaps_of_the_archive_are_reported() {
     let site = Site::speaking("hl7");
     let collector = site.report("core");

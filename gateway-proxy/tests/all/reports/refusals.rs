@@ -17,6 +17,7 @@ fn attempt(site: &Site, message: &[u8]) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_source_that_is_not_permitted_is_reported_with_the_networks_and_counted() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");
@@ -56,6 +57,7 @@ fn a_source_that_is_not_permitted_is_reported_with_the_networks_and_counted() {
 
 /// Mutation: a flow counts as a conversation before its core has accepted it.
 #[test]
+#[ignore = "ci: real processes"]
 fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
     let site = Site::speaking("hl7");
     let (edge, core) = (site.report("edge"), site.report("core"));
@@ -119,6 +121,7 @@ fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn containment_and_an_expired_lease_are_reported() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");
@@ -138,6 +141,7 @@ fn containment_and_an_expired_lease_are_reported() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_message_that_the_route_refuses_is_reported_by_its_kind() {
     let site = Site::speaking("hl7");
     let collector = site.report("edge");
@@ -153,6 +157,7 @@ fn a_message_that_the_route_refuses_is_reported_by_its_kind() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_missing_proxy_header_and_a_failed_tunnel_handshake_are_reported() {
     let site = Site::speaking("hl7");
     let (edge, core) = (site.report("edge"), site.report("core"));

@@ -140,6 +140,7 @@ async fn copies_in_a_folder_expire_and_the_rest_is_verified() {
 }
 
 #[tokio::test]
+#[ignore = "ci: needs another program"]
 async fn copies_in_a_store_expire_and_the_rest_is_verified() {
     let dir = tempfile::tempdir().unwrap();
     let Some(server) = s3_test_server::S3Server::start(dir.path()) else {
@@ -270,6 +271,7 @@ async fn a_round_removes_only_some_parts() {
 }
 
 #[tokio::test]
+#[ignore = "ci: needs another program"]
 async fn hidden_parts_are_removed_and_a_locked_file_is_no_failure() {
     let dir = tempfile::tempdir().unwrap();
     let Some(server) = s3_test_server::S3Server::start(dir.path()) else {

@@ -121,6 +121,7 @@ fn only_old_temporaries_are_leftovers() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_store_has_only_finished_files() {
     let dir = tempfile::tempdir().unwrap();
     let Some(server) = S3Server::start(dir.path()) else {
@@ -176,6 +177,7 @@ fn a_store_has_only_finished_files() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_delete_marker_shows_versions_that_a_store_does_not_list() {
     let dir = tempfile::tempdir().unwrap();
     let Some(server) = S3Server::start(dir.path()) else {

@@ -50,7 +50,7 @@ fn five_thousand_advisories() {
 }
 
 #[test]
-#[ignore = "a measurement: run it with --release, and read the time of the test"]
+#[ignore = "release-check: measurement"]
 fn ten_thousand_products_against_six_hundred_entries() {
     check(600, 10_000);
 }

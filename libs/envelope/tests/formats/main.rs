@@ -1,10 +1,6 @@
 //! The formats from outside: what goes in comes out, and nothing else does.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::print_stderr,
-    reason = "a test that panics has failed, and one that is skipped says so"
-)]
+#![expect(clippy::unwrap_used, reason = "a test that panics has failed")]
 
 mod blob_and_record;
 mod context;

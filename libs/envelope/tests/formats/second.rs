@@ -22,6 +22,7 @@ const SIZES: [usize; 8] = [
 ];
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn python_opens_the_objects_sealed_here() {
     let Some(python) = Python::find() else { return };
     for size in SIZES {
@@ -41,6 +42,7 @@ fn python_opens_the_objects_sealed_here() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn objects_sealed_by_python_open_here() {
     let Some(python) = Python::find() else { return };
     for size in SIZES {
@@ -59,6 +61,7 @@ fn objects_sealed_by_python_open_here() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn python_opens_the_streams_sealed_here_under_their_context_only() {
     let Some(python) = Python::find() else { return };
     for size in SIZES {
@@ -79,6 +82,7 @@ fn python_opens_the_streams_sealed_here_under_their_context_only() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn streams_sealed_by_python_open_here() {
     let Some(python) = Python::find() else { return };
     for size in SIZES {

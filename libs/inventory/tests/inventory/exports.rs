@@ -87,6 +87,7 @@ print(JsonStrictValidator(SchemaVersion.V1_6).validate_str(sys.stdin.read()) or 
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn the_bill_of_materials_is_valid_cyclonedx() {
     let snapshot = site().snapshot();
     let mut bom = export::cyclonedx(&snapshot.select(&Query::default()), NOW_MS, [0xff; 16]);

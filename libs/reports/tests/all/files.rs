@@ -35,6 +35,7 @@ pub(crate) fn poppler(line: &str, document: &Document) -> Option<String> {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn the_pdf_has_two_pages_a_title_and_no_jargon() {
     let document = Hospital::new().report_with("2031-03", in_use()).document();
     let Some(info) = poppler("pdfinfo -", &document) else {
@@ -79,6 +80,7 @@ fn the_board_sets_no_deadline_for_updates_that_are_scheduled_and_not_late() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn foreign_text_stays_text() {
     let mut hospital = Hospital::new();
     HOSTILE.clone_into(&mut hospital.name);
@@ -100,6 +102,7 @@ fn foreign_text_stays_text() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn the_longest_texts_stay_inside_the_margins() {
     let (mut hospital, long) = (Hospital::new(), "W".repeat(2_000));
     long.clone_into(&mut hospital.name);
@@ -125,6 +128,7 @@ fn the_longest_texts_stay_inside_the_margins() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn an_empty_hospital_has_a_report_that_claims_nothing() {
     let document = Hospital::default().report("2031-03").document();
     assert!(
@@ -142,6 +146,7 @@ fn an_empty_hospital_has_a_report_that_claims_nothing() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn the_difference_report_says_the_same_in_both_forms() {
     let report = Report {
         name: "2031-03-01".to_owned(),

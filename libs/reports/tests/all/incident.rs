@@ -41,6 +41,7 @@ fn report_of(case: Case, lines: Vec<Line>) -> Report {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn a_note_that_is_higher_than_a_page_is_printed_whole() {
     let lines: Vec<_> = (0..1_300).map(|number| format!("n{number:04}")).collect();
     let note = format!("<script>x</script> \u{1b}[2J 病院\n{}", lines.join("\n"));
@@ -112,7 +113,7 @@ fn a_file_is_verified_only_by_its_digest_signed_by_the_entrys_author() {
 }
 
 #[test]
-#[ignore = "a measurement: run it in a release build, with --nocapture"]
+#[ignore = "release-check: measurement"]
 fn the_time_for_a_timeline_of_100_000_lines() {
     let line = |number: u64| Line {
         time_ms: OPENED_MS + number * 7_919 % 86_400_000,

@@ -15,6 +15,7 @@ use crate::readers::{put_policy, readings};
 use crate::servers::{Server, mllp};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn objects_are_listed_and_returned_by_policy_and_with_a_reason() {
     let (hl7, echo) = (Server::hl7(), Server::echo());
     let (monitor, scanner) = (free_address(), free_address());

@@ -12,6 +12,7 @@ use crate::nodes::Nodes;
 use crate::typing::assert_prints;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_answers_are_those_of_vault_except_where_a_difference_is_declared() {
     if !has("vault", &["version"]) || !has("python3", &["--version"]) {
         return skip("the comparison with Vault (install vault and python3)");
@@ -43,6 +44,7 @@ fn the_answers_are_those_of_vault_except_where_a_difference_is_declared() {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn the_programs_of_the_manual_and_the_vault_command_work() {
     let nodes = Nodes::of(1);
     let home = granted_application(&nodes, "portal");

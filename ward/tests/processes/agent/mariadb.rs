@@ -15,6 +15,7 @@ use crate::languages::has;
 use crate::nodes::Nodes;
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_table_is_encrypted_rotated_and_closed_by_a_revocation() {
     if !has(SERVER, &["--no-defaults", "--version"]) {
         return skip("MariaDB (unpack it into target/mariadb, as .ci/run does)");

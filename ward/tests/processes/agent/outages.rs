@@ -18,6 +18,7 @@ use crate::wall_clock::{Offset, WallClock};
 
 /// One test, so that the 30 seconds of a slow body contain all other timeouts.
 #[test]
+#[ignore = "ci: real processes"]
 fn the_agent_outlasts_slow_clients_a_seal_an_outage_and_a_restore() {
     let mut nodes = Nodes::of(1);
     let home = granted_application(&nodes, "portal");
@@ -130,6 +131,7 @@ fn restore(former: &Nodes, backup: &str) -> Nodes {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn no_request_fails_when_the_certificate_ends() {
     let Some(clock) = WallClock::find() else {
         return;

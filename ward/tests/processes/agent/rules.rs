@@ -189,6 +189,7 @@ fn check_revocation(nodes: &Nodes, agent: &Agent, encrypted: &Value) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn only_the_application_on_this_host_is_served() {
     let nodes = Nodes::of(1);
     let home = granted_application(&nodes, "portal");

@@ -40,21 +40,25 @@ fn run(script: &str) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_person_finds_edits_and_contains_a_device_in_the_browser() {
     run("pages.cjs");
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn only_the_browser_that_used_the_token_is_served_and_only_as_its_identity() {
     run("sessions.cjs");
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn people_log_in_at_the_provider_and_change_only_under_their_own_certificates() {
     run("login.cjs");
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_person_decides_about_findings_by_click_and_reads_the_report() {
     run("findings.cjs");
 }

@@ -50,6 +50,7 @@ impl Site {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn addresses_are_requested_conditionally_through_a_proxy_and_with_back_off() {
     let Some(mut python) = python() else {
         return;

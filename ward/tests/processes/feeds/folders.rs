@@ -11,6 +11,7 @@ use crate::routes::{column, json_of, run};
 use crate::typing::{assert_prints, assert_refused};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_folder_is_followed_and_no_change_of_it_loses_an_advisory() {
     let stack = Stack::up(&["--nodes", "1"]);
     wait_for_collector(&stack);

@@ -53,6 +53,7 @@ fn add_six_affected_pumps(stack: &Stack) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn answers_are_read_back_and_only_for_the_version_that_was_exported() {
     let stack = Stack::up(&["--nodes", "1"]);
     wait_for_collector(&stack);

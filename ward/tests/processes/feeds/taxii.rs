@@ -14,6 +14,7 @@ use crate::routes::{column, json_of, run};
 use crate::typing::{assert_prints, assert_refused};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn collections_are_read_page_by_page_with_credentials_that_stay_secret() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path();

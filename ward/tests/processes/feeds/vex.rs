@@ -33,6 +33,7 @@ fn assert_has(value: &Value, texts: &[&str]) {
 }
 
 #[test]
+#[ignore = "ci: real processes"]
 fn a_mitigation_is_claimed_only_with_evidence_and_never_as_not_affected() {
     let (stack, _lab) = with_lab();
     wait_for_collector(&stack);

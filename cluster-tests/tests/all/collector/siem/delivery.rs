@@ -19,11 +19,13 @@ use super::check::check;
 use crate::collector::site::{Site, folder, until};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn kills_of_rsyslog_and_of_the_collector_lose_no_number() {
     assert_no_loss(Program::Rsyslog, 3).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn the_network_source_of_syslog_ng_gets_each_record_as_a_line() {
     assert_no_loss(Program::SyslogNg, 1).await;
 }
@@ -46,6 +48,7 @@ async fn assert_no_loss(program: Program, kills: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn failing_destinations_are_reported_and_delay_no_other() {
     let dir = folder();
     let Some(mut rsyslog) = Receiver::prepare(&dir.path().join("rsyslog"), Program::RsyslogOpenssl)
@@ -111,6 +114,7 @@ async fn failing_destinations_are_reported_and_delay_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: real processes"]
 async fn a_file_gets_each_number_or_a_notice_about_it() {
     let dir = folder();
     let table = "[[siem]]\nname = 'file'\nfile = 'siem.jsonl'\nfile_max_mib = 1\n";

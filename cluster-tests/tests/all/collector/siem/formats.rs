@@ -13,6 +13,7 @@ const HOSTILE: &str = "a|b\\c=d\r\n<x y=\"&'\">\u{1b}[2J\0\u{202e}\u{ffff}é cs1
 const TIME_MS: u64 = 1_700_000_000_123;
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn every_kind_of_record_is_valid_ocsf() {
     let Some(classes) = check("ocsf", &all_lines(Format::Ocsf)) else {
         return;
@@ -32,6 +33,7 @@ fn every_kind_of_record_is_valid_ocsf() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn every_sigma_rule_is_valid_and_matches() {
     let mut records = records("ct-2");
     records.extend(std::iter::repeat_n(call("Decrypt", "denied", "app"), 20));
@@ -44,6 +46,7 @@ fn every_sigma_rule_is_valid_and_matches() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn every_kind_of_record_is_an_atna_message_whose_texts_stay_texts() {
     let mut lines = vec![Format::Atna.render(&event(EventKind::FactChanged.as_str(), HOSTILE))];
     lines.extend(all_lines(Format::Atna));

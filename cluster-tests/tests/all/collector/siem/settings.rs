@@ -3,6 +3,7 @@
 use collector::{Config, check_destination};
 
 #[test]
+#[ignore = "ci: real processes"]
 fn wrong_settings_and_unusable_files_are_named() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("empty.pem"), "").unwrap();

@@ -85,7 +85,7 @@ fn timed<T>(what: &str, work: impl FnOnce() -> T) -> T {
 }
 
 #[test]
-#[ignore = "a measurement, not a check: it depends on the machine"]
+#[ignore = "release-check: measurement"]
 #[expect(
     clippy::disallowed_methods,
     reason = "a test that people run has no other way to be told the size"

@@ -20,7 +20,7 @@ fn report(what: &str, mut times: Vec<Duration>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "a measurement, not a check: it depends on the machine"]
+#[ignore = "release-check: measurement"]
 async fn leader_killed_to_next_write() {
     let mut cluster = Cluster::of(3).await;
     let mut times = Vec::new();
@@ -42,7 +42,7 @@ async fn leader_killed_to_next_write() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "a measurement, not a check: it depends on the machine"]
+#[ignore = "release-check: measurement"]
 async fn writes_and_barriers_of_64_clients() {
     const CLIENTS: u64 = 64;
     const EACH: u64 = 100;

@@ -212,7 +212,7 @@ fn a_listed_image_concerns_the_devices_with_its_version_until_that_changes() {
 }
 
 #[test]
-#[ignore = "it measures time; run it with --release"]
+#[ignore = "release-check: measurement"]
 fn a_hundred_thousand_indicators_are_matched_with_ten_thousand_hosts() {
     // Networks of 17 lengths, each within a /64 of its own.
     let address =
