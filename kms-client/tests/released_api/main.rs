@@ -34,6 +34,7 @@ mod model;
 mod names;
 mod payloads;
 mod refusals;
+mod release_0_3;
 mod routes;
 #[cfg(feature = "s3")]
 mod s3;
@@ -46,4 +47,9 @@ mod traits;
 /// A value of this type, for the compiler alone.
 fn any<T>() -> T {
     unreachable!("nothing here runs")
+}
+
+/// Demands that a program can spawn this future on another thread.
+fn sendable<F: Future + Send>(future: F) -> F {
+    future
 }
