@@ -13,6 +13,7 @@ mod identity;
 mod json;
 mod keys;
 mod logins;
+mod other_crates;
 mod routes;
 #[cfg(feature = "s3")]
 mod s3;
