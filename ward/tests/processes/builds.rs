@@ -11,6 +11,9 @@ pub(crate) const FIRST: &str = "aa6f422";
 /// The second release: state format 10.
 pub(crate) const SECOND: &str = "741cdddd";
 
+/// The third release: state format 12.
+pub(crate) const THIRD: &str = "a86ed214";
+
 /// Supports one more format than the tool under test. `.ci/test` builds it while the tests run:
 /// a test that needs it must be listed there.
 pub(crate) const NEWER: &str = "newer";

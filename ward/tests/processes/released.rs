@@ -30,6 +30,11 @@ fn three_nodes_of_the_second_release_are_upgraded_one_by_one_and_no_write_fails(
     upgrade_nodes(builds::SECOND);
 }
 
+#[test]
+fn three_nodes_of_the_third_release_are_upgraded_one_by_one_and_no_write_fails() {
+    upgrade_nodes(builds::THIRD);
+}
+
 #[expect(clippy::print_stdout, reason = "the figures of a test")]
 fn upgrade_nodes(release: &str) {
     let Some(released) = builds::find(release) else {
@@ -134,6 +139,11 @@ fn the_second_release_and_this_version_work_with_each_others_tool() {
     exchange_tools(builds::SECOND);
 }
 
+#[test]
+fn the_third_release_and_this_version_work_with_each_others_tool() {
+    exchange_tools(builds::THIRD);
+}
+
 fn exchange_tools(release: &str) {
     let Some(released) = builds::find(release) else {
         return;
@@ -188,6 +198,11 @@ fn released_gateways_hand_over_to_this_version() {
 #[test]
 fn gateways_of_the_second_release_hand_over_to_this_version() {
     upgrade_gateways(builds::SECOND);
+}
+
+#[test]
+fn gateways_of_the_third_release_hand_over_to_this_version() {
+    upgrade_gateways(builds::THIRD);
 }
 
 fn upgrade_gateways(release: &str) {

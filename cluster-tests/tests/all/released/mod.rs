@@ -5,13 +5,16 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+mod agent;
 mod contract;
 mod metrics;
 mod output;
+mod release;
 mod second_output;
 mod second_site;
 mod settings;
 mod site;
+mod third;
 
 /// The tool of this version.
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");

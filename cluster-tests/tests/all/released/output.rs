@@ -38,7 +38,7 @@ fn verbs_show_every_field_that_they_showed() {
 
     // The gateway reports what it archived once its data key is in a segment.
     wait::until("the census of an archived device", || {
-        let census = run(&stack, &work, "key census device/mon-1", &[]);
+        let census = run(stack.dir(), &work, "key census device/mon-1", &[]);
         shapes(&census)
             .contains(".keys[].versions[].gateways[] object")
             .then_some(())
@@ -51,17 +51,18 @@ fn verbs_show_every_field_that_they_showed() {
 /// Runs the command lines of a released file; each shows what the file has below it.
 pub(super) fn assert_shown(stack: &Stack, work: &Path, name: &str, shown: &mut Vec<Value>) {
     let mut missing = Vec::new();
-    for block in crate::released::text(name).split("> ").skip(1) {
-        let (line, released) = block.split_once('\n').expect("a line");
-        let command = line.strip_prefix("until ").unwrap_or(line);
-        let (mut now, mut lost) = (Vec::new(), Vec::new());
+    for block in blocks(name) {
+        let repeated = block.line.strip_prefix("until ");
+        let command = repeated.unwrap_or(&block.line);
+
+        let mut now = Vec::new();
+        let mut lost = Vec::new();
         wait::within(wait::DEADLINE, || {
-            now = run(stack, work, command, shown);
-            let shapes = shapes(&now);
-            let fields = released.lines();
-            lost = fields.filter(|field| !shapes.contains(*field)).collect();
-            (lost.is_empty() || command == line).then_some(())
+            now = run(stack.dir(), work, command, shown);
+            lost = block.missing_from(&now);
+            (lost.is_empty() || repeated.is_none()).then_some(())
         });
+
         missing.extend(lost.iter().map(|field| format!("{command}: {field}")));
         shown.extend(now);
     }
@@ -72,13 +73,59 @@ pub(super) fn assert_shown(stack: &Stack, work: &Path, name: &str, shown: &mut V
     );
 }
 
+/// The same for a file whose commands only read, with the identity in `home`. Each is repeated:
+/// the collector starts after the stack is ready, and the gateways report after that.
+pub(super) fn assert_stored(home: &Path, work: &Path, name: &str) {
+    for block in blocks(name) {
+        let command = &block.line;
+
+        let mut lost = Vec::new();
+        wait::within(wait::DEADLINE, || {
+            lost = block.missing_from(&run(home, work, command, &[]));
+            lost.is_empty().then_some(())
+        });
+        assert!(lost.is_empty(), "{name}: `{command}` lost {lost:#?}");
+    }
+}
+
+/// A command or request of a released file, and what the release showed for it.
+pub(super) struct Block {
+    pub(super) line: String,
+    fields: String,
+}
+
+impl Block {
+    /// The released fields that today's answer lacks.
+    pub(super) fn missing_from(&self, answer: &[Value]) -> Vec<&str> {
+        let shown = shapes(answer);
+        let fields = self.fields.lines();
+        fields.filter(|field| !shown.contains(*field)).collect()
+    }
+}
+
+pub(super) fn blocks(name: &str) -> Vec<Block> {
+    let text = format!("\n{}", crate::released::text(name));
+
+    let mut blocks = Vec::new();
+    for block in text.split("\n> ").skip(1) {
+        let (line, fields) = block.split_once('\n').unwrap_or((block, ""));
+        blocks.push(Block {
+            line: line.to_owned(),
+            fields: fields.to_owned(),
+        });
+    }
+
+    assert!(!blocks.is_empty(), "{name} has no command");
+    blocks
+}
+
 const POLICY: &str =
     "@id(\"lab\")\npermit(principal, action == Ward::Action::\"Decrypt\", resource);\n";
 const CASES: &str = "[[case]]\nas = \"app:portal\"\naction = \"Encrypt\"\nallowed = false\n";
 
 /// Runs a command, and repeats it while its reason is temporary. One that needs an approval prints
 /// nothing.
-pub(super) fn run(stack: &Stack, work: &Path, command: &str, shown: &[Value]) -> Vec<Value> {
+pub(super) fn run(home: &Path, work: &Path, command: &str, shown: &[Value]) -> Vec<Value> {
     let (arguments, input) = command.split_once(" < ").unwrap_or((command, ""));
     let work = work.to_str().expect("a plain name");
     let argument = |argument: &str| match argument.strip_prefix('@') {
@@ -89,7 +136,7 @@ pub(super) fn run(stack: &Stack, work: &Path, command: &str, shown: &[Value]) ->
     let output = wait::until(command, || {
         let mut ward = Command::new(WARD);
         ward.args(["--output", "json"]).args(&arguments);
-        ward.env("WARD_HOME", stack.dir()).stdin(Stdio::piped());
+        ward.env("WARD_HOME", home).stdin(Stdio::piped());
         ward.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut ward = ward.spawn().expect("the tool can be started");
         let mut stdin = ward.stdin.take().expect("asked for a pipe");
@@ -107,7 +154,7 @@ pub(super) fn run(stack: &Stack, work: &Path, command: &str, shown: &[Value]) ->
 }
 
 /// The JSON values in a text; none where it has something else.
-fn values(text: &str) -> Vec<Value> {
+pub(super) fn values(text: &str) -> Vec<Value> {
     let values = serde_json::Deserializer::from_str(text).into_iter();
     values.map_while(Result::ok).collect()
 }
@@ -134,7 +181,7 @@ fn find<'a>(value: &'a Value, field: &str) -> Option<&'a Value> {
 
 /// Every field with its type, and as `FIELD = VALUE`, over all elements of a list. A field that is
 /// null may get a value.
-pub(super) fn shapes(values: &[Value]) -> BTreeSet<String> {
+fn shapes(values: &[Value]) -> BTreeSet<String> {
     let mut shapes = BTreeSet::new();
     values
         .iter()

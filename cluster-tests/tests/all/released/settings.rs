@@ -12,6 +12,9 @@ fn settings_of_gateways_are_understood() {
         "settings/core.toml",
         "741cdddd/settings/edge.toml",
         "741cdddd/settings/core.toml",
+        "a86ed214/settings/edge.toml",
+        "a86ed214/settings/box.toml",
+        "a86ed214/settings/core.toml",
     ] {
         if let Err(problems) = LoadedConfig::load(&file(name)) {
             panic!("{name}: {problems}");
@@ -25,6 +28,7 @@ fn settings_of_nodes_are_understood() {
         "settings/node.toml",
         "741cdddd/settings/node.toml",
         "741cdddd/settings/node-s3.toml",
+        "a86ed214/settings/node.toml",
     ] {
         let settings = ConfigFile::load(&file(name)).expect("it is understood");
         let problems = Config::problems(&settings);
@@ -34,6 +38,11 @@ fn settings_of_nodes_are_understood() {
 
 #[test]
 fn settings_of_the_collector_are_understood() {
-    let settings = collector::Config::load(&file("741cdddd/settings/collector.toml"));
-    assert_eq!(settings.expect("it is understood").siem.len(), 3);
+    for (name, destinations) in [
+        ("741cdddd/settings/collector.toml", 3),
+        ("a86ed214/settings/collector.toml", 1),
+    ] {
+        let settings = collector::Config::load(&file(name)).expect("it is understood");
+        assert_eq!(settings.siem.len(), destinations, "{name}");
+    }
 }
