@@ -2,14 +2,13 @@
 //! shipped for it, and while no host has the address.
 
 use std::fs;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use cluster_tests::process::service::signal;
 use cluster_tests::process::wait;
 use cluster_tests::scenario::edge_failover::{self, EDGES, EdgeGroup, FLOATING, TOOLS};
 use rustix::process::{Pid, Signal};
-use testkit::skip;
+use testkit::{builds, skip};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -136,10 +135,9 @@ fn a_route_of_the_file_passes_the_check(group: &EdgeGroup, member: &str) {
 /// settings are those that it understands.
 #[test]
 #[ignore = "release-check: other versions"]
-#[expect(clippy::disallowed_methods, reason = "a setting of the tests")]
 fn a_member_with_the_program_of_the_second_release_serves_nothing() {
-    let Some(versions) = std::env::var_os("WARD_VERSIONS") else {
-        return skip("the build `741cdddd` (`just test-all` makes it)");
+    let Some(released) = builds::find(builds::SECOND) else {
+        return;
     };
     let dir = tempfile::tempdir().expect("a temporary folder");
     let Some(mut group) = EdgeGroup::start(WARD.as_ref(), dir.path()) else {
@@ -158,7 +156,6 @@ fn a_member_with_the_program_of_the_second_release_serves_nothing() {
         written.replace("\nfloating = ", "\n# floating = "),
     )
     .expect("a file");
-    let released = PathBuf::from(versions).join("741cdddd");
     group.spawn(
         member,
         member,

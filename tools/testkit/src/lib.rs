@@ -1,5 +1,6 @@
 //! What the tests of all crates share. No product code depends on it.
 
+pub mod builds;
 mod crash_plan;
 pub mod random;
 mod skip;

@@ -9,7 +9,8 @@ use std::process::Stdio;
 
 use rustix::process::{Signal, kill_process};
 
-use crate::builds;
+use testkit::builds;
+
 use crate::harness::{Stack, WARD, free_address, refused, succeeded, wait_for};
 
 #[test]
@@ -138,7 +139,7 @@ fn a_collector_of_its_own_is_ready_once_it_is_registered() {
 }
 
 #[test]
-#[ignore = "ci: real processes"]
+#[ignore = "release-check: other versions"]
 fn a_folder_of_the_release_gets_a_collector_unless_an_application_has_its_id() {
     let Some(released) = &builds::find(builds::FIRST) else {
         return;

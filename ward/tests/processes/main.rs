@@ -18,7 +18,6 @@ mod archive;
 mod archive_queries;
 mod audit;
 mod backup;
-mod builds;
 mod cases_calls;
 mod cases_commands;
 mod cases_indicators;

@@ -10,8 +10,9 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
+use testkit::builds;
+
 use crate::archive::{got, listed};
-use crate::builds;
 use crate::harness::{Stack, WARD, free_address, succeeded, wait_for};
 use crate::nodes::{Nodes, Writer};
 use crate::servers::Server;
@@ -21,16 +22,19 @@ use crate::typing::{assert_prints, with_lines};
 /// version stores and sends is read by the other. Applications join through nodes that
 /// do not lead, which hand the write to a leader of either version.
 #[test]
+#[ignore = "release-check: other versions"]
 fn three_released_nodes_are_upgraded_one_by_one_and_no_write_fails() {
     upgrade_nodes(builds::FIRST);
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn three_nodes_of_the_second_release_are_upgraded_one_by_one_and_no_write_fails() {
     upgrade_nodes(builds::SECOND);
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn three_nodes_of_the_third_release_are_upgraded_one_by_one_and_no_write_fails() {
     upgrade_nodes(builds::THIRD);
 }
@@ -68,6 +72,7 @@ fn upgrade_nodes(release: &str) {
 
 /// The first release has one seal file, one term and no erase key.
 #[test]
+#[ignore = "release-check: other versions"]
 fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
     let Some(released) = &builds::find(builds::FIRST) else {
         return;
@@ -130,16 +135,19 @@ fn lead(nodes: &Nodes, number: u64) {
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn the_tool_of_either_version_works_with_nodes_of_the_other() {
     exchange_tools(builds::FIRST);
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn the_second_release_and_this_version_work_with_each_others_tool() {
     exchange_tools(builds::SECOND);
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn the_third_release_and_this_version_work_with_each_others_tool() {
     exchange_tools(builds::THIRD);
 }
@@ -191,16 +199,19 @@ fn operate(stack: &Stack) {
 /// Each order leaves a released edge with a core of this version for a while, or the other way
 /// round. A core with an archive ends its flows before its successor begins.
 #[test]
+#[ignore = "release-check: other versions"]
 fn released_gateways_hand_over_to_this_version() {
     upgrade_gateways(builds::FIRST);
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn gateways_of_the_second_release_hand_over_to_this_version() {
     upgrade_gateways(builds::SECOND);
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn gateways_of_the_third_release_hand_over_to_this_version() {
     upgrade_gateways(builds::THIRD);
 }
@@ -248,6 +259,7 @@ fn hand_over(released: &Path, archive: &str, order: [&str; 2]) {
 }
 
 #[test]
+#[ignore = "release-check: other versions"]
 fn a_released_edge_is_counted_and_then_refused_until_it_is_upgraded() {
     let Some(released) = builds::find(builds::SECOND) else {
         return;

@@ -4,7 +4,8 @@
 
 use std::path::Path;
 
-use crate::builds;
+use testkit::builds;
+
 use crate::harness::{WARD, reason_of, wait_for};
 use crate::nodes::{Nodes, Writer};
 
