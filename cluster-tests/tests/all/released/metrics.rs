@@ -44,8 +44,8 @@ fn metrics(source: &str) -> String {
         lines += &format!("ward_{name}\n");
         let call = rest.split(';').next().unwrap_or_default();
         let labels = call
-            .split("\" =>")
-            .filter_map(|before| before.rsplit_once('"'));
+            .split_inclusive("\" =>")
+            .filter_map(|part| part.strip_suffix("\" =>")?.rsplit_once('"'));
         for (_, label) in labels {
             lines += &format!("ward_{name} {label}\n");
         }
