@@ -20,7 +20,8 @@ test:
 
 # The unit tests and the checks of the repository.
 quick:
-    cargo test --workspace --lib --test tidy
+    cargo test --workspace --lib
+    cargo test --workspace --test tidy -- --include-ignored
 
 # The tests of the README, then those of CI, and the times of the slowest.
 test-all:
@@ -49,7 +50,7 @@ ci:
 
 # Median, 95th percentile and largest of files and functions.
 sizes:
-    cargo test -q -p tidy --test tidy most_files -- --nocapture
+    cargo test -q -p tidy --test tidy most_files -- --ignored --nocapture
 
 # The frozen vectors in a second implementation (needs python3-cryptography).
 vectors:

@@ -90,6 +90,7 @@ fn is_reset(device: &mut TcpStream) {
 
 // Mutations: a core that is unreachable stays the first choice; the priorities the other way round.
 #[test]
+#[ignore = "ci: real processes"]
 fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
     let two = Two::new();
     let (core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());

@@ -189,6 +189,7 @@ fn bytes_before_a_reset_still_arrive() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn a_reset_overtakes_a_stalled_server() {
     same(&[Saw::ErrorWithoutReading], |mut ends| {
         fill(&mut ends.device);
@@ -207,6 +208,7 @@ fn a_reset_overtakes_a_stalled_device() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn a_reset_overtakes_both_ways_stalled() {
     same(&[Saw::ErrorWithoutReading], |mut ends| {
         fill(&mut ends.device);

@@ -92,6 +92,7 @@ fn a_flow_survives_a_path_that_refuses_for_a_moment() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn a_flow_ends_when_no_core_listens_any_more() {
     let (relay, pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();

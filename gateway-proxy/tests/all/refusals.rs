@@ -228,6 +228,7 @@ fn bytes_that_are_not_tls_get_at_most_an_alert() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn a_rejection_has_a_reason_and_leaves_the_tunnel_usable() {
     let authority = Authority::new();
     let tls = device_tls(&authority.identity("device", "mon-1"));

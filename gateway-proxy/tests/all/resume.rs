@@ -352,6 +352,7 @@ fn a_device_that_does_not_read_may_still_send() {
 /// One device's flows have used up the memory that they may have at either gateway.
 // Mutation: a side that cannot read the report of delivery waits for it.
 #[test]
+#[ignore = "ci: slow"]
 fn flows_without_memory_continue_as_plain_tcp_does() {
     const SENT: usize = 4 << 20;
     let pair = Setup {

@@ -221,6 +221,7 @@ async fn operators_alone_contain_and_gateways_alone_hold_leases() {
 
 // Mutation: heartbeats that name the applied index without telling what was changed up to there.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: slow"]
 async fn a_lease_names_an_index_that_the_watch_reaches_only_after_the_orders_before_it() {
     let cluster = Cluster::of_three().await;
     let operator = cluster.operator();
@@ -343,6 +344,7 @@ async fn a_revocation_is_final_and_takes_the_identity_and_new_data_keys_and_leav
 
 // Mutation: `settle` in the place of `settle_revocation` or `settle_unsecret`.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: slow"]
 async fn devices_can_be_contained_while_no_audit_record_can_be_written() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator_at(1);

@@ -30,6 +30,7 @@ async fn a_foreign_authority_gets_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "ci: slow"]
 async fn connections_without_tls_and_idle_ones_are_closed() {
     let cluster = Cluster::of_one().await;
     let listen = &cluster.nodes[0].file.listen;

@@ -1,4 +1,4 @@
-//! The repository checks itself: `cargo test -p tidy`, and so every run of the tests.
+//! The repository checks itself: `cargo test -p tidy -- --include-ignored`, as CI does.
 //!
 //! Each module is one check. It takes the files of the repository and returns its violations; every
 //! violation says where it is and how to mend it. `tests/tidy.rs` runs them over the repository,

@@ -47,11 +47,13 @@ fn dependencies_point_one_way() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn reserved_names_stay_in_their_places() {
     check(imports::check);
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn modules_import_each_other_without_cycles() {
     check(cycles::check);
 }
@@ -82,6 +84,7 @@ fn every_dependency_has_its_reason() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn most_files_and_functions_are_smaller_still() {
     let files = repository();
     let (by_file, by_function) = (sizes::files(files), sizes::functions(files));
@@ -108,6 +111,7 @@ fn most_files_and_functions_are_smaller_still() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn names_are_made_of_standard_terms() {
     check(terms::check);
 }
@@ -118,6 +122,7 @@ fn modules_are_named_after_what_they_do() {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn code_is_written_plainly() {
     check(style::check);
 }

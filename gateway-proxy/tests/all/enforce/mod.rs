@@ -64,6 +64,7 @@ fn no_byte_of_an_undecided_message_reaches_the_server() {
 /// Offsets count what has passed, and what is held waits at the edge.
 // Mutation: what was held when the tunnel was lost is lost with it.
 #[test]
+#[ignore = "ci: slow"]
 fn a_flow_with_rules_outlives_its_tunnels() {
     let (relay, pair) = with_rules("hl7", RESULTS).relayed();
     let (mut device, mut server) = pair.connect();

@@ -45,6 +45,7 @@ fn check(advisories: usize, products: usize) {
 }
 
 #[test]
+#[ignore = "ci: slow"]
 fn five_thousand_advisories() {
     check(5_000, 50);
 }

@@ -109,6 +109,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "ci: slow"]
     fn a_year_of_anchors_stays_few_and_spans_it() {
         let mut trail = AuditAnchors::new(NodeId(1));
         for second in 1..=100_000 {
