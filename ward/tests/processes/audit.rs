@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
+use common::reason::Reason;
 use serde_json::Value;
 
 use crate::forgery::{self, verify_by_python};
@@ -99,9 +100,20 @@ fn shows_records(stack: &Stack) {
         .lines()
         .map(|it| serde_json::from_str(it).unwrap())
         .collect();
-    let made = records.iter().filter(|it| it["action"] == "CreateKey");
-    assert!(made.clone().count() >= 3, "{all}");
-    assert!(made.clone().all(|it| it["outcome"] == "allowed"));
+    let creations = records
+        .iter()
+        .filter(|record| record["action"] == "CreateKey");
+    let (allowed, others): (Vec<_>, Vec<_>) =
+        creations.partition(|record| record["outcome"] == "allowed");
+    assert!(allowed.len() >= 3, "{all}");
+
+    // On a busy machine an attempt can meet an election. It is recorded, and the tool repeats it.
+    for record in others {
+        assert_eq!(record["outcome"], "failed", "{record}");
+        let reason: Reason = record["reason"].as_str().unwrap().parse().unwrap();
+        assert!(reason.may_pass(), "{record}");
+    }
+
     let of_two = lines(&["audit", "tail", "--node", "2"]);
     assert!(of_two.lines().count() <= 20);
     assert!(
