@@ -18,7 +18,7 @@ mod probe_client;
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fmt, thread};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -60,7 +60,7 @@ pub struct Phase {
     pub resident: [u64; 2],
     /// Connections that a gateway could not accept, as its own figures have it.
     pub not_accepted: usize,
-    /// From the end of the attack until a new connection was served, and none was refused any more.
+    /// From the end of the attack until its connections were gone, and a new one was served.
     pub recovered_after: Duration,
 }
 
@@ -179,10 +179,10 @@ impl Setup {
         self.probe.wait_answered(SERVED_MIN, is_short);
         let ended = sys::clock::monotonic();
         let connections = attackers.map_or(0, |attackers| attackers.stop(&self.runtime));
-        let mut back = self.probe.served_after(ended);
         if is_short {
-            back = back.max(self.all_accepted());
+            self.wait_until_attackers_are_gone();
         }
+        let back = self.probe.served_after(sys::clock::monotonic());
         let [persistent, new] = self.probe.take_stats(ended);
         Some(Phase {
             attack,
@@ -196,17 +196,21 @@ impl Setup {
         })
     }
 
-    /// The time of the last refused connection: connections that died in the backlog still take
-    /// descriptors for a moment.
-    fn all_accepted(&self) -> Instant {
-        let (mut refused, mut last) = (self.not_accepted(), sys::clock::monotonic());
-        wait::until("every connection is accepted again", || {
-            let now = self.not_accepted();
-            if now != refused {
-                (refused, last) = (now, sys::clock::monotonic());
-            }
-            (last.elapsed() > Duration::from_secs(1)).then_some(last)
-        })
+    /// Waits until the attackers' closed connections are gone from both gateways. They wait in the
+    /// backlog of their listener, and each takes a descriptor once it is accepted.
+    fn wait_until_attackers_are_gone(&self) {
+        // A backlog is accepted in order, so this connection is served after all of theirs.
+        wait::until("the attacked port serves again", || {
+            exchange(self.targets.device, &message("M1", "DOE^JANE")).ok()
+        });
+
+        for gateway in [EDGE, CORE] {
+            wait::until("only the device's connections are open", || {
+                // The space excludes the metrics whose names begin with this one.
+                let open = self.site.metric(gateway, "ward_flows ")?;
+                (open <= PROBE_CONNECTIONS).then_some(())
+            });
+        }
     }
 
     /// The largest resident memory of each gateway in this time.
@@ -313,6 +317,8 @@ const ATTACKED: settings::Service<'_> = settings::Service {
 const CORE: &str = "core-1";
 const EDGE: &str = "edge-1";
 const DESCRIPTORS: u64 = 100_000;
+/// The device that sends has one persistent connection, and one for its current message.
+const PROBE_CONNECTIONS: f64 = 2.0;
 /// Messages of each kind that are answered during any attack.
 const SERVED_MIN: usize = 20;
 /// How long a new device retries.
