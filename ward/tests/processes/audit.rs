@@ -45,6 +45,7 @@ fn copy_folder(from: &Path, to: &Path) {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
 fn three_logs_are_shown_checked_exported_and_every_change_is_found() {
     let mut stack = Stack::up(&[]);
     for node in ["1", "2", "3"] {
