@@ -15,15 +15,15 @@ fn the_printed_version_is_that_of_the_packages() {
 #[test]
 fn the_program_knows_neither_the_seed_of_tests_nor_their_crash_plans() {
     let program = std::fs::read(WARD).unwrap();
-    let text = String::from_utf8_lossy(&program);
+    let has = |name: &str| memchr::memmem::find(&program, name.as_bytes()).is_some();
 
     // The name of a variable that the program reads is found in this way.
-    assert!(text.contains("WARD_HOME"));
+    assert!(has("WARD_HOME"));
     for variable in [
         testkit::random::VARIABLE,
         testkit::CrashPlan::VARIABLE,
         "FAILPOINTS",
     ] {
-        assert!(!text.contains(variable), "the program has {variable}");
+        assert!(!has(variable), "the program has {variable}");
     }
 }
