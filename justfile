@@ -72,10 +72,6 @@ bench-envelope:
 bench-archive:
     cargo bench -p gateway-proxy --bench archive
 
-# Fuzz every format and parser for so many seconds each, on the stable compiler (needs g++).
-fuzz seconds="60":
-    .ci/fuzz {{ seconds }}
-
 # Fuzz one target of tools/fuzz with the address sanitizer (needs nightly and cargo-fuzz).
 fuzz-one target seconds="60":
     cargo +nightly fuzz run --fuzz-dir tools/fuzz {{ target }} -- -max_total_time={{ seconds }}
@@ -118,10 +114,6 @@ bench-kms *args:
     cargo build --release -p bench --features programs
     cargo build --release -p ward
     target/release/bench_kms {{ args }}
-
-# Plant one bug after the other and see who finds it (root; hours for all with many seeds).
-planted *args:
-    cluster-tests/planted/run {{ args }}
 
 alias show := scenario
 
