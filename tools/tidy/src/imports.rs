@@ -69,7 +69,7 @@ const RESERVED: &[Reserved] = &[
     Reserved {
         names: &["strsim"],
         // The names of products are compared by rules of their own.
-        homes: &["libs/common/src/text.rs", "libs/advisories/src/name/"],
+        homes: &["libs/common/src/text.rs", "hospital/advisories/src/name/"],
         why: "`common::text::nearest` finds the name that was meant",
     },
     Reserved {
@@ -90,7 +90,7 @@ const RESERVED: &[Reserved] = &[
     },
     Reserved {
         names: &["pdf_writer"],
-        homes: &["libs/reports/src/document/"],
+        homes: &["hospital/reports/src/document/"],
         why: "a report makes a `Document`, which has the writers",
     },
     Reserved {
@@ -118,7 +118,7 @@ struct Reserved {
 
 /// Product code that computes and does nothing else; and what it may use all the same.
 const PURE: &[(&str, &[&str])] = &[
-    ("libs/advisories/src/", &[]),
+    ("hospital/advisories/src/", &[]),
     // Each encryption begins with a new salt.
     ("libs/envelope/src/", &["ring::rand"]),
     ("kms-server/crates/state/src/", &[]),

@@ -1,4 +1,4 @@
 // The fields of a device, in the order in which they are shown. The console's server writes this
-// module from the table in libs/inventory.
+// module from the table in hospital/inventory.
 
 export const DEVICE_FIELDS: { name: Field; label: string; values: string[] }[];
