@@ -77,9 +77,6 @@ pub(crate) const NETWORKS_MAX: usize = 32;
 pub(crate) const CONVERSATIONS_MAX: usize = 64;
 pub(crate) const MESSAGE_KINDS_MAX: usize = 32;
 pub(crate) const AUDITED_KINDS_MAX: usize = 32;
-pub(crate) const ALARMS_MAX: usize = 32;
-/// Alarms of one rule and severity on one day; further ones are not raised.
-pub(crate) const DAILY_ALARMS_MAX: usize = 4;
 /// The event of an alarm stays for as long as other events.
 pub(crate) const ALARM_RETENTION_MS: u64 = 14 * DAY_MS;
 /// What a device does in this time after it was first seen or enrolled is usual for it.

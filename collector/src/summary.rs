@@ -9,7 +9,7 @@ use findings::limits::UNUSED_MS;
 
 use crate::cluster::view::ClusterView;
 use crate::limits::{DUPLICATES_SHOWN_MAX, LOOP_ENDED_MS};
-use crate::model::{Conversation, Device, Observations, alarms};
+use crate::model::{Conversation, Device, Observations};
 use crate::vendors::Vendors;
 use crate::{equipment, fingerprint, silent};
 
@@ -129,7 +129,7 @@ impl<'a> Summaries<'a> {
                 .min()
                 .unwrap_or(0),
             certificates,
-            alarms: alarms::open(&device.alarms, self.now_ms),
+            alarms: alarms::list::open(&device.alarms, self.now_ms),
             ae_title: text(fact::DICOM_AE_TITLE),
             called_ae_title: text(fact::DICOM_CALLED_AE_TITLE),
             reported_silent_since_ms: if device.silent_since_ms >= device.last_seen_ms {

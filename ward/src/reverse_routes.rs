@@ -4,11 +4,11 @@
 use std::net::IpAddr;
 
 use common::networks::parse_network;
-use inventory::segment::load_segments;
 use kms_client::Client;
 use kms_client::model::StoredReverseRoute;
 use route_changes::reverse::ReverseChange;
 use route_changes::rollout::Rollout;
+use segments::load_segments;
 
 use crate::backup_wait;
 use crate::error::Failure;

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
+use findings::Decisions;
 use findings::evaluation::Controls;
-use findings::firmware::Approved;
 use findings::patch::Patches;
-use findings::{Decisions, load};
+use firmware::Approved;
 use inventory::Declared;
-use inventory::segment::{Plan, load_segments};
+use inventory::documents::load;
 use kms_client::Client;
+use segments::{Plan, load_segments};
 
 use super::view::Routes;
 

@@ -7,12 +7,12 @@ use kms_client::model;
 
 use super::Ingest;
 use crate::limits::LEARNING_MS;
-use crate::model::{Device, alarms};
+use crate::model::Device;
 
 impl<'a> Ingest<'a> {
     /// Returns whether the alarm is new.
     pub(super) fn raise(&mut self, device_id: &str, device: &mut Device, alarm: Alarm) -> bool {
-        let raised = alarms::add(&mut device.alarms, alarm);
+        let raised = alarms::list::add(&mut device.alarms, alarm);
         let is_new = !raised.is_empty();
         for alarm in raised {
             let event = self.event(EventKind::Alarm, device_id, format!("{}.", alarm.sentence));

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use alarms::volume::{Series, WINDOW_DAYS};
 use collector_api::alarm::AlarmRule;
 use collector_api::v1::Alarm;
 use common::error::Error;
 use common::time::{DAY_MS, HOUR_MS};
 use findings::Severity;
 use findings::limits::ALARM_OPEN_MS;
-use findings::volume::{Series, WINDOW_DAYS};
 
 use super::Ingest;
 use crate::model::{Device, Traffic};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use alarms::volume::{Counts, Limits};
 use collector_api::v1::{
     Alarm, Answers, ConversationId, Event, ObservedCertificate, ObservedFact, RuleAudit,
 };
 use common::ids::GatewayId;
 use common::time::{DAY_MS, HOUR_MS, is_future};
-use findings::volume::{Counts, Limits};
 
 use super::active_hours::ActiveHours;
 use super::passwords::Passwords;

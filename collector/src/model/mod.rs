@@ -4,7 +4,6 @@
 //! only then are they applied; so a failed write leaves no trace.
 
 mod active_hours;
-pub(crate) mod alarms;
 pub(crate) mod answers;
 pub(crate) mod audit;
 mod device;

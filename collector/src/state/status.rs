@@ -2,8 +2,8 @@
 
 use collector_api::{STORE_LOST, v1};
 use common::time::{DAY_MS, is_future};
-use inventory::segment::firewall_warning;
 use metrics::gauge;
+use segments::firewall_warning;
 
 use super::{Collector, locked};
 use crate::limits::{CLOCK_WRONG_MS, DELETION_WARNING_MS};

@@ -4,10 +4,10 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::{Range, RangeInclusive};
 
+use alarms::volume::{Counts, Day, Series};
 use collector_api::v1::TrafficPoint;
 use common::error::Error;
 use common::time::{DAY_MS, HOUR_MS};
-use findings::volume::{Counts, Day, Series};
 use rusqlite::{Connection, OptionalExtension, Row, Transaction, named_params};
 
 use super::sql::{failed, int, uint};

@@ -1,7 +1,7 @@
 //! The store in a temporary folder, at given times.
 
 use ::findings::evaluation::{Change, Update};
-use ::findings::volume::{Day, Series};
+use alarms::volume::{Day, Series};
 use collector_api::event::EventKind;
 use collector_api::finding::ChangeKind;
 use collector_api::password::Mechanism;

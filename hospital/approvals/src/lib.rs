@@ -9,7 +9,6 @@ mod sentence;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::login::{CANNOT_APPROVE, CANNOT_COMPLETE, OUTDATED};
-use findings::firmware;
 use kms_client::Client;
 use kms_client::model::{Approval, ApprovalId, ApprovalRequest};
 

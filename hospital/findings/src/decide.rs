@@ -14,8 +14,9 @@ use kms_client::Client;
 use serde::Serialize;
 
 use crate::decision::{Decision, Outcome, Target, Who};
-use crate::documents::{check_length, write};
-use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use crate::documents::write;
+use inventory::documents::check_length;
+use inventory::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
 #[derive(Debug, Clone)]
 pub struct Choice {

@@ -1,4 +1,4 @@
-//! Writes and reads the documents of decisions and patches.
+//! Writes the documents of decisions and patches.
 //!
 //! They are never changed: a later one overrides an earlier one, so the cluster has the history.
 //! A document is named by the hash of its body, so a command that is repeated after an approval
@@ -7,38 +7,11 @@
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
-use inventory::Stored;
 use kms_client::Client;
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
-use crate::limits::DOCUMENT_BYTES_MAX;
-
-#[derive(Debug, Clone, Serialize)]
-pub struct Named<T> {
-    pub name: String,
-    #[serde(flatten)]
-    pub stored: Stored<T>,
-}
-
-/// Reads all documents of a kind, the oldest first, and counts those that are not a `T`.
-pub async fn load<T: DeserializeOwned>(
-    client: &Client,
-    kind: DocumentKind,
-) -> Result<(Vec<Named<T>>, usize), Error> {
-    let documents = client.list_documents(kind).await?;
-    let count = documents.len();
-    let named = documents.into_iter().filter_map(|document| {
-        let stored = Stored::parse(&document).ok()?;
-        let name = document.name;
-        Some(Named { name, stored })
-    });
-    let mut named: Vec<_> = named.collect();
-    named.sort_by_key(|it| it.stored.written_ms);
-    let unreadable = count - named.len();
-    Ok((named, unreadable))
-}
+use inventory::limits::DOCUMENT_BYTES_MAX;
 
 /// Writes `items` in as few documents as their size allows, and returns the names. Each is tried
 /// even if one waits for a second operator, so that all can be approved at once.
@@ -77,14 +50,6 @@ fn bodies<I, T: Serialize>(
     }
     let (first, second) = items.split_at(items.len() / 2);
     Ok([bodies(first, document)?, bodies(second, document)?].concat())
-}
-
-pub(crate) fn check_length(name: &str, text: &str, bytes_max: usize) -> Result<(), Error> {
-    if text.len() <= bytes_max {
-        return Ok(());
-    }
-    let message = format!("the {name} has more than {bytes_max} bytes; shorten it");
-    Err(Error::new(Reason::InvalidArgument, message))
 }
 
 const NAME_BYTES: usize = 12;

@@ -3,7 +3,9 @@
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 
+use collector_api::v1::Firewall;
 use common::case_id::RETIRED;
+use common::networks::parse_network;
 use common::text::first_of;
 use common::time::rounded;
 use futures::{StreamExt, stream};
@@ -211,6 +213,25 @@ impl Covering {
             first_of(&names, 3)
         })
     }
+}
+
+/// What a firewall does under an order.
+#[must_use]
+pub fn drops(level: ContainLevel) -> &'static str {
+    if level == ContainLevel::Restrict {
+        return "drops what its segment does not permit";
+    }
+    "drops all its traffic beyond its subnet"
+}
+
+/// Whether the address is in a network that this firewall may filter.
+#[must_use]
+pub fn covers(firewall: &Firewall, address: IpAddr) -> bool {
+    let mut networks = firewall
+        .networks
+        .iter()
+        .filter_map(|it| parse_network(it).ok());
+    networks.any(|network| network.contains(&address))
 }
 
 #[cfg(test)]

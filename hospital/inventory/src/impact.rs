@@ -12,11 +12,12 @@ use kms_client::documents::Port;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
 
+use crate::addresses::current_addresses;
+use crate::containment::{covers, drops};
 use crate::field::{Field, MOST_CRITICAL, needs_naming};
 use crate::limits::{IMPACT_COLLECTOR_WAIT, IMPACT_DESCRIBED_MAX};
 use crate::observed::{Observed, within};
 use crate::row::{Protection, Row, RowRoute};
-use crate::segment::{covers, current_addresses, drops};
 use crate::snapshot::{Snapshot, read_both};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]

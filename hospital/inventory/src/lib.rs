@@ -4,6 +4,7 @@
 //! makes one [`Row`] of each device and unknown host. The commands and the web console show the
 //! same rows, and use the same sentences.
 
+pub mod addresses;
 mod attention;
 mod class;
 pub mod containment;
@@ -13,6 +14,7 @@ mod declared;
 mod declared_mac;
 mod detail;
 mod diagnose;
+pub mod documents;
 pub mod edit;
 pub mod export;
 mod field;
@@ -32,8 +34,8 @@ mod refusals;
 mod row;
 pub mod rule_audit;
 mod search;
-pub mod segment;
 mod snapshot;
+pub mod software_version;
 #[doc(hidden)]
 pub mod testing;
 pub mod version_change;
@@ -45,14 +47,14 @@ pub use detail::Detail;
 pub use diagnose::{Cause, Diagnosis};
 pub use field::{
     DeviceDocument, FIELDS, Field, FieldSpec, Fields, MOST_CRITICAL, Mds2Answer, criticality_rank,
-    is_sensitive, password_max_age, same_model,
+    is_sensitive, needs_naming, password_max_age, same_model, standard_criticality,
 };
 pub use gateway_row::GatewayRow;
 pub use impact::Impact;
 pub use join::history_start_ms;
 pub use kms_client::documents::Class;
-pub use observed::{Observed, collector_client};
-pub use port_mode::PortMode;
+pub use observed::{Observed, collector_client, within};
+pub use port_mode::{PortMode, release_warning};
 pub use query::{Query, Sort};
 pub use refusals::Refusals;
 pub use row::{

@@ -172,7 +172,7 @@ impl Observed {
 }
 
 /// The answer to a call, or an error once `wait` has passed.
-pub(crate) async fn within<T>(
+pub async fn within<T>(
     collector: &CollectorClient,
     wait: Duration,
     call: impl Future<Output = Result<T, Error>>,

@@ -14,7 +14,8 @@ pub enum PortMode {
 }
 
 /// The kernel of a box keeps the rules of an order until others are loaded.
-pub(crate) fn release_warning(edge: &str) -> String {
+#[must_use]
+pub fn release_warning(edge: &str) -> String {
     format!(
         "{edge} has not confirmed the release, so a filter on its port may still drop the \
          device's traffic, alarms included; check that its gateway and \

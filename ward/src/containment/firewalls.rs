@@ -11,12 +11,12 @@ use collector_api::{CollectorClient, v1};
 use common::document::DocumentKind;
 use inventory::Snapshot;
 use inventory::containment::enrolment_advice;
-use inventory::segment::port::{Boxes, combined, is_isolation, unconfirmed_release};
-use inventory::segment::{FirewallEffect, FirewallState, addresses_to_stop, containment_effect};
 use kms_client::Client;
 use kms_client::documents::Port;
 use kms_client::model::{ContainLevel, Device};
 use routes::INLINE;
+use segments::port::{Boxes, combined, is_isolation, unconfirmed_release};
+use segments::{FirewallEffect, FirewallState, addresses_to_stop, containment_effect};
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::{sleep, timeout};
 

@@ -93,7 +93,7 @@ pub(super) async fn describe(
             declared_version: row_of(occurrence)
                 .map_or("", |row| row.declared.get(Field::SoftwareVersion)),
             current_version: row_of(occurrence).map_or_else(String::new, |row| {
-                let (main, stated) = findings::versions(row);
+                let (main, stated) = inventory::software_version::versions(row);
                 Occurrence::default().with_versions(main, stated).version
             }),
             seen: seen::of_device(finding, occurrence),

@@ -3,8 +3,8 @@
 use common::error::Error;
 use inventory::Row;
 use inventory::rule_audit::RuleAudit;
-use inventory::segment::port::{Boxes, combined};
-use inventory::segment::{
+use segments::port::{Boxes, combined};
+use segments::{
     Blocked, NOT_SEEN, addresses_of, addresses_to_stop, containment_effect, describe_entry,
     subnets_without_segment,
 };

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use collector_api::CollectorClient;
 use common::error::Error;
 use common::reason::Reason;
-use findings::firmware::Approved;
-use inventory::segment::{Check, Plan, Segments, load_traffic};
+use firmware::Approved;
 use inventory::{Declared, Snapshot};
+use segments::{Check, Plan, Segments, load_traffic};
 
 /// Each is missing by itself, as with nodes of an earlier version.
 pub(crate) struct Controls {

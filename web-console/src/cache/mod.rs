@@ -14,15 +14,15 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::findings::firmware::Approved;
 use collector_api::CollectorClient;
 use common::error::Error;
 use common::reason::Reason;
+use firmware::Approved;
 use inventory::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT};
-use inventory::segment::load_segments;
 use inventory::{Declared, NO_COLLECTOR, Observed, Snapshot};
 use kms_client::Client;
 use kms_client::model::WatchEventKind;
+use segments::load_segments;
 use sys::clock::{boottime, wall_ms};
 use tokio::sync::{Mutex, Notify, OnceCell, watch};
 use tokio::time::{sleep, timeout};

@@ -8,11 +8,11 @@ use cluster_tests::network::namespaces::Network;
 use cluster_tests::process::programs::{python_with, script};
 use fastrand::Rng;
 use inventory::Field;
-use inventory::segment::{
-    Connection, Direction, Plan, Segment, SegmentEntry, Segments, Transport, aerleon, nft,
-};
 use inventory::testing::{Site, stored};
 use kms_client::model::ContainLevel;
+use segments::{
+    Connection, Direction, Plan, Segment, SegmentEntry, Segments, Transport, aerleon, nft,
+};
 use serde_json::{Value, json};
 use socket2::{Domain, Socket, Type};
 

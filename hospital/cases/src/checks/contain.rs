@@ -3,10 +3,10 @@
 use std::net::{IpAddr, SocketAddr};
 
 use common::text::first_of;
-use inventory::containment::action;
-use inventory::limits::FIREWALL_DELAY_MS;
-use inventory::segment::{Crossing, covers};
+use inventory::containment::{action, covers};
 use kms_client::model::ContainLevel;
+use segments::Crossing;
+use segments::limits::FIREWALL_DELAY_MS;
 
 use super::facts::{Known, Traffic, known, subnet, unknown};
 use super::subject::{Period, Subject};

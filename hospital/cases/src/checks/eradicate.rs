@@ -4,8 +4,8 @@ use collector_api::finding::{ADVISORY, QUESTION};
 use common::error::Error;
 use common::time::is_future;
 use findings::evaluation::is_named;
-use findings::firmware::ImageView;
-use findings::same_version;
+use firmware::ImageView;
+use inventory::software_version::same_version;
 use kms_client::Client;
 use kms_client::documents::CaseEntry;
 

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 
 use collector_api::v1::{Event, HostTraffic};
-use findings::firmware::ImageView;
+use firmware::ImageView;
 use inventory::Snapshot;
-use inventory::segment::Plan;
 use ipnet::IpNet;
 use kms_client::model::Containment;
+use segments::Plan;
 
 use crate::step::{State, Verdict};
 

@@ -11,12 +11,12 @@ use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::time::{MINUTE_MS, date_and_minute};
 use findings::evaluation::passwords_of;
-use findings::firmware::Approved;
+use firmware::Approved;
 use inventory::containment::at_once;
-use inventory::segment::{Plan, addresses_to_stop, load_segments};
 use inventory::{Declared, Observed, Snapshot, collector_client};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainmentDetail, Device, Secret};
+use segments::{Plan, addresses_to_stop, load_segments};
 use tokio::time::{Instant, timeout_at};
 
 use super::facts::{

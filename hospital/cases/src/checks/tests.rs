@@ -5,12 +5,12 @@ use std::net::IpAddr;
 
 use collector_api::v1::{Event, Firewall, HostConnection, HostTraffic};
 use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
-use findings::firmware::{Basis, ImageView};
+use firmware::{Basis, ImageView};
 use inventory::Field;
-use inventory::segment::{Plan, Rules};
 use inventory::testing::{NOW_MS, Site};
 use kms_client::documents::{CaseEntry, StepResult};
 use kms_client::model::{ContainLevel, Containment};
+use segments::{Plan, Rules};
 
 use super::facts::{Facts, Found, INDICATOR, Orders, Sources, Traffic, subnet, unknown};
 use crate::case::Case;

@@ -6,9 +6,9 @@ use common::error::Error;
 use common::reason::Reason;
 use findings::Findings;
 use findings::evaluation::Rule;
-use inventory::segment::load_segments;
 use inventory::{Declared, NO_COLLECTOR, Snapshot};
 use kms_client::Client;
+use segments::load_segments;
 
 /// The hospital at one time.
 #[derive(Default)]

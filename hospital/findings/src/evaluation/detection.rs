@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use advisories::Catalog;
 use collector_api::v1::{DecisionInForce, FindingAdvisory};
-use inventory::segment::Plan;
 use inventory::{Row, Snapshot};
 use kms_client::model::Secret;
+use segments::Plan;
 
 use super::identities::Identities;
 use super::refused::Refused;
-use crate::firmware;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::patch::PatchState;

@@ -18,9 +18,9 @@ use super::rule::Rule;
 use super::transition::{Detected, Step, advance, resolve};
 use super::{identities, product, rating, resolution, rules};
 use crate::decision::Outcome;
-use crate::in_force::same_version;
 use crate::limits::{OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
 use crate::patch::Patches;
+use inventory::software_version::same_version;
 
 /// The detections of one finding, by device id.
 type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;

@@ -6,7 +6,7 @@ use collector_api::v1::Occurrence;
 use common::networks::parse_network;
 use inventory::{Class, Field, Row};
 
-use crate::in_force::versions;
+use inventory::software_version::versions;
 
 /// The product with each version that the device may have: the declared one, and the one that it
 /// states if that is another. Both are matched, so neither a stale inventory nor a device's own

@@ -14,7 +14,6 @@ use inventory::{Field, Peer, Row, Snapshot, State, Stored};
 use serde_json::json;
 
 use crate::decision::{Decision, Outcome, Target, Who};
-use crate::documents::Named;
 use crate::evaluation::detection::{Controls, Input};
 use crate::evaluation::evaluate::evaluate;
 use crate::evaluation::identities::Identities;
@@ -24,6 +23,7 @@ use crate::evaluation::{list, totals};
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::patch::Patches;
+use inventory::documents::Named;
 
 #[derive(Default)]
 pub struct Site {

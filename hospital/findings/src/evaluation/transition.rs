@@ -5,8 +5,8 @@ use collector_api::v1::{DecisionInForce, Occurrence};
 use common::time::{DAY_MS, date_and_minute};
 
 use crate::decision::Outcome;
-use crate::in_force::same_version;
 use crate::limits::REMINDER_DAYS;
+use inventory::software_version::same_version;
 
 /// The kind of a change, and its sentence.
 pub(super) type Step = (ChangeKind, String);

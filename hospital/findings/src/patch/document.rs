@@ -9,9 +9,10 @@ use common::error::Error;
 use kms_client::Client;
 use serde::{Deserialize, Serialize};
 
-use crate::documents::{Named, check_length, write};
-use crate::in_force::normal_version;
-use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use crate::documents::write;
+use inventory::documents::{Named, check_length};
+use inventory::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use inventory::software_version::normal_version;
 
 /// What one command or one imported file has recorded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,9 +14,9 @@ use super::answer::{Answer, Reported};
 use super::day::{DateOrder, Dates};
 use super::document::{PatchEntry, PatchState, record};
 use super::work_list::{Status, WorkItem, WorkList};
-use crate::documents::check_length;
-use crate::in_force::same_version;
-use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use inventory::documents::check_length;
+use inventory::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use inventory::software_version::same_version;
 
 #[derive(Debug, Default, Serialize)]
 pub struct Plan {

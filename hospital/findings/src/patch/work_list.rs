@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::document::PatchState;
 use crate::client::Findings;
-use crate::in_force::normal_version;
+use inventory::software_version::normal_version;
 
 /// The devices that advisories affect, also where the risk is accepted.
 #[derive(Debug, Default)]

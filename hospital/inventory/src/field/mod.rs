@@ -17,7 +17,8 @@ pub use self::table::{FIELDS, Field, FieldSpec, MOST_CRITICAL};
 use crate::limits::FIELD_BYTES_MAX;
 
 /// Ward's name for a criticality that people spell otherwise, such as `Life Support`.
-pub(crate) fn standard_criticality(typed: &str) -> &str {
+#[must_use]
+pub fn standard_criticality(typed: &str) -> &str {
     let letters = typed.chars().filter(|letter| letter.is_alphabetic());
     match &*letters.flat_map(char::to_lowercase).collect::<String>() {
         "lifesupport" | "lifesupporting" | "lifesustaining" | "lebenserhaltend" => MOST_CRITICAL,
@@ -29,7 +30,8 @@ pub(crate) fn standard_criticality(typed: &str) -> &str {
 
 /// Whether a command for many devices leaves one out unless it is named: it is life support, or its
 /// criticality does not say that it is not.
-pub(crate) fn needs_naming(criticality: &str) -> bool {
+#[must_use]
+pub fn needs_naming(criticality: &str) -> bool {
     !["diagnostic", "administrative"].contains(&criticality)
 }
 

@@ -9,4 +9,3 @@ mod imports;
 mod paths;
 mod rows;
 mod saved_lists;
-mod segments;

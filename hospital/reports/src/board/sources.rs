@@ -6,13 +6,14 @@ use collector_api::{CollectorClient, v1};
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
-use findings::firmware::{Approved, DeviceFirmware};
-use findings::{Decision, Named, load};
+use findings::Decision;
+use firmware::{Approved, DeviceFirmware};
 use inventory::Snapshot;
-use inventory::segment::{Check, Plan, load_segments, load_traffic};
+use inventory::documents::{Named, load};
 use jiff::tz::TimeZone;
 use kms_client::Client;
 use kms_client::model::{EntryStatus, Route};
+use segments::{Check, Plan, load_segments, load_traffic};
 
 use super::month::Month;
 use crate::events::read_events;

@@ -4,7 +4,8 @@ use collector_api::v1::{
     DecisionInForce, FeedContent, Finding, FindingAdvisory, FindingTotals, FindingVulnerability,
     ListFindingsResponse, Occurrence, PatchStatus,
 };
-use findings::{Decision, Named, Outcome};
+use findings::{Decision, Outcome};
+use inventory::documents::Named;
 use inventory::{Protection, Row, Snapshot, State, Stored};
 use reports::board::{Report, SafeguardSources, Sources};
 

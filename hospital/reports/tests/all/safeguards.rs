@@ -2,10 +2,10 @@
 
 use collector_api::event::EventKind;
 use collector_api::v1::{Alarm, Event, ListEventsResponse};
-use findings::firmware::DeviceFirmware;
-use inventory::segment::Check;
+use firmware::DeviceFirmware;
 use inventory::testing::Site;
 use reports::board::SafeguardSources;
+use segments::Check;
 use serde_json::json;
 
 use crate::hospital::{Hospital, finding, ms, occurrence};

@@ -4,10 +4,10 @@ use std::time::{Duration, Instant};
 
 use common::case_id::case_label;
 use inventory::containment::{BLOCK_ADVICE, BYPASS_REMEDY, bypass_notes};
-use inventory::segment::FirewallState;
-use inventory::segment::port::is_isolation;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, ContainmentReport, Device};
+use segments::FirewallState;
+use segments::port::is_isolation;
 use serde::Serialize;
 
 use super::arguments::{ContainArguments, OrderArguments, RetireArguments, RevokeArguments};

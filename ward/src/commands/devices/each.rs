@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use inventory::containment::at_once;
-use inventory::segment::FirewallEffect;
 use kms_client::Client;
+use segments::FirewallEffect;
 use serde::Serialize;
 
 use super::view::{AnswerView, ReportView};

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use common::status::Status;
 use common::time::rfc3339_or_unknown;
 use inventory::containment::{BYPASS_REMEDY, action, completion};
-use inventory::segment::FirewallEffect;
 use inventory::{Field, Fields, Row, State};
 use kms_client::model::{
     Absence, ContainLevel, Containment, ContainmentReport, Device, DeviceState, Inventory,
     PendingGateway,
 };
 use routes::flow_policy::plain_order_id;
+use segments::FirewallEffect;
 use serde::Serialize;
 use sys::terminal::visible_value;
 

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
+use alarms::volume::{SimulatedAlarm, simulate};
 use clap::Args;
 use common::text::counted;
-use findings::volume::{SimulatedAlarm, simulate};
 use serde::Serialize;
 
 use crate::error::{Failure, Reason};

@@ -9,10 +9,11 @@ use clap::{ArgGroup, Args};
 use collector_api::finding::ADVISORY;
 use collector_api::v1::ListFindingsRequest;
 use common::text::counted;
-use findings::firmware::{
+use findings::Findings;
+use firmware::{
     Approved, Approver, Change, Entry, FirmwareImage, ImageFile, Signature, check_models,
 };
-use findings::{Findings, same_version};
+use inventory::software_version::same_version;
 use inventory::{Row, Snapshot};
 use kms_client::Client;
 use serde::Serialize;

@@ -7,7 +7,7 @@ use clap::{ArgGroup, Args};
 use common::error::Error;
 use common::reason::Reason as KmsReason;
 use common::text::{first_of, series};
-use findings::firmware::{Approved, ImageFile, ImageView, model_hint};
+use firmware::{Approved, ImageFile, ImageView, model_hint};
 use inventory::{Row, Snapshot};
 use kms_client::Client;
 use serde::Serialize;

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use common::error::Error;
 use common::reason::Reason as KmsReason;
-use findings::firmware::ImageFile;
+use firmware::ImageFile;
 use rustix::fs::{AtFlags, CWD, Mode, OFlags};
 
 use crate::error::{Failure, Reason};

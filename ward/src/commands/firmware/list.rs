@@ -3,7 +3,7 @@
 use clap::Args;
 use common::document::DocumentKind;
 use common::text::{counted, nearest, size};
-use findings::firmware::{Approved, Basis, DeviceFirmware, ImageView, KeyView};
+use firmware::{Approved, Basis, DeviceFirmware, ImageView, KeyView};
 use inventory::{Row, Snapshot, same_model};
 use kms_client::Client;
 use serde::Serialize;

@@ -6,7 +6,7 @@ mod copy;
 mod list;
 
 use clap::Subcommand;
-use findings::firmware::Approved;
+use firmware::Approved;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use common::text::{counted_ungrouped, first_of};
 use common::time::age;
-use inventory::segment::{Blocked, Check, Direction, NOT_SEEN};
 use kms_client::Client;
+use segments::{Blocked, Check, Direction, NOT_SEEN};
 use serde::Serialize;
 
 use super::port::note_boxes;

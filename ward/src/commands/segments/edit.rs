@@ -10,9 +10,9 @@ use common::text::counted_ungrouped;
 use common::time::DAY_MS;
 use inventory::Stored;
 use inventory::limits::FIELD_BYTES_MAX;
-use inventory::segment::{Check, Plan, Segment, load_segments};
 use ipnet::IpNet;
 use kms_client::Client;
+use segments::{Check, Plan, Segment, load_segments};
 
 use super::port;
 use super::site::{Change, Site, find, invalid, rules, save};

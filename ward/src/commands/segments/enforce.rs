@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use common::text::{counted_ungrouped, first_of};
-use inventory::segment::{Check, Plan, Rules, Segment, load_segments, unnamed_addresses};
 use inventory::{Field, Row};
 use kms_client::Client;
+use segments::{Check, Plan, Rules, Segment, load_segments, unnamed_addresses};
 
 use super::check::CheckView;
 use super::port;
@@ -266,7 +266,7 @@ pub(super) async fn audit(client: &Client, format: Format, name: &str) -> Result
 
 #[cfg(test)]
 mod tests {
-    use inventory::segment::{Blocked, Direction, Transport};
+    use segments::{Blocked, Direction, Transport};
 
     use super::*;
 

@@ -7,11 +7,9 @@ use clap::Args;
 use common::networks::parse_network;
 use common::text::{first_of, nearest};
 use inventory::limits::FIELD_BYTES_MAX;
-use inventory::segment::{
-    Check, Direction, Permit, Plan, Rules, SegmentEntry, Transport, describe_entry,
-};
 use ipnet::IpNet;
 use kms_client::Client;
+use segments::{Check, Direction, Permit, Plan, Rules, SegmentEntry, Transport, describe_entry};
 
 use super::port;
 use super::site::{Site, TO_BE_LOADED, find, invalid, rules, save};

@@ -5,9 +5,9 @@ use std::path::Path;
 use clap::{Args, ValueEnum};
 use common::networks::parse_network;
 use common::text::first_of;
-use inventory::segment::{Plan, aerleon, csv, load_segments, nft};
 use ipnet::IpNet;
 use kms_client::Client;
+use segments::{Plan, aerleon, csv, load_segments, nft};
 
 use super::site::invalid;
 use crate::error::Failure;

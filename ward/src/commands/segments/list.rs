@@ -4,10 +4,8 @@ use std::collections::BTreeMap;
 
 use common::text::first_of;
 use inventory::Stored;
-use inventory::segment::{
-    Check, Segment, SegmentEntry, Subnet, describe_entry, subnets_without_segment,
-};
 use kms_client::Client;
+use segments::{Check, Segment, SegmentEntry, Subnet, describe_entry, subnets_without_segment};
 use serde::Serialize;
 
 use super::port::filtered_ports;

@@ -9,12 +9,12 @@ use common::networks::parse_network;
 use common::text::{counted_ungrouped, first_of};
 use common::time::{DAY_MS, age};
 use inventory::Row;
-use inventory::limits::{SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
-use inventory::segment::port::{Boxes, PortFilter};
-use inventory::segment::{Plan, Rules, SegmentEntry};
 use kms_client::Client;
 use kms_client::documents::{Port, PortRules};
 use kms_client::model::Device;
+use segments::limits::{SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
+use segments::port::{Boxes, PortFilter};
+use segments::{Plan, Rules, SegmentEntry};
 use serde::Serialize;
 
 use super::site::{Site, invalid, rules, sentences};

@@ -1,9 +1,9 @@
 //! What the commands for segments read, and how they store and show a change.
 
 use common::text::nearest;
-use inventory::segment::{Check, Plan, Rules, Segment, Segments, load_segments, store_segment};
-use inventory::{Declared, Snapshot, Stored, segment};
+use inventory::{Declared, Snapshot, Stored};
 use kms_client::Client;
+use segments::{Check, Plan, Rules, Segment, Segments, load_segments, store_segment};
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -61,7 +61,7 @@ impl Site {
             return Ok(Vec::new());
         };
         let collector = inventory::collector_client(client, endpoint)?;
-        Ok(segment::load_traffic(&collector, segments).await?)
+        Ok(segments::load_traffic(&collector, segments).await?)
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use collector_api::v1::{PortAudit, PortFlow};
 use common::time::DAY_MS;
-use inventory::limits::{PORT_FLOWS_MAX, SENSOR_PAUSE_MAX_MS};
+use segments::limits::{PORT_FLOWS_MAX, SENSOR_PAUSE_MAX_MS};
 use serde_json::Value;
 
 pub(super) struct Auditor {

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use gateway_proxy::config::Config;
 use gateway_proxy::port::{LoadedPort, PortFiles};
-use inventory::segment::port::PortFilter;
-use inventory::segment::port_nft::{TABLE, script};
+use segments::port::PortFilter;
+use segments::port_nft::{TABLE, script};
 
 use super::kernel::{run, shell};
 use super::port_audit::Auditor;

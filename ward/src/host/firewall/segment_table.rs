@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use inventory::segment::nft;
+use segments::nft;
 
 use super::kernel::{run, shell};
 use crate::error::{Failure, Reason};

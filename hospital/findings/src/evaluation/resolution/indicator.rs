@@ -9,7 +9,7 @@ use ipnet::IpNet;
 use super::case::Case;
 use super::hosts::no_contact;
 use crate::evaluation::rules::indicator::HAS_DIGEST;
-use crate::in_force::same_version;
+use inventory::software_version::same_version;
 
 pub(in crate::evaluation) fn of_indicator(case: &Case<'_>) -> Status {
     let (indicators, now_ms) = (case.input.catalog.indicators(), case.input.now_ms);

@@ -3,7 +3,7 @@
 use common::status::Status;
 use common::time::date;
 use inventory::Row;
-use inventory::segment::{Crossing, Plan, Rules};
+use segments::{Crossing, Plan, Rules};
 
 use super::case::{Case, ended, port_of};
 use crate::evaluation::rules::evidence::is_recent;
@@ -170,7 +170,7 @@ fn as_member(case: &Case<'_>, row: &Row, decide: impl Fn(Member<'_>) -> Status) 
         let own = members.filter(|it| it.rules.name == rules.name);
         let status = own.map(decide).min_by_key(Status::is_good);
         status.unwrap_or_else(|| {
-            let address = inventory::segment::addresses_of(plan, row).pop_first();
+            let address = segments::addresses_of(plan, row).pop_first();
             let reason = address.map(|it| format!("Its address {it} is not in {}.", rules.name));
             ended(reason, "no address of it is known")
         })

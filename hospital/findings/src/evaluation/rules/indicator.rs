@@ -11,8 +11,8 @@ use super::evidence::detection;
 use crate::evaluation::detection::{Detection, Input};
 use crate::evaluation::own_addresses::OwnAddresses;
 use crate::host::{Contact, Direction};
-use crate::in_force::same_version;
 use crate::severity::Severity;
+use inventory::software_version::same_version;
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     if input.catalog.indicators().is_empty() {

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use inventory::Row;
-use inventory::segment::{Crossing, Rules, addresses_of};
+use segments::{Crossing, Rules, addresses_of};
 
 use crate::evaluation::detection::Input;
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use common::time::date;
-use inventory::segment::Rules;
+use segments::Rules;
 
 use super::evidence::detection;
 use super::members::Member;

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use inventory::segment::{Crossing, Direction, Rules};
+use segments::{Crossing, Direction, Rules};
 
 use super::evidence::{detection, is_recent};
 use super::members::Member;

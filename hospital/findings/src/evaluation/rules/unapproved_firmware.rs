@@ -32,9 +32,9 @@ mod tests {
     use inventory::{Field, Source, Stored};
 
     use super::super::testing::*;
-    use crate::documents::Named;
     use crate::evaluation::testing::Site;
-    use crate::firmware::{Approved, Entry, FirmwareImage};
+    use firmware::{Approved, Entry, FirmwareImage};
+    use inventory::documents::Named;
 
     fn pump(vendor: &str, declared: &str, stated: &str) -> Row {
         let mut row = device("pump-7", |seen| {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use common::time::date;
-use inventory::segment::{Crossing, Permit, Rules, Transport};
+use segments::{Crossing, Permit, Rules, Transport};
 
 use super::evidence::detection;
 use super::members::Member;

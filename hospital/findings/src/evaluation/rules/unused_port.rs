@@ -2,7 +2,7 @@
 //! entry of the device's segment permits.
 
 use common::time::date;
-use inventory::segment::Direction;
+use segments::Direction;
 
 use super::evidence::{detection, hosts, is_recent};
 use super::members::Member;

@@ -1,7 +1,7 @@
 //! A device outside of the segments that name its model, or an unknown host inside a segment.
 
 use inventory::Row;
-use inventory::segment::{Plan, Rules, addresses_of};
+use segments::{Plan, Rules, addresses_of};
 
 use super::evidence::{detection, is_recent};
 use crate::evaluation::detection::{Detection, Input};

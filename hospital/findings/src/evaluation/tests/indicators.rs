@@ -8,11 +8,11 @@ use common::time::DAY_MS;
 use inventory::{Field, Stored};
 use serde_json::{Value, json};
 
-use crate::documents::Named;
 use crate::evaluation::testing::{Site, assert_resolved, assert_unresolved, device};
 use crate::evaluation::{Entry, Input, own_address_warnings};
-use crate::firmware::{self, Approved, FirmwareImage};
 use crate::host::{Host, Sighting, Source, StoredHost, StoredHosts, Transport};
+use firmware::{Approved, FirmwareImage};
+use inventory::documents::Named;
 
 const PUMP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 7, 0, 9));
 const LISTED: &str = "[ipv4-addr:value = '203.0.113.0/24']";

@@ -4,9 +4,9 @@ use collector_api::finding::FindingState;
 use inventory::{Field, Stored};
 use serde_json::json;
 
-use crate::documents::Named;
 use crate::evaluation::testing::Site;
 use crate::patch::Patches;
+use inventory::documents::Named;
 
 fn site() -> Site {
     let mut site = Site::default();

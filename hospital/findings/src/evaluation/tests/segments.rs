@@ -4,8 +4,8 @@ use std::net::IpAddr;
 
 use collector_api::v1;
 use common::time::{DAY_MS, MINUTE_MS};
-use inventory::segment::{Plan, Segment, SegmentEntry};
 use inventory::{Field, Row, Source as Origin, State, Stored};
+use segments::{Plan, Segment, SegmentEntry};
 
 use crate::evaluation::testing::{Site, assert_resolved, assert_unresolved, device, direct};
 use crate::host::{Host, Sighting, Source, StoredHost, Transport};

@@ -6,8 +6,8 @@ use collector_api::event::EventKind;
 use collector_api::v1::ListEventsResponse;
 use findings::Severity;
 use findings::evaluation::Rule;
-use inventory::segment::Check;
 use inventory::{Field, Row};
+use segments::Check;
 use serde::Serialize;
 
 use crate::board::month::Month;

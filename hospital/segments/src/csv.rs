@@ -2,8 +2,8 @@
 
 use common::time::rfc3339;
 
-use super::plan::Plan;
-use super::rules::Rules;
+use crate::plan::Plan;
+use crate::rules::Rules;
 
 #[must_use]
 pub fn table(plan: &Plan, now_ms: u64) -> String {

@@ -5,9 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use kms_client::model::ReverseRoute;
 
-use super::entry::{Direction, Transport};
-use super::rules::{Connection, Rules};
-use crate::snapshot::Snapshot;
+use crate::entry::{Direction, Transport};
+use crate::rules::{Connection, Rules};
+use inventory::Snapshot;
 
 /// A sentence for each of them.
 pub(super) fn errors(rules: &Rules, snapshot: &Snapshot) -> Vec<String> {
@@ -72,7 +72,7 @@ fn is_permitted(rules: &Rules, snapshot: &Snapshot, route: &ReverseRoute, hosts:
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::row::{Row, RowReverseRoute, RowRoute};
+    use inventory::{Row, RowReverseRoute, RowRoute};
 
     #[test]
     fn a_reverse_route_needs_its_edge_to_be_permitted() {

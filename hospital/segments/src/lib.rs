@@ -10,20 +10,21 @@ pub mod csv;
 mod document;
 mod entry;
 mod firewall;
+pub mod limits;
 pub mod nft;
 mod plan;
 pub mod port;
 pub mod port_nft;
 mod reverse;
 mod rules;
+#[cfg(test)]
+mod tests;
 
 pub use check::{Blocked, Check, NOT_SEEN, Subnet, subnets_without_segment};
-pub(crate) use crossing::current_addresses;
 pub use crossing::{Crossing, addresses_of, addresses_to_stop, load_traffic, unnamed_addresses};
 pub use document::{load_segments, store_segment};
 pub use entry::{Direction, Permit, Transport, describe_entry};
-pub(crate) use firewall::drops;
-pub use firewall::{FirewallEffect, FirewallState, containment_effect, covers, firewall_warning};
+pub use firewall::{FirewallEffect, FirewallState, containment_effect, firewall_warning};
 pub use kms_client::documents::{Segment, SegmentEntry};
 pub use plan::{Plan, Segments};
 pub use rules::{Connection, Rules};

@@ -7,14 +7,16 @@ use collector_api::CollectorClient;
 use collector_api::v1::{HostConnection, HostTraffic, ListHostTrafficRequest};
 use common::error::Error;
 use common::networks::single_address;
+use inventory::addresses::{current_addresses, is_never_routed};
 
-use super::entry::Direction;
-use super::plan::Plan;
-use super::rules::{Connection, Rules};
-use crate::limits::{ANSWER_TIME_ERROR_MS, COLLECTOR_WAIT, FIREWALL_DELAY_MS, PEER_CURRENT_MS};
-use crate::observed::within;
-use crate::row::Row;
-use crate::snapshot::Snapshot;
+use crate::entry::Direction;
+use crate::limits::{ANSWER_TIME_ERROR_MS, FIREWALL_DELAY_MS};
+use crate::plan::Plan;
+use crate::rules::{Connection, Rules};
+use inventory::Row;
+use inventory::Snapshot;
+use inventory::limits::{COLLECTOR_WAIT, PEER_CURRENT_MS};
+use inventory::within;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Crossing {
@@ -154,21 +156,6 @@ pub fn addresses_of(plan: &Plan, row: &Row) -> BTreeSet<IpAddr> {
     plan.addresses(&row.id).chain(seen).collect()
 }
 
-/// The single addresses of a device's routes, and the routable ones that it has lately used.
-pub(crate) fn current_addresses(row: &Row, now_ms: u64) -> Vec<IpAddr> {
-    let hosts = row.hosts.iter();
-    let hosts = hosts.filter(|it| now_ms.saturating_sub(it.last_seen_ms) < PEER_CURRENT_MS);
-    let routed = row.routes.iter().flat_map(|route| &route.from);
-    let all = hosts
-        .map(|host| &host.address)
-        .chain([&row.address])
-        .chain(routed);
-    let all = all
-        .filter_map(|it| single_address(it))
-        .filter(|it| !is_never_routed(*it));
-    all.collect::<BTreeSet<_>>().into_iter().collect()
-}
-
 /// For each device, the addresses that a firewall must filter to stop it: its current ones, and
 /// those of unknown hosts with one of its MAC addresses.
 #[must_use]
@@ -205,18 +192,4 @@ pub fn unnamed_addresses(plan: &Plan, rules: &Rules, row: &Row, now_ms: u64) -> 
     used.retain(|it| !rules.left_out.contains_key(it));
     used.retain(|it| !plan.addresses(&row.id).any(|own| own == *it));
     used
-}
-
-fn is_never_routed(address: IpAddr) -> bool {
-    match address {
-        IpAddr::V4(it) => {
-            it.is_broadcast()
-                || it.is_unspecified()
-                || it.is_link_local()
-                || it.octets().starts_with(&[224, 0, 0])
-        }
-        IpAddr::V6(it) => {
-            it.is_unspecified() || it.is_unicast_link_local() || it.segments()[0] == 0xff02
-        }
-    }
 }

@@ -12,10 +12,10 @@ use kms_client::Client;
 use kms_client::documents::FirmwareImage;
 use serde::Serialize;
 
-use super::approved::{Approved, Entry, names_key, title};
-use super::key::PublicKey;
-use crate::in_force::same_version;
-use crate::limits::DOCUMENT_BYTES_MAX;
+use crate::approved::{Approved, Entry, names_key, title};
+use crate::key::PublicKey;
+use inventory::limits::DOCUMENT_BYTES_MAX;
+use inventory::software_version::same_version;
 
 /// A document that is to be written.
 pub struct Change {
@@ -219,7 +219,7 @@ mod tests {
     use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair};
 
     use super::*;
-    use crate::documents::Named;
+    use inventory::documents::Named;
 
     const SPKI_HEADER: &str = "3059301306072a8648ce3d020106082a8648ce3d030107034200";
 

@@ -4,9 +4,9 @@
 //! connection outlasts a reload and a boot, and a forbidden one stops at once. What routes take is
 //! delivered to the box, and does not reach the forward hook.
 
-use super::entry::{Direction, Permit, Transport};
-use super::port::PortFilter;
-use crate::port_mode::PortMode;
+use crate::entry::{Direction, Permit, Transport};
+use crate::port::PortFilter;
+use inventory::PortMode;
 
 /// No table that is named after a gateway has a hyphen.
 pub const TABLE: &str = "bridge ward-port";

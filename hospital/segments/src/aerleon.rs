@@ -7,9 +7,9 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use serde_json::{Map, Value, json};
 
-use super::entry::{Direction, Permit, Transport};
-use super::plan::Plan;
-use super::rules::Rules;
+use crate::entry::{Direction, Permit, Transport};
+use crate::plan::Plan;
+use crate::rules::Rules;
 
 /// Each file with its path below the folder in which `aclgen` runs. Temporary entries are left out,
 /// since Aerleon ends a term only by the day.

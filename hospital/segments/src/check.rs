@@ -10,15 +10,16 @@ use common::time::DAY_MS;
 use ipnet::IpNet;
 use serde::Serialize;
 
-use super::crossing::{Crossing, addresses_of, unnamed_addresses};
-use super::entry::{Direction, Transport};
-use super::firewall::{firewalls_of, is_lacking};
-use super::plan::Plan;
-use super::rules::{Connection, Rules};
-use crate::field::MOST_CRITICAL;
-use crate::limits::{PEER_CURRENT_MS, SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
-use crate::row::Row;
-use crate::snapshot::Snapshot;
+use crate::crossing::{Crossing, addresses_of, unnamed_addresses};
+use crate::entry::{Direction, Transport};
+use crate::firewall::{firewalls_of, is_lacking};
+use crate::limits::{SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
+use crate::plan::Plan;
+use crate::rules::{Connection, Rules};
+use inventory::MOST_CRITICAL;
+use inventory::Row;
+use inventory::Snapshot;
+use inventory::limits::PEER_CURRENT_MS;
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Check {

@@ -1,10 +1,8 @@
 //! What containment orders make of a plan, and what is said of the firewalls.
 
+use crate::{Check, FirewallState, Plan, Segment, addresses_to_stop, containment_effect, nft};
 use collector_api::v1::{Firewall, HostConnection, HostTraffic};
 use common::time::DAY_MS;
-use inventory::segment::{
-    Check, FirewallState, Plan, Segment, addresses_to_stop, containment_effect, nft,
-};
 use inventory::testing::{Site, stored};
 use inventory::{Row, Snapshot, State};
 use kms_client::model::{ContainLevel, Containment};

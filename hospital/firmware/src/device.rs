@@ -10,8 +10,8 @@ use inventory::{Field, Row, Source};
 use kms_client::documents::FirmwareImage;
 use serde::Serialize;
 
-use super::approved::{Approved, Basis, ImageView};
-use crate::in_force::{same_version, versions};
+use crate::approved::{Approved, Basis, ImageView};
+use inventory::software_version::{same_version, versions};
 
 /// The firmware of one device. People and devices chose its texts: escape them for display.
 #[derive(Debug, Clone, Default, Serialize)]

@@ -8,11 +8,15 @@ use common::time::DAY_MS;
 use findings::Severity;
 use findings::limits::ALARM_OPEN_MS;
 
-use crate::limits::{ALARMS_MAX, DAILY_ALARMS_MAX};
+/// The alarms that are kept of one device.
+const ALARMS_MAX: usize = 32;
+
+/// Alarms of one rule and severity on one day; further ones are not raised.
+const DAILY_ALARMS_MAX: usize = 4;
 
 /// Adds an alarm, unless it repeats one of its day. Returns what is to be reported: the alarm, and
 /// one of unusual volume that has become high by it.
-pub(crate) fn add(alarms: &mut Vec<Alarm>, mut new: Alarm) -> Vec<Alarm> {
+pub fn add(alarms: &mut Vec<Alarm>, mut new: Alarm) -> Vec<Alarm> {
     if is_repeated(alarms, &new) {
         return Vec::new();
     }
@@ -35,7 +39,8 @@ pub(crate) fn add(alarms: &mut Vec<Alarm>, mut new: Alarm) -> Vec<Alarm> {
 }
 
 /// Those that findings need: of each rule, severity and recent day the first.
-pub(crate) fn open(alarms: &[Alarm], now_ms: u64) -> Vec<Alarm> {
+#[must_use]
+pub fn open(alarms: &[Alarm], now_ms: u64) -> Vec<Alarm> {
     let mut groups = HashSet::new();
     let oldest_first = alarms.iter().rev();
     let recent = oldest_first.filter(|it| now_ms < it.day() * DAY_MS + ALARM_OPEN_MS);

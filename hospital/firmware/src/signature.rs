@@ -9,9 +9,9 @@ use common::reason::Reason;
 use ring::digest::{Algorithm, Context, SHA256, SHA384, digest};
 use serde_json::Value;
 
-use super::cms::{self, Signer};
-use super::image_file::ImageFile;
-use super::key::{PublicKey, pem_contents};
+use crate::cms::{self, Signer};
+use crate::image_file::ImageFile;
+use crate::key::{PublicKey, pem_contents};
 
 pub struct Signature {
     /// Without its PEM, base64 or JSON.

@@ -6,8 +6,8 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 use kms_client::documents::Segment;
 
-use super::entry::{Direction, Permit, Transport};
-use crate::declared::Stored;
+use crate::entry::{Direction, Permit, Transport};
+use inventory::Stored;
 
 #[derive(Clone, Debug, Default)]
 pub struct Rules {

@@ -5,9 +5,9 @@ use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 
-use super::plan::{Plan, Segments, unreadable};
-use crate::declared::Stored;
 use crate::limits::{SEGMENT_ENTRIES_MAX, SEGMENT_ENTRY_RETENTION_MS};
+use crate::plan::{Plan, Segments, unreadable};
+use inventory::Stored;
 
 /// Reads all of them or none: without one, its firewall would be open.
 pub async fn load_segments(client: &Client) -> Result<Segments, Error> {

@@ -10,11 +10,11 @@ use ipnet::IpNet;
 use kms_client::documents::Segment;
 use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 
-use super::entry::Permit;
-use super::firewall::NO_ADDRESS;
-use super::rules::Rules;
-use crate::declared::Stored;
-use crate::field::{needs_naming, standard_criticality};
+use crate::entry::Permit;
+use crate::firewall::NO_ADDRESS;
+use crate::rules::Rules;
+use inventory::Stored;
+use inventory::{needs_naming, standard_criticality};
 
 /// By name.
 pub type Segments = BTreeMap<String, Stored<Segment>>;

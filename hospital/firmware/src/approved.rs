@@ -12,12 +12,12 @@ use kms_client::documents::{FirmwareImage, FirmwareKey};
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
 
-use super::image_file::ImageFile;
-use super::key::PublicKey;
-use super::signature::Signature;
-use crate::documents::{Named, check_length};
-use crate::in_force::normal_version;
-use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use crate::image_file::ImageFile;
+use crate::key::PublicKey;
+use crate::signature::Signature;
+use inventory::documents::{Named, check_length};
+use inventory::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+use inventory::software_version::normal_version;
 
 /// All keys of vendors, and all images.
 #[derive(Default)]

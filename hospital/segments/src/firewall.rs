@@ -5,11 +5,12 @@ use std::net::IpAddr;
 use collector_api::v1::Firewall;
 use common::networks::parse_network;
 use common::time::date_and_minute;
+use inventory::containment::{covers, drops};
 use ipnet::IpNet;
 use kms_client::model::{ContainLevel, Containment};
 use serde::Serialize;
 
-use super::rules::Rules;
+use crate::rules::Rules;
 
 /// What the firewalls do about one device's order, or its release.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -97,24 +98,6 @@ pub fn containment_effect(
     };
     let message = format!("its traffic past Ward may go on: {problem}");
     effect(FirewallState::NotApplied, message)
-}
-
-/// What a firewall does under an order.
-pub(crate) fn drops(level: ContainLevel) -> &'static str {
-    if level == ContainLevel::Restrict {
-        return "drops what its segment does not permit";
-    }
-    "drops all its traffic beyond its subnet"
-}
-
-/// Whether the address is in a network that this firewall may filter.
-#[must_use]
-pub fn covers(firewall: &Firewall, address: IpAddr) -> bool {
-    let mut networks = firewall
-        .networks
-        .iter()
-        .filter_map(|it| parse_network(it).ok());
-    networks.any(|network| network.contains(&address))
 }
 
 /// The firewalls for any part of a segment.

@@ -8,10 +8,10 @@ use collector_api::v1::{PortFlow, PortStatus, Reporter};
 use kms_client::documents::{PortRules, Segment, SegmentEntry};
 use kms_client::model::{ContainLevel, Containment};
 
-use super::entry::Permit;
-use super::firewall::{FirewallEffect, FirewallState};
-use super::rules::{Connection, Rules};
-use crate::port_mode::{PortMode, release_warning};
+use crate::entry::Permit;
+use crate::firewall::{FirewallEffect, FirewallState};
+use crate::rules::{Connection, Rules};
+use inventory::{PortMode, release_warning};
 
 /// Made of declared data only.
 #[derive(Clone, Debug)]

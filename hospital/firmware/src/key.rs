@@ -8,7 +8,7 @@ use ring::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::{FromDer, SubjectPublicKeyInfo, X509Certificate};
 
-use super::cms::{INTEGER, elements};
+use crate::cms::{INTEGER, elements};
 
 pub(super) struct PublicKey {
     /// Its SubjectPublicKeyInfo in DER.

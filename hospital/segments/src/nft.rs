@@ -9,9 +9,9 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::entry::{Direction, Permit, Transport};
-use super::plan::Plan;
-use super::rules::Rules;
+use crate::entry::{Direction, Permit, Transport};
+use crate::plan::Plan;
+use crate::rules::Rules;
 
 pub const TABLE: &str = "inet ward_segments";
 

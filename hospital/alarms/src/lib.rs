@@ -1,0 +1,7 @@
+//! Alarms: a device behaves differently than it did.
+//!
+//! [`volume`] decides when traffic is unusual, and [`list`] which alarms of a device are new or
+//! still open. The collector calls both while it stores a report. There is no I/O and no clock.
+
+pub mod list;
+pub mod volume;

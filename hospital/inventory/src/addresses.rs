@@ -1,0 +1,40 @@
+//! The addresses that a device has now.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use common::networks::single_address;
+
+use crate::limits::PEER_CURRENT_MS;
+use crate::row::Row;
+
+/// The single addresses of a device's routes, and the routable ones that it has lately used.
+#[must_use]
+pub fn current_addresses(row: &Row, now_ms: u64) -> Vec<IpAddr> {
+    let hosts = row.hosts.iter();
+    let hosts = hosts.filter(|it| now_ms.saturating_sub(it.last_seen_ms) < PEER_CURRENT_MS);
+    let routed = row.routes.iter().flat_map(|route| &route.from);
+    let all = hosts
+        .map(|host| &host.address)
+        .chain([&row.address])
+        .chain(routed);
+    let all = all
+        .filter_map(|it| single_address(it))
+        .filter(|it| !is_never_routed(*it));
+    all.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+#[must_use]
+pub fn is_never_routed(address: IpAddr) -> bool {
+    match address {
+        IpAddr::V4(it) => {
+            it.is_broadcast()
+                || it.is_unspecified()
+                || it.is_link_local()
+                || it.octets().starts_with(&[224, 0, 0])
+        }
+        IpAddr::V6(it) => {
+            it.is_unspecified() || it.is_unicast_link_local() || it.segments()[0] == 0xff02
+        }
+    }
+}
