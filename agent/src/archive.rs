@@ -63,7 +63,8 @@ impl Archives {
         let source = self.source.clone().ok_or_else(|| {
             Refusal::invalid("this agent has no archive: start it with --archive-dir")
         })?;
-        let (client, fields) = (client.clone(), request.fields);
+        let client = client.clone();
+        let fields = request.fields;
         let permit = Arc::clone(&self.threads).acquire_owned().await;
         let (sender, response) = oneshot::channel();
         spawn_blocking(move || {
@@ -84,13 +85,16 @@ impl Archives {
 async fn list(client: &Client, source: &dyn ArchiveSource, fields: &Fields) -> Result {
     only(fields, "device from to protocol direction message reason")?;
     let query = query(source, fields)?;
-    let (device, reason) = (query.device.as_deref(), fields.text("reason")?);
+    let device = query.device.as_deref();
+    let reason = fields.text("reason")?;
     let device = device.ok_or_else(|| Refusal::invalid("name a device, as in ?device=mon-1"))?;
     let authorized = client.authorize_archive_listing(device, reason.unwrap_or_default());
     authorized.await?;
     let archives = source.open()?;
     // One archive may be a copy of another.
-    let (mut objects, mut listed, mut gaps) = (Vec::new(), HashSet::new(), HashSet::new());
+    let mut objects = Vec::new();
+    let mut listed = HashSet::new();
+    let mut gaps = HashSet::new();
     for archive in &archives {
         for object in archive.query(query.clone())? {
             let object = object?;
@@ -123,7 +127,8 @@ async fn list(client: &Client, source: &dyn ArchiveSource, fields: &Fields) -> R
 fn query(source: &dyn ArchiveSource, fields: &Fields) -> Result<Query> {
     let mut query = Query::default();
     query.device = fields.text("device")?.map(Into::into);
-    let (from, to) = (fields.text("from")?, fields.text("to")?);
+    let from = fields.text("from")?;
+    let to = fields.text("to")?;
     if from.or(to).is_some() {
         query.period = Some(source.period(from, to)?);
     }

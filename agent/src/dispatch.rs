@@ -112,7 +112,8 @@ impl Agent {
     }
 
     async fn route(&self, mut request: Request) -> Result {
-        let (client, path) = (&self.client, std::mem::take(&mut request.path));
+        let client = &self.client;
+        let path = std::mem::take(&mut request.path);
         if let Some((mount, rest)) = self.mounts.find(&path) {
             return match mount.engine {
                 Engine::Transit => self.transit.respond(&mount.prefix, rest, request).await,
@@ -133,7 +134,8 @@ impl Agent {
 /// Logs the refusals that an operator must know of. Their messages have nothing of the request.
 fn log(refusal: &Refusal) {
     static REFUSED: Repeats<String> = Repeats::new(1, REPEATED_LINE_PERIOD);
-    let (status, why) = (refusal.status, &refusal.message);
+    let status = refusal.status;
+    let why = &refusal.message;
     let is_of_caller = [StatusCode::FORBIDDEN, StatusCode::TOO_MANY_REQUESTS].contains(&status);
     if (is_of_caller || status.is_server_error())
         && let Some(Line { left_out }) = REFUSED.next(why.clone())

@@ -66,7 +66,8 @@ impl Mounts {
             (Engine::Transit, transit, "transit"),
             (Engine::Kv, kv, "secret"),
         ] {
-            let (path, prefix) = (usual.to_owned(), None);
+            let path = usual.to_owned();
+            let prefix = None;
             let usual = options.is_empty().then_some(MountOption { path, prefix });
             for MountOption { path, prefix } in options.iter().cloned().chain(usual) {
                 let prefix = prefix.unwrap_or_else(|| format!("app/{application}/"));

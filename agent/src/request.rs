@@ -94,7 +94,8 @@ pub(crate) async fn read_body(
     budget: &Semaphore,
 ) -> Result<(Bytes, Vec<SemaphorePermit<'_>>)> {
     let reading = async {
-        let (mut bytes, mut permits) = (BytesMut::new(), Vec::new());
+        let mut bytes = BytesMut::new();
+        let mut permits = Vec::new();
         let is_announced_too_large = body.size_hint().lower() > BODY_BYTES_MAX as u64;
         let mut refusal = is_announced_too_large.then(too_large);
         // Also after a refusal: most clients read the answer only when they have sent everything.

@@ -66,7 +66,10 @@ impl Answer {
 
     pub(crate) fn with_status(self, status: StatusCode) -> Result {
         let warnings = json!(Some(self.warnings).filter(|all| !all.is_empty()));
-        let (id, data, auth, mount_type) = (uuid(), self.data, self.auth, self.mount_type);
+        let id = uuid();
+        let data = self.data;
+        let auth = self.auth;
+        let mount_type = self.mount_type;
         let top_level = self.top_level;
         let text = format!(
             "{{{top_level}\"request_id\":\"{id}\",\"lease_id\":\"\",\"renewable\":false,\

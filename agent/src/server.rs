@@ -23,7 +23,8 @@ use crate::limits::{DRAIN_MAX, HEAD_BYTES_MAX, IDLE_MAX, UNAUTHENTICATED_MAX};
 /// `listener` limits the connections.
 pub async fn serve(agent: Agent, mut listener: impl Listener, stop: impl Future<Output = ()>) {
     let agent = Arc::new(agent);
-    let (mut connections, stopping) = (JoinSet::new(), CancellationToken::new());
+    let mut connections = JoinSet::new();
+    let stopping = CancellationToken::new();
     let accepting = async {
         loop {
             let (stream, _) = listener.accept().await;
@@ -47,7 +48,8 @@ async fn serve_connection(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     stopping: CancellationToken,
 ) {
-    let (agent, is_authenticated) = (&agent, &AtomicBool::new(false));
+    let agent = &agent;
+    let is_authenticated = &AtomicBool::new(false);
     let service = service_fn(|request: http::Request<_>| {
         let has_token = agent.guard().has_token(request.headers());
         is_authenticated.fetch_or(has_token, Ordering::Relaxed);

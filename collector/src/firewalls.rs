@@ -51,7 +51,8 @@ mod tests {
 
     #[test]
     fn a_firewall_has_its_caller_s_id_and_reports_only_while_reports_arrive() {
-        let (firewalls, at) = (Firewalls::default(), sys::clock::monotonic());
+        let firewalls = Firewalls::default();
+        let at = sys::clock::monotonic();
         let claimed = Firewall {
             id: "another".to_owned(),
             reporting: true,

@@ -160,7 +160,9 @@ fn is_expected(view: &ClusterView, id: &str) -> bool {
 fn tolerated_hours(active: &ActiveHours) -> Option<u64> {
     let mut hours = active.iter();
     let first = hours.next()?;
-    let (mut last, mut longest, mut second) = (first, 0, 0);
+    let mut last = first;
+    let mut longest = 0;
+    let mut second = 0;
     for hour in hours {
         let pause = hour - last - 1;
         second = second.max(pause.min(longest));

@@ -61,7 +61,8 @@ impl Vendors {
         for row in reader.byte_records() {
             let row = row?;
             let cell = |column| String::from_utf8_lossy(row.get(column).unwrap_or_default());
-            let (prefix, name) = (cell(1).to_ascii_uppercase(), cell(2));
+            let prefix = cell(1).to_ascii_uppercase();
+            let name = cell(2);
             if PREFIX_DIGITS.contains(&prefix.len()) && hex_only(&prefix) {
                 let name = name.trim().chars().filter(|it| !it.is_control());
                 self.0.insert(prefix.into(), name.take(100).collect());

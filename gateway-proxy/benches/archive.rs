@@ -65,7 +65,8 @@ fn main() {
 /// Median and 99th percentile of recording a message and its answer, in microseconds.
 fn record_pairs(sink: &dyn TapFactory, pause: &mut dyn FnMut()) -> (f64, f64) {
     let (info, mut taps) = open(sink, Protocol::Hl7);
-    let (message, answer) = (message(), b"\x0bMSH|^~\\&|EHR\rMSA|AA|1\r\x1c\r");
+    let message = message();
+    let answer = b"\x0bMSH|^~\\&|EHR\rMSA|AA|1\r\x1c\r";
     let mut times = Vec::with_capacity(PAIRS);
     for number in 0..PAIRS {
         let begun = sys::clock::monotonic();

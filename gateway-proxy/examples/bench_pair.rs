@@ -53,13 +53,15 @@ fn bulk(time: Duration) {
         }
     });
     let chunk = vec![7; 256 * 1024];
-    let (start, cpu) = (now(), gateway_cpu());
+    let start = now();
+    let cpu = gateway_cpu();
     while start.elapsed() < time {
         device.write_all(&chunk).unwrap();
     }
     device.shutdown(Shutdown::Write).unwrap();
     let total = reader.join().unwrap() as f64;
-    let (elapsed, cpu) = (start.elapsed().as_secs_f64(), gateway_cpu() - cpu);
+    let elapsed = start.elapsed().as_secs_f64();
+    let cpu = gateway_cpu() - cpu;
     println!(
         "bulk: {:.2} Gbit/s, {:.2} CPU-s/GB in both halves",
         total * 8.0 / 1e9 / elapsed,
@@ -77,7 +79,8 @@ fn requests(time: Duration) {
             server.write_all(&request[..200]).unwrap();
         }
     });
-    let (request, mut answer) = ([1; 2048], [0; 200]);
+    let request = [1; 2048];
+    let mut answer = [0; 200];
     let mut histogram = Histogram::<u64>::new(3).unwrap();
     let start = now();
     while start.elapsed() < time {
@@ -104,7 +107,8 @@ fn new_flows(time: Duration) {
     let server = pair.server.try_clone().unwrap();
     server.set_nonblocking(false).unwrap();
     let echo = std::thread::spawn(move || serve(&server));
-    let (start, cpu) = (now(), gateway_cpu());
+    let start = now();
+    let cpu = gateway_cpu();
     let mut flows = 0;
     while start.elapsed() < time {
         let mut device = pair.device();
@@ -114,7 +118,8 @@ fn new_flows(time: Duration) {
         assert_eq!(device.read(&mut [0]).unwrap(), 0);
         flows += 1;
     }
-    let (elapsed, cpu) = (start.elapsed().as_secs_f64(), gateway_cpu() - cpu);
+    let elapsed = start.elapsed().as_secs_f64();
+    let cpu = gateway_cpu() - cpu;
     println!(
         "new flows: {:.0}/s, {:.0} µs CPU each in both halves",
         f64::from(flows) / elapsed,

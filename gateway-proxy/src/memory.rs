@@ -163,7 +163,8 @@ mod tests {
     // Mutation: the first device gets all of it.
     #[test]
     fn memory_is_left_for_the_next_device_however_much_others_take() {
-        let (budget, mut held) = (budget(), Vec::new());
+        let budget = budget();
+        let mut held = Vec::new();
         for _ in 0..20 {
             let device = Arc::default();
             held.extend(greedy(budget, &device, 10));
@@ -175,7 +176,8 @@ mod tests {
     // Mutation: a flow that stalls stops all others of its device.
     #[test]
     fn a_small_flow_gets_memory_next_to_large_ones_of_its_device() {
-        let (budget, device) = (budget(), Arc::default());
+        let budget = budget();
+        let device = Arc::default();
         let held = greedy(budget, &device, 50);
         assert!(held[0].bytes > 50 * LITTLE);
         assert_eq!(budget.share(&device).available(), LITTLE);

@@ -105,7 +105,8 @@ mod tests {
     fn only_a_recent_check_of_this_boot_is_evidence() {
         let dir = tempfile::tempdir().unwrap();
         let files = PortFiles::new(dir.path());
-        let (boot_id, now_s) = (sys::clock::boot_id(), sys::clock::boottime().as_secs());
+        let boot_id = sys::clock::boot_id();
+        let now_s = sys::clock::boottime().as_secs();
         for (boot_id, checked_s, is_evidence) in [
             (&*boot_id, now_s, true),
             (&*boot_id, now_s.wrapping_sub(11), false),

@@ -29,7 +29,8 @@ pub(crate) fn tunnel_refused(reason: &'static str) {
 /// A device has sent a message that its route's rules refuse. Only the kind of message is logged:
 /// its content, a topic or a path may identify a patient.
 pub(crate) fn unit_refused(flow: &FlowInfo, refused: &FilterViolation) {
-    let (protocol, reason) = (flow.protocol.as_str(), refused.reason.as_str());
+    let protocol = flow.protocol.as_str();
+    let reason = refused.reason.as_str();
     counter!("ward_messages_refused_total", "protocol" => protocol, "reason" => reason)
         .increment(1);
     tracing::warn!(

@@ -82,10 +82,8 @@ pub(crate) fn of_device(
             state.allowance.as_secs()
         )
     };
-    let (before, now) = (
-        describe(before),
-        now.map_or_else(|| "not enrolled".to_owned(), describe),
-    );
+    let before = describe(before);
+    let now = now.map_or_else(|| "not enrolled".to_owned(), describe);
     (before != now).then(|| format!("device {device} was {before}, and is {now}"))
 }
 
@@ -103,7 +101,8 @@ pub(crate) fn of_routes(before: &Entries, now: &Entries) -> Vec<String> {
             .chain(services.map(|it| (EntryName::Service(it.name.clone()), json!(it))))
             .collect()
     };
-    let (mut now, mut differences) = (by_name(now), Vec::new());
+    let mut now = by_name(now);
+    let mut differences = Vec::new();
     for (name, before) in by_name(before) {
         match now.remove(&name) {
             None => differences.push(format!("{name} is missing, and was {before}")),

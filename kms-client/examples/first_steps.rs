@@ -90,8 +90,11 @@ fn list_archive(dir: &Path) -> Result<(), Error> {
     }
     for object in Archive::open(dir)?.list(Filter::default())? {
         let object = object?;
-        let (device, direction) = (&object.device, object.direction.as_str());
-        let (time, id, bytes) = (&object.time, object.object_id, object.bytes);
+        let device = &object.device;
+        let direction = object.direction.as_str();
+        let time = &object.time;
+        let id = object.object_id;
+        let bytes = object.bytes;
         print(&format!("{time} {device} {direction} {id} {bytes} bytes"));
     }
     Ok(())

@@ -218,8 +218,10 @@ mod tests {
     use super::*;
 
     fn blob(purpose: Purpose) -> Vec<u8> {
-        let (key, context) = (SecretKey::generate(), EncryptionContext::new());
-        let (id, version) = (KeyId::random(), KeyVersion(3));
+        let key = SecretKey::generate();
+        let context = EncryptionContext::new();
+        let id = KeyId::random();
+        let version = KeyVersion(3);
         envelope::blob::seal(&key, id, version, purpose, &context, &[7; 32]).unwrap()
     }
 

@@ -16,7 +16,8 @@ pub(crate) struct AllowArguments {
 
 impl AllowArguments {
     pub(crate) fn guard(&self, site: &Site) -> Guard {
-        let (texts, is_all) = (self.allow.clone(), self.allow_all);
+        let texts = self.allow.clone();
+        let is_all = self.allow_all;
         Guard::new(site, Allowed { texts, is_all })
     }
 }

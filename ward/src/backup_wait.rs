@@ -75,7 +75,8 @@ impl Coverage {
 /// Reads the status until it is settled or `wait` has passed. A request that has begun may take
 /// until `WAIT_MAX`.
 async fn poll(client: &Client, wait: Duration) -> Coverage {
-    let (written, end) = (client.seen_index(), sys::clock::monotonic() + wait);
+    let written = client.seen_index();
+    let end = sys::clock::monotonic() + wait;
     let mut coverage = Coverage::Unknown("the cluster's status is late".to_owned());
     let polling = Box::pin(async {
         let first = Coverage::read(client, written).await;

@@ -211,7 +211,8 @@ pub(crate) struct FirstNodeView {
 
 impl FirstNodeView {
     pub(crate) fn summary(&self) -> String {
-        let (config, operator) = (self.config.display(), self.operator.display());
+        let config = self.config.display();
+        let operator = self.operator.display();
         let seal = self.seal.as_ref().map(|seal| seal.display().to_string());
         format!(
             "cluster    {}, this is node-{}\n\
@@ -228,7 +229,8 @@ impl FirstNodeView {
 
     /// The commands that make it a running cluster.
     pub(crate) fn first_steps(&self) -> String {
-        let (config, operator) = (self.config.display(), self.operator.display());
+        let config = self.config.display();
+        let operator = self.operator.display();
         format!(
             "Start the node:   ward node --config {config}\n\
              Then invite:      ward --data-dir {operator} token add --role node\n"
@@ -238,7 +240,8 @@ impl FirstNodeView {
 
 impl Output for FirstNodeView {
     fn text(&self) -> String {
-        let (summary, first_steps) = (self.summary(), self.first_steps());
+        let summary = self.summary();
+        let first_steps = self.first_steps();
         let operator = self.operator.display();
         format!(
             "{summary}\n\

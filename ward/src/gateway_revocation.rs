@@ -12,7 +12,8 @@ pub(crate) async fn run(
     global: &GlobalOptions,
     arguments: &RevokeGatewayArguments,
 ) -> Result<(), Failure> {
-    let (client, gateway_id) = (client(global)?, &arguments.id);
+    let client = client(global)?;
+    let gateway_id = &arguments.id;
     if !arguments.yes {
         confirm::confirm_gateway(global, &client, gateway_id).await?;
     }
@@ -26,7 +27,8 @@ pub(crate) async fn confirm_off(
     global: &GlobalOptions,
     arguments: &RevokeGatewayArguments,
 ) -> Result<(), Failure> {
-    let (client, id) = (client(global)?, &arguments.id);
+    let client = client(global)?;
+    let id = &arguments.id;
     if !arguments.yes {
         confirm::confirm_host_off(id)?;
     }

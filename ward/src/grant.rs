@@ -49,7 +49,8 @@ impl Grant<'_> {
     }
 
     fn id_and_text(&self) -> (String, String) {
-        let (principal, condition) = (&self.principal, &self.condition);
+        let principal = &self.principal;
+        let condition = &self.condition;
         let permits = self.actions.iter().map(|actions| {
             let head = format!("(\n  {principal},\n  {actions},\n  resource\n)");
             format!("permit {head} when {{\n  {condition}\n}};\n")

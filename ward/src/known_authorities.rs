@@ -21,7 +21,8 @@ pub(crate) fn load(dir: &IdentityDir) -> Result<Vec<[u8; 32]>, Failure> {
 
 /// Saves what a node has listed, unless the cluster never had another authority.
 pub(crate) fn save(dir: &IdentityDir, all: &[CertificateDer<'_>]) {
-    let (path, text) = (dir.path().join(FILE), certificates_pem(all));
+    let path = dir.path().join(FILE);
+    let text = certificates_pem(all);
     if all.len() > 1
         && let Err(error) = sys::file::write_atomic(&path, text.as_bytes(), 0o644)
     {

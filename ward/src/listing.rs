@@ -26,7 +26,8 @@ pub(crate) fn count_line(shown: usize, all: usize, noun: &str) -> String {
 /// Whether a location has this part, as a whole and in any case: `ICU-2` is in `icu-2, bed 4` and
 /// not in `ICU-20`. The empty part matches the empty location.
 pub(crate) fn is_in_location(location: &str, part: &str) -> bool {
-    let (location, part) = (location.to_lowercase(), part.trim().to_lowercase());
+    let location = location.to_lowercase();
+    let part = part.trim().to_lowercase();
     if part.is_empty() {
         return location.is_empty();
     }

@@ -74,7 +74,9 @@ pub(crate) fn table_pages<const N: usize>(
     rows: impl Iterator<Item = Result<[String; N], Failure>>,
 ) -> Result<(), Failure> {
     let write = |table: Table| write_data(screen::coloured(&table.text()).as_bytes());
-    let (mut table, mut count, mut missing) = (Table::new(&heading), 0, Ok(()));
+    let mut table = Table::new(&heading);
+    let mut count = 0;
+    let mut missing = Ok(());
     for row in rows {
         match row {
             Ok(cells) => {

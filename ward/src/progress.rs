@@ -143,7 +143,8 @@ mod tests {
 
     #[test]
     fn the_line_needs_two_idle_seconds_and_no_pause() {
-        let (mut state, begun) = (State::new(), sys::clock::monotonic());
+        let mut state = State::new();
+        let begun = sys::clock::monotonic();
         assert!(!state.is_due(begun + DELAY));
         state.idle_since = Some(begun);
         assert!(!state.is_due(begun + TICK));

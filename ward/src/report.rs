@@ -85,7 +85,8 @@ impl Report {
     /// Prints the checks; fails when a check failed.
     pub(crate) fn finish(self, format: Format) -> Result<(), Failure> {
         print(format, &self)?;
-        let (failed, all) = (self.failures(), self.0.len() as u64);
+        let failed = self.failures();
+        let all = self.0.len() as u64;
         let fault = (failed > 0).then(|| {
             format!(
                 "{failed} of {all} checks failed: fix what is marked `fail` above, and check again"

@@ -52,7 +52,9 @@ pub(crate) async fn follow_move(
             is_removal: false,
         };
         let rollout = Box::pin(roll_out(client, &change, wait)).await?;
-        let (name, edge, target) = (route.name(), &route.edge, route.target);
+        let name = route.name();
+        let edge = &route.edge;
+        let target = route.target;
         print_note(format!(
             "reverse {name} is at {edge}, which connects to {target}"
         ));

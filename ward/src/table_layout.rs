@@ -65,7 +65,8 @@ pub(crate) fn aligned(rows: &[Vec<String>]) -> String {
             *widest = cell.lines().map(width).fold(*widest, usize::max);
         }
     }
-    let (mut text, mut line) = (String::new(), String::new());
+    let mut text = String::new();
+    let mut line = String::new();
     for row in rows {
         let height = row.iter().map(|cell| cell.lines().count());
         for index in 0..height.fold(1, usize::max) {
@@ -105,7 +106,8 @@ fn pieces(text: &str) -> Vec<String> {
     if screen::is_state(text) {
         return vec![text.to_owned()];
     }
-    let (mut pieces, mut previous) = (Vec::<String>::new(), "");
+    let mut pieces = Vec::<String>::new();
+    let mut previous = "";
     for part in text.split_whitespace() {
         let is_joined = previous == "not"
             || (has_shape(previous.trim_start_matches('('), "0000-00-00")

@@ -119,7 +119,8 @@ impl Period {
             Some(_) | None => to.resolve(now, Clock::EndOfDay),
         });
         let ms = |time: Zoned| to_ms(time.timestamp()).unwrap_or(0);
-        let (from_ms, to_ms) = (begins.map(ms), ends.transpose()?.map(ms));
+        let from_ms = begins.map(ms);
+        let to_ms = ends.transpose()?.map(ms);
         match from_ms.zip(to_ms) {
             Some((from_ms, to_ms)) if to_ms <= from_ms => Err(Error::invalid(format!(
                 "the period ends ({}) {} it begins ({}): correct one of them, and name the days \

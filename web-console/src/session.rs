@@ -89,7 +89,9 @@ impl Sessions {
         person: Option<Person>,
         login: Option<Login>,
     ) -> Result<(Arc<Session>, Credentials), Error> {
-        let (cookie, key, now) = (Secret::generate()?, Secret::generate()?, boottime());
+        let cookie = Secret::generate()?;
+        let key = Secret::generate()?;
+        let now = boottime();
         let (lifetime, count_max) = match &login {
             Some(login) => (login.lifetime.min(self.lifetime), PERSONAL_SESSIONS_MAX),
             None => (self.lifetime, SESSIONS_MAX),
@@ -122,7 +124,8 @@ impl Sessions {
         key: &str,
         mut cookies: impl Iterator<Item = &'a str>,
     ) -> Option<Arc<Session>> {
-        let (mut entries, now) = (lock(&self.by_key), boottime());
+        let mut entries = lock(&self.by_key);
+        let now = boottime();
         let entry = entries.get_mut(&SecretHash::of(key))?;
         if now >= entry.ends_at || !cookies.any(|it| SecretHash::of(it) == entry.cookie) {
             return None;
@@ -159,7 +162,8 @@ impl Sessions {
 
     /// The reason that [`Self::end_because`] has retained for this key.
     pub(crate) fn reason_of_end(&self, key: &str) -> Option<&'static str> {
-        let (refused, key) = (lock(&self.refused), SecretHash::of(key));
+        let refused = lock(&self.refused);
+        let key = SecretHash::of(key);
         refused.iter().find(|it| it.0 == key).map(|it| it.1)
     }
 }

@@ -70,13 +70,15 @@ async fn read(client: &Client, name: &str, fields: &Fields) -> Result {
 }
 
 async fn write(client: &Client, name: &str, request: &Request) -> Result {
-    let (data, expected) = (data_of(request)?, expected_version(&request.fields)?);
+    let data = data_of(request)?;
+    let expected = expected_version(&request.fields)?;
     written(store(client, name, data, expected).await, request)
 }
 
 /// Reads, merges and writes; without `cas` again if another writer was faster.
 async fn patch(client: &Client, name: &str, request: &Request) -> Result {
-    let (changes, expected) = (data_of(request)?, expected_version(&request.fields)?);
+    let changes = data_of(request)?;
+    let expected = expected_version(&request.fields)?;
     let mut attempts = 0;
     loop {
         let former = client.read_secret(name, None, REASON).await?;

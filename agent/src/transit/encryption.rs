@@ -49,7 +49,8 @@ pub(super) async fn decrypt(stream: &KeyStream, key: &KeyFacts, request: Request
         fails_with_an_item: true,
     };
     batch::respond(&SHAPE, checked(request)?, |item| async move {
-        let (sealed, context) = (ciphertext(key, &item)?, context(key, &item)?);
+        let sealed = ciphertext(key, &item)?;
+        let context = context(key, &item)?;
         let plaintext = stream.open(&sealed, &context).await?;
         Ok(json!({ "plaintext": STANDARD.encode(plaintext.expose()) }))
     })
@@ -63,7 +64,8 @@ pub(super) async fn rewrap(stream: &KeyStream, key: &KeyFacts, request: Request)
         fails_with_an_item: false,
     };
     batch::respond(&SHAPE, checked(request)?, |item| async move {
-        let (sealed, context) = (ciphertext(key, &item)?, context(key, &item)?);
+        let sealed = ciphertext(key, &item)?;
+        let context = context(key, &item)?;
         encrypted(&stream.rewrap(sealed, &context).await?, &item)
     })
     .await
@@ -80,7 +82,8 @@ pub(super) async fn data_key(
         let message = "Invalid path, must be 'plaintext' or 'wrapped'";
         return Err(Refusal::invalid(message));
     }
-    let (context, has_plaintext) = (context(key, fields)?, form == "plaintext");
+    let context = context(key, fields)?;
+    let has_plaintext = form == "plaintext";
     let (sealed, plaintext) = match fields.number("bits")?.unwrap_or(256) {
         256 => generate_data_key(stream, key, &context, has_plaintext).await?,
         // The data keys of the KMS have 256 bits.
@@ -144,7 +147,8 @@ fn checked(Request { fields, .. }: Request) -> Result<Fields> {
 /// The result of an encryption, unless another version than the newest was requested.
 fn encrypted(sealed: &Ciphertext, item: &Fields) -> Result<Value> {
     item.refuse(&CHOSEN_NONCES)?;
-    let (version, requested) = (sealed.key_version(), item.number("key_version")?);
+    let version = sealed.key_version();
+    let requested = item.number("key_version")?;
     if requested.is_some_and(|requested| ![0, version.0].contains(&requested)) {
         let remedy = format!("omit key_version; the newest version is {}", version.0);
         let what = "encrypting with another version than the newest";

@@ -127,10 +127,8 @@ async fn create(client: &Client, name: &str, fields: &Fields) -> Result<Key> {
 async fn configure(client: &Client, name: &str, fields: &Fields) -> Result<Key> {
     fields.refuse(&UNSUPPORTED)?;
     let period = rotation_period(fields)?;
-    let (encrypt, decrypt) = (
-        fields.number("min_encryption_version")?,
-        fields.number("min_decryption_version")?,
-    );
+    let encrypt = fields.number("min_encryption_version")?;
+    let decrypt = fields.number("min_decryption_version")?;
     let mut key = describe(client, name).await?;
     let newest = key.primary_version.0;
     if encrypt.max(decrypt) > Some(newest) {

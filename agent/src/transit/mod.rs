@@ -31,7 +31,8 @@ impl Transit {
     }
 
     pub(crate) async fn respond(&self, prefix: &str, path: &str, request: Request) -> Result {
-        let (client, stream) = (&self.client, &self.stream);
+        let client = &self.client;
+        let stream = &self.stream;
         let parts = Vec::from_iter(path.split('/'));
         let is_write = request.require(Operation::Write);
         let key = |name: &str| {
@@ -51,7 +52,8 @@ impl Transit {
                 encryption::data_key(stream, &key(name).await?, form, &request.fields).await
             }
             [verb @ ("sign" | "verify" | "hmac"), name, hash @ ..] if hash.len() <= 1 => {
-                let (key, hash) = (key(name).await?, hash.first().copied());
+                let key = key(name).await?;
+                let hash = hash.first().copied();
                 Box::pin(signatures::respond(stream, &key, verb, hash, request)).await
             }
             ["random", rest @ ..] => Box::pin(random::respond(stream, rest, &request)).await,

@@ -38,7 +38,8 @@ pub(super) async fn respond(
         failed,
         fails_with_an_item: false,
     };
-    let (unsigned, invalid) = (|| json!({ "key_version": 0 }), || json!({ "valid": false }));
+    let unsigned = || json!({ "key_version": 0 });
+    let invalid = || json!({ "valid": false });
     match verb {
         "sign" => batch::respond(&shape(unsigned), fields, |item| signer.sign(item)).await,
         "hmac" => batch::respond(&shape(invalid), fields, |item| signer.hmac(item)).await,

@@ -76,7 +76,8 @@ impl FrameConnection {
 }
 
 async fn count(mut reading: ReadHalf<Stream>) -> u64 {
-    let (mut bytes, mut buffer) = (0, vec![0; 16 * 1024]);
+    let mut bytes = 0;
+    let mut buffer = vec![0; 16 * 1024];
     // Any end will do: being cut off is one of the answers.
     while let Ok(read @ 1..) = reading.read(&mut buffer).await {
         bytes += read as u64;

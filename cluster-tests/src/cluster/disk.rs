@@ -364,7 +364,8 @@ mod tests {
         };
         let path = disk.at.join("log");
         let bytes: Vec<u8> = (0..9_000_000).map(|at| (at % 251) as u8).collect();
-        let (synced, whole) = (4_200, 8_900_001);
+        let synced = 4_200;
+        let whole = 8_900_001;
         let mut file = File::create_new(&path).unwrap();
         file.write_all(&bytes[..synced]).unwrap();
         sys::durable::sync(&file).unwrap();

@@ -39,7 +39,9 @@ pub async fn create_keys(
         })
         .collect();
     drop(sender);
-    let (mut made, mut repeated, mut samples) = (0, 0, Vec::new());
+    let mut made = 0;
+    let mut repeated = 0;
+    let mut samples = Vec::new();
     let mut before = sys::clock::monotonic();
     let step = keys.div_ceil(STEPS).max(1);
     while let Some(what) = receiver.recv().await {

@@ -76,7 +76,8 @@ impl Network {
         let proxy = TcpListener::from_std(proxy).expect("a socket");
         let links = Arc::clone(&self.links);
         let accepting = relay::accept(proxy, move |stream, peer| {
-            let (faults, links) = (links.faults.subscribe(), Arc::clone(&links));
+            let faults = links.faults.subscribe();
+            let links = Arc::clone(&links);
             let finding = tokio::task::spawn_blocking(move || links.source_node(peer, address));
             let source = finding.map(|source| source.ok().flatten());
             forward(stream, listener, (source.boxed().shared(), to), faults)

@@ -17,7 +17,8 @@ pub fn check(calls: &[Call], joined: u64) -> (usize, Vec<PrematureCompletion>) {
             (op, Answer::Done(epoch)) if is_order(op) && epoch > 0 => Some((call, epoch)),
             _ => None,
         });
-    let (mut complete, mut early) = (0, Vec::new());
+    let mut complete = 0;
+    let mut early = Vec::new();
     for (order, epoch) in orders {
         complete += 1;
         let excuse = earliest_begin(calls, order, epoch) < joined

@@ -176,13 +176,15 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     fn unlink(&mut self, at: usize) {
-        let (previous, next) = (self.previous[at], self.next[at]);
+        let previous = self.previous[at];
+        let next = self.next[at];
         self.next[previous] = next;
         self.previous[next] = previous;
     }
 
     fn link(&mut self, at: usize) {
-        let (previous, next) = (self.previous[at], self.next[at]);
+        let previous = self.previous[at];
+        let next = self.next[at];
         self.next[previous] = at;
         self.previous[next] = at;
     }
@@ -303,7 +305,9 @@ mod tests {
     #[test]
     fn a_thousand_calls_by_eight_clients_are_searched_in_no_time() {
         let mut random = testkit::random::generator();
-        let (mut lines, mut is_on, mut clock) = (Vec::new(), true, 10);
+        let mut lines = Vec::new();
+        let mut is_on = true;
+        let mut clock = 10;
         for _ in 0..1_000 {
             // Each takes effect at `clock`, and was under way for a while before and after.
             clock += random.u64(1..10);

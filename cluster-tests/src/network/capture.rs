@@ -56,7 +56,8 @@ impl Capture {
         }
         socket.set_read_timeout(Some(POLL))?;
         let stop = Arc::new(AtomicBool::new(false));
-        let (stopped, planted) = (stop.clone(), planted.to_vec());
+        let stopped = stop.clone();
+        let planted = planted.to_vec();
         let thread = thread::spawn(move || capture(socket, &planted, &stopped));
         Ok(Self { stop, thread })
     }

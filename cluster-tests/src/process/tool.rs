@@ -59,7 +59,9 @@ impl Tool {
     pub fn enroll(&self, invited: &[&str], more: &[&str]) {
         let token = self.json(&[&["token", "create"], invited].concat());
         let field = |name: &str| token[name].as_str().expect("a word").to_owned();
-        let (endpoint, hash, secret) = (field("endpoint"), field("ca_sha256"), field("token"));
+        let endpoint = field("endpoint");
+        let hash = field("ca_sha256");
+        let secret = field("token");
         let enroll = [
             "enroll",
             "--endpoint",

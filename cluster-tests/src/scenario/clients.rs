@@ -77,13 +77,12 @@ pub fn run(ward: &Path, dir: &Path) -> Option<Vec<Seen>> {
         .collect();
     let stack = plan.start();
     let seen = clients.iter().zip(relays).map(|(client, (near, far))| {
-        let (directly, through) = (
-            (client.request)(client.server),
-            (client.request)(near.address),
-        );
+        let directly = (client.request)(client.server);
+        let through = (client.request)(near.address);
         assert!(directly.0, "{} fails without Ward", client.name);
         assert!(directly == through, "{} gets something else", client.name);
-        let (sent, received) = (near.transcripts(), far.transcripts());
+        let sent = near.transcripts();
+        let received = far.transcripts();
         let is_complete = sent == received;
         // It closes when it has received enough, whatever is under way.
         let is_cut = client.name == "iperf3"
@@ -114,9 +113,12 @@ fn is_cut((sent, received): (&Transcript, &Transcript)) -> bool {
 }
 
 fn clients(servers: &Servers, python: &Path, dir: &Path, file: &TestFile) -> Vec<Client> {
-    let (python, study) = (python.to_owned(), format!("0020,000d={}", file.study));
-    let (key, got) = (path_text(&dir.join("key")), dir.join("got"));
-    let (server, log) = (servers.iperf, dir.join("iperf3.log"));
+    let python = python.to_owned();
+    let study = format!("0020,000d={}", file.study);
+    let key = path_text(&dir.join("key"));
+    let got = dir.join("got");
+    let server = servers.iperf;
+    let log = dir.join("iperf3.log");
     let titles = ["-aet", "CT-1", "-aec", "PACS"];
     let by_study = ["-S", "-k", "0008,0052=STUDY", "-k"].map(str::to_owned);
     let query = [&by_study[..], std::slice::from_ref(&study)].concat();
@@ -258,10 +260,8 @@ fn ssh_settings(dir: &Path, listen: SocketAddr) -> PathBuf {
     }
     // sshd requires this folder, which a service manager would have created.
     fs::create_dir_all("/run/sshd").expect("root may");
-    let (host, keys) = (
-        path_text(&dir.join("host")),
-        path_text(&dir.join("key.pub")),
-    );
+    let host = path_text(&dir.join("host"));
+    let keys = path_text(&dir.join("key.pub"));
     let settings = format!(
         "ListenAddress {listen}\nHostKey {host}\nAuthorizedKeysFile {keys}\nStrictModes no\n\
          UsePAM no\nPidFile none\nPermitRootLogin prohibit-password\n"

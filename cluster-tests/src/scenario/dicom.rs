@@ -136,7 +136,8 @@ fn send(file: &TestFile, endpoints: &Endpoints, peers: Peers) -> Outcome {
     if endpoints.dir.exists() {
         fs::remove_dir_all(&endpoints.dir).expect("a folder of ours");
     }
-    let (stored_files, back) = (endpoints.dir.join("kept"), endpoints.dir.join("back"));
+    let stored_files = endpoints.dir.join("kept");
+    let back = endpoints.dir.join("back");
     fs::create_dir_all(&back).expect("a writable folder");
     let server = Server::storescp(peers.store, &stored_files);
     let stored = file

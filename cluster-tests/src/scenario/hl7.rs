@@ -34,7 +34,8 @@ pub fn run(ward: &Path, dir: &Path, messages: usize) -> Option<Report> {
     let answered = hl7::python_client(&python, device, messages, &record);
     assert!(answered, "python-hl7's client ended with an error");
     let read = |name: &str| fs::read(record.join(name)).expect("the peers recorded it");
-    let (sent, received) = (read("client-sent.bin"), read("client-received.bin"));
+    let sent = read("client-sent.bin");
+    let received = read("client-received.bin");
     assert_eq!(
         sent,
         read("server-received.bin"),

@@ -45,7 +45,8 @@ pub fn run(ward: &Path, dir: &Path, body: usize) -> Option<Report> {
     let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
     let recorder = Recorder::start(plan.route("pump-1", "http", server));
     let stack = plan.start();
-    let (file, url) = (dir.join("body"), format!("http://{}", recorder.address));
+    let file = dir.join("body");
+    let url = format!("http://{}", recorder.address);
     fs::write(&file, vec![b'b'; body]).expect("a writable folder");
     let output = curl(&url, &file);
     let expected = format!("{GREETING}{body}{body}{GREETING}{GREETING}");

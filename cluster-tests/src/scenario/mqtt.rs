@@ -49,7 +49,8 @@ pub fn run(ward: &Path, dir: &Path, messages: usize) -> Option<Report> {
     let stack = plan.start();
     let mut sent = Vec::new();
     for number in 0..messages {
-        let (topic, text) = (format!("{TOPIC}/{number}/hr"), format!("{number} /min"));
+        let topic = format!("{TOPIC}/{number}/hr");
+        let text = format!("{number} /min");
         publish(recorder.address, number, &topic, &text);
         // With quality 0 the client ends before the broker has read its message. The broker drops
         // what is unread of a connection when the next client with the same name arrives.

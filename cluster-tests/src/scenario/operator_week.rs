@@ -70,7 +70,8 @@ pub fn run(ward: &Path, dir: &Path, size: Size) -> Report {
         dir: dir.to_owned(),
         steps: Vec::new(),
     };
-    let (lab, engine) = (AckServer::start(), AckServer::start());
+    let lab = AckServer::start();
+    let engine = AckServer::start();
     let listeners: Vec<_> = (0..size.devices.div_ceil(DEVICES_PER_LISTENER))
         .map(|_| free_address())
         .collect();
@@ -122,11 +123,13 @@ fn connect_devices(
     devices: usize,
     listener_of: impl Fn(usize) -> SocketAddr,
 ) {
-    let (earlier, last) = (devices - devices / 5 - 1, devices - 1);
+    let earlier = devices - devices / 5 - 1;
+    let last = devices - 1;
     for (name, numbers) in [("earlier.csv", 0..earlier), ("devices.csv", earlier..last)] {
         let mut csv = "device,protocol,edge,listen,from,service\n".to_owned();
         for number in numbers {
-            let (listen, from) = (listener_of(number), source_address(number));
+            let listen = listener_of(number);
+            let from = source_address(number);
             writeln!(csv, "mon-{number},hl7,edge,{listen},{from},lab").expect("a string");
         }
         fs::write(terminal.dir.join(name), csv).expect("a file");
@@ -134,7 +137,8 @@ fn connect_devices(
     terminal.run("route import earlier.csv --wait=600");
     terminal.run("route import devices.csv --dry-run");
     terminal.run("route import devices.csv --wait=600");
-    let (listen, from) = (listener_of(last), source_address(last));
+    let listen = listener_of(last);
+    let from = source_address(last);
     terminal.run(&format!(
         "route add mon-{last} --protocol hl7 --edge edge --listen {listen} --from {from} \
          --service lab --wait=60"
@@ -229,7 +233,8 @@ fn start_second_edge(tool: &Tool, stack: &Stack, dir: &Path) -> Running {
     let cores = &first[first.find("[[core]]").expect("an edge has a core")..];
     let home = dir.join("edge-2");
     files::create_private_folder(&home);
-    let (config, home) = (path_text(&home.join("gateway.toml")), path_text(&home));
+    let config = path_text(&home.join("gateway.toml"));
+    let home = path_text(&home);
     let settings = settings::gateway(&home, "edge-2", "edge", free_address(), cores);
     fs::write(&config, settings).expect("a file");
     tool.enroll(

@@ -139,7 +139,8 @@ impl Site {
         devices: &[(String, Option<u32>)],
         upstream: SocketAddr,
     ) -> Vec<DevicePort> {
-        let (edge, core) = (format!("edge-{number}"), format!("core-{number}"));
+        let edge = format!("edge-{number}");
+        let core = format!("core-{number}");
         let tunnel = free_address();
         let ids: Vec<&str> = devices.iter().map(|(device, _)| device.as_str()).collect();
         self.start_gateway(
@@ -172,7 +173,8 @@ impl Site {
         upstream: SocketAddr,
         archives: bool,
     ) -> SocketAddr {
-        let (tunnel, listen) = (free_address(), free_address());
+        let tunnel = free_address();
+        let listen = free_address();
         let ids: Vec<String> = (0..devices)
             .map(|number| format!("device-{number}"))
             .collect();

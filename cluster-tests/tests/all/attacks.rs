@@ -20,7 +20,8 @@ const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 /// Starts a node and hands it over; afterwards it must serve, and end in order.
 async fn attack(how: impl AsyncFnOnce(&TargetNode)) {
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let (runtime, root) = (Handle::current(), dir.path().join("cluster"));
+    let runtime = Handle::current();
+    let root = dir.path().join("cluster");
     let start = move || TargetNode::start(&runtime, Path::new(WARD), &root);
     let target = tokio::task::spawn_blocking(start)
         .await

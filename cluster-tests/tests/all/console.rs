@@ -21,7 +21,8 @@ fn the_first_screen_says_which_device_is_new_which_is_silent_and_why_one_is_refu
         return skip("the console (chromium; npm install playwright-core axe-core; NODE_PATH)");
     }
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let (data_dir, images) = (dir.path().join("data"), dir.path().join("images"));
+    let data_dir = dir.path().join("data");
+    let images = dir.path().join("images");
     let stack = Plan::new(Path::new(WARD), &data_dir).nodes(1).start();
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let size = Size {

@@ -143,7 +143,8 @@ fn a_member_with_the_program_of_the_second_release_serves_nothing() {
     let Some(mut group) = EdgeGroup::start(WARD.as_ref(), dir.path()) else {
         return skip(TOOLS);
     };
-    let (member, settings) = (EDGES[1], group.settings(EDGES[1]));
+    let member = EDGES[1];
+    let settings = group.settings(EDGES[1]);
     for edge in EDGES {
         group
             .network

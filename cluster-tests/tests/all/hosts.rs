@@ -50,7 +50,8 @@ fn the_commands_of_the_documentation_work_unchanged() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let mut hosts = hosts(&repository, dir.path());
     let begun = sys::clock::monotonic();
-    let (mut answers, mut statuses) = (0, 0);
+    let mut answers = 0;
+    let mut statuses = 0;
     for block in &guide {
         if block.script.contains(" nc -q") {
             answers += 1;

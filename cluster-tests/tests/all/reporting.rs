@@ -98,10 +98,8 @@ fn after_an_outage_crashes_and_a_restore_each_number_is_counted_once_or_named() 
 #[ignore = "ci: real processes"]
 fn connections_of_servers_and_cut_flows_are_reported() {
     let dir = tempfile::tempdir().unwrap();
-    let (pump, mut plan) = (
-        AckServer::start(),
-        Plan::new(WARD, dir.path().join("data")).nodes(1),
-    );
+    let pump = AckServer::start();
+    let mut plan = Plan::new(WARD, dir.path().join("data")).nodes(1);
     plan.route("pump-1", "hl7", free_address());
     let to_pump = plan.reverse_route("pump-1", "hl7", pump.address);
     let to_nobody = plan.reverse_route("pump-2", "hl7", free_address());
@@ -170,10 +168,8 @@ fn a_device_and_an_unknown_host_on_the_edge_s_network_are_reported_with_their_ma
                 .success()
         );
     }
-    let (dir, route) = (
-        tempfile::tempdir().unwrap(),
-        SocketAddr::from(([10, 7, 0, 1], 2575)),
-    );
+    let dir = tempfile::tempdir().unwrap();
+    let route = SocketAddr::from(([10, 7, 0, 1], 2575));
     network.within("edge", || {
         let mut plan = Plan::new(WARD, dir.path().join("data")).nodes(1);
         plan.routes

@@ -19,7 +19,8 @@ fn a_short_soak_loses_nothing_and_reports_growth_as_unknown() {
     );
     assert_eq!(report.growth(), Growth::Unknown);
     let read = |name: &str| fs::read_to_string(out.join(name)).expect("it was written");
-    let (samples, plot) = (read("samples.csv"), read("memory_mib.svg"));
+    let samples = read("samples.csv");
+    let plot = read("memory_mib.svg");
     for process in ["node-1", "node-2", "node-3", "edge", "core", "collector"] {
         assert!(
             samples.contains(&format!(",descriptors,{process},")),

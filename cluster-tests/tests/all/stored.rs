@@ -59,7 +59,8 @@ fn an_archive_is_read_from_a_store_that_failed_in_every_way() {
     check_of_settings(&stack);
 
     let reader = Reader::new(&stack, &server);
-    let (here, away) = (plan.dir.join("core/archive"), plan.dir.join("core/away"));
+    let here = plan.dir.join("core/archive");
+    let away = plan.dir.join("core/away");
     fs::rename(&here, &away).expect("the archive's folder");
     reader.read_all(LARGE + 2 * SMALL);
     reader.is_refused();
@@ -176,7 +177,8 @@ impl Reader {
     }
 
     fn is_refused(&self) {
-        let (id, secret) = ("AKIA0000000000000000", "s3cr3t");
+        let id = "AKIA0000000000000000";
+        let secret = "s3cr3t";
         let mut command = self.command(&["archive", "list"]);
         command.env("AWS_ACCESS_KEY_ID", id);
         command.env("AWS_SECRET_ACCESS_KEY", secret);
@@ -208,7 +210,8 @@ fn read_by_library(stack: &Stack, store: S3Store) {
         let archive = Archive::in_store(Arc::new(store)).expect("the archive");
         for object in archive.list(Filter::default()).expect("the archive") {
             let object = object.expect("a sound archive");
-            let (middle, mut bytes) = (object.bytes / 2, Vec::new());
+            let middle = object.bytes / 2;
+            let mut bytes = Vec::new();
             let range = middle..middle + 10;
             let got = archive.get_range(object.object_id, range, &client, &mut bytes);
             got.await.expect("the object opens");

@@ -141,7 +141,8 @@ impl Lab {
     fn configure(&self) {
         let family = self.family;
         let authority = Authority::new("ward.test");
-        let (server, tunnel) = (family.with_port(3, 7, 2575), family.with_port(2, 2, 7200));
+        let server = family.with_port(3, 7, 2575);
+        let tunnel = family.with_port(2, 2, 7200);
         let ops = "[ops]\nlisten = \"127.0.0.1:7203\"\n";
         let mut edge = ops.to_owned();
         for (device, number) in [("mon-1", 2), ("mon-2", 3)] {
@@ -171,7 +172,8 @@ impl Lab {
         for (id, settings) in [("edge", edge), ("core", core)] {
             let home = self.home(id);
             enrol(&authority, &home, Role::Gateway, id);
-            let (home, state) = (home.display(), home.join("state"));
+            let state = home.join("state");
+            let home = home.display();
             let text = format!(
                 "id = \"{id}\"\nrole = \"{id}\"\nidentity_dir = \"{home}\"\nstate_dir = \"{}\"\n\
                  threads = 2\n{settings}",
@@ -272,7 +274,8 @@ impl Lab {
     fn assert_answered_with(&self, device: &str, number: u8, text: &str) {
         let output = self.send(device, text, ANSWER_TIMEOUT);
         let printed = String::from_utf8_lossy(&output.stdout);
-        let (server, source) = (self.family.ip(3, 7), self.family.ip(1, number));
+        let server = self.family.ip(3, 7);
+        let source = self.family.ip(1, number);
         let expected = format!("{server}: {source} said {text}\n");
         assert_eq!(
             printed,
@@ -477,7 +480,8 @@ fn nobody_notices(family: Family) {
     lab.refusal("mon-1");
     assert!(lab.lacks_rules("edge") && lab.lacks_rules("core"));
     assert!(lab.manage("edge", "status").contains("not served"));
-    let (edge, core) = (lab.rules("edge", &[]), lab.rules("core", &[]));
+    let edge = lab.rules("edge", &[]);
+    let core = lab.rules("core", &[]);
     for _ in 0..2 {
         // Again, as at the next start of the host.
         lab.sh("edge", &edge);

@@ -134,7 +134,8 @@ impl Latest {
         }
         self.is_awaited = false;
         let coverage = Coverage::of(self.summaries.values());
-        let (entries, last_seen) = (register.entries.values().rev(), &self.last_seen);
+        let entries = register.entries.values().rev();
+        let last_seen = &self.last_seen;
         let alarms = entries.map(|it| (&it.finding, coverage.count_uncovered(it, last_seen)));
         for (finding, devices) in alarms.filter(|it| it.1 != 0).take(CASE_SERIES_MAX) {
             let labels = [("finding", finding.id()), ("rule", finding.rule.clone())];
@@ -208,7 +209,8 @@ impl<'a> Coverage<'a> {
 
     /// The devices on which this finding is an open high alarm that is in no case.
     fn count_uncovered(&self, entry: &Entry, last_seen: &LastSeen) -> usize {
-        let (rule, subject) = (entry.finding.rule.as_str(), entry.finding.subject.as_str());
+        let rule = entry.finding.rule.as_str();
+        let subject = entry.finding.subject.as_str();
         let is_high = Rating::named(&entry.finding.worst) >= Rating::Of(Severity::High);
         if !is_high || !ALARM_RULES.contains(&rule) {
             return 0;

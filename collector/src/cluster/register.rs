@@ -34,7 +34,8 @@ pub async fn register(
     audit: bool,
 ) -> Result<Registration, Error> {
     check(&endpoint)?;
-    let (kind, name) = (DocumentKind::Collector, CollectorEndpoint::NAME);
+    let kind = DocumentKind::Collector;
+    let name = CollectorEndpoint::NAME;
     let document = client.document(kind, name).await?;
     let mut text = policy(&endpoint.id);
     if audit {

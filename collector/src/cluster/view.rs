@@ -77,7 +77,8 @@ impl Routes {
     /// Whether an edge serves the devices that are assigned to this gateway or group. Only edges
     /// without a group serve those that are assigned to none.
     pub(crate) fn may_connect(&self, edge: &GatewayId, name: &str) -> bool {
-        let (groups, id) = (&self.groups, edge.as_str());
+        let groups = &self.groups;
+        let id = edge.as_str();
         groups.serves(id, name) || (name.is_empty() && groups.group_of(id).is_none())
     }
 

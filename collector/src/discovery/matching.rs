@@ -77,7 +77,8 @@ impl<'a> Matcher<'a> {
         devices: &'a [Candidate<'a>],
         hosts: impl Iterator<Item = (&'a IpAddr, &'a Host)>,
     ) -> Self {
-        let (mut by_address, mut by_mac) = (HashMap::new(), HashMap::new());
+        let mut by_address = HashMap::new();
+        let mut by_mac = HashMap::new();
         let mut by_route = HashMap::<_, Vec<_>>::new();
         for device in devices {
             for address in device.routed {
@@ -172,14 +173,12 @@ impl<'a> Matcher<'a> {
             ([], []) => return unknown("no enrolled device has its IP or MAC address"),
             _ => return unknown("several enrolled devices have its IP or MAC address"),
         };
-        let (id, verb) = (
-            device.device_id,
-            if confidence == Certain {
-                "is"
-            } else {
-                "may be"
-            },
-        );
+        let id = device.device_id;
+        let verb = if confidence == Certain {
+            "is"
+        } else {
+            "may be"
+        };
         Match {
             device: Some((id, confidence)),
             evidence: format!("this {verb} {id}: {evidence}"),
@@ -234,7 +233,8 @@ mod tests {
 
     #[test]
     fn a_host_counts_as_a_device_only_where_the_evidence_agrees() {
-        let (routed, last_week_ms) = ([ip(4)], NOW_MS - 7 * ADDRESS_MATCH_MS);
+        let routed = [ip(4)];
+        let last_week_ms = NOW_MS - 7 * ADDRESS_MATCH_MS;
         let devices = [
             Candidate {
                 device_id: "new-1",

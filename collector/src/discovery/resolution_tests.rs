@@ -104,7 +104,8 @@ fn scan(port: u16, state: &str, output: &str) -> String {
 #[test]
 fn what_a_log_has_found_ends_only_after_thirty_days_of_the_same_log_without_it() {
     let notice = json!({"ts": "NOW", "note": "Scan::Port_Scan", "src": "10.7.0.9"}).to_string();
-    let (lookup, flow) = (connection(53), event("flow", 0));
+    let lookup = connection(53);
+    let flow = event("flow", 0);
     for (found, same_tool, other_tool, is_unknown) in [
         (connection(23), &lookup, &flow, false),
         (connection(104), &lookup, &flow, true),

@@ -30,7 +30,8 @@ impl ForeignHosts {
             |id: &str| view.is_in_service(id) && !(is_edge && view.is_assigned(id, gateway));
         let declared = declared.iter().filter(|it| is_foreign(&it.id));
         let macs = declared.filter_map(|it| normal_mac(&it.inventory.as_ref()?.mac));
-        let (mut addresses, mut macs) = (HashSet::<IpAddr>::new(), macs.collect::<HashSet<_>>());
+        let mut addresses = HashSet::<IpAddr>::new();
+        let mut macs = macs.collect::<HashSet<_>>();
         let devices = matching::candidates(observations, view);
         for device in devices.iter().filter(|it| is_foreign(it.device_id)) {
             addresses.extend(device.address.iter().chain(device.routed));

@@ -35,7 +35,8 @@ impl Site {
         let (response, _) = import.apply(&self.observations, &Default::default(), &mut changes);
         assert_eq!(response.warnings, [""; 0]);
         self.observations.apply(changes);
-        let (view, vendors) = (ClusterView::default(), Vendors::default());
+        let view = ClusterView::default();
+        let vendors = Vendors::default();
         super::list::list(&self.observations, &view, &vendors, now_ms).remove(0)
     }
 
@@ -63,7 +64,8 @@ fn scan(day: u64, options: &str, tested: &str, open: &[u16], script: Option<&str
 
 #[test]
 fn a_port_is_closed_only_by_a_later_scan_of_it_and_an_older_one_does_not_open_it() {
-    let (mut site, first) = (Site::new(), scan(1, "", "1-1000", &[23, 104], None));
+    let mut site = Site::new();
+    let first = scan(1, "", "1-1000", &[23, 104], None);
     assert_eq!(site.import(&first), site.import(&first));
     let both = ["tcp/23", "tcp/104"];
     assert_eq!(site.results(&scan(2, "", "80,104", &[104], None)), both);

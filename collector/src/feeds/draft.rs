@@ -116,7 +116,8 @@ impl Draft {
 
     /// Adds the files that are readable, and not older than what the feed has.
     pub(crate) fn add(&mut self, files: Vec<ParsedFile>) -> Result<UploadFeedFilesResponse, Error> {
-        let (mut content, mut remarks) = (FeedContent::default(), Vec::new());
+        let mut content = FeedContent::default();
+        let mut remarks = Vec::new();
         let mut usage = self.usage();
         self.entry()?;
         for ParsedFile(file, parsed) in files {
@@ -187,7 +188,8 @@ impl Draft {
 
     /// Undoes everything, as for an upload without a readable file.
     pub(crate) fn discard(&mut self) {
-        let (name, before) = (self.name.clone(), std::mem::take(&mut self.before));
+        let name = self.name.clone();
+        let before = std::mem::take(&mut self.before);
         *self = Self::new(&name, before, self.bytes_max, self.now_ms);
     }
 
@@ -220,7 +222,8 @@ impl Draft {
         let [key, second_key] = entry.keys(&new.document, &new.name);
         let [former, second] = [&key, &second_key].map(|key| entry.documents.get(key).cloned());
         file.key = key;
-        let (new_ms, latest_ms) = (date_ms(&new.document), self.now_ms + DATE_AHEAD_MAX_MS);
+        let new_ms = date_ms(&new.document);
+        let latest_ms = self.now_ms + DATE_AHEAD_MAX_MS;
         let is_newer = |it: &&Arc<Parsed>| revision(&it.document) > revision(&new.document);
         let is_plausible = |it: &&Arc<Parsed>| date_ms(&it.document) <= latest_ms;
         if let Some(newer) = former.as_ref().filter(is_newer).filter(is_plausible)
@@ -313,7 +316,8 @@ impl Draft {
             )));
         }
         *usage = after;
-        let (has_changed, new) = (same.is_none(), Arc::new(new));
+        let has_changed = same.is_none();
+        let new = Arc::new(new);
         entry.documents.insert(file.key.clone(), Arc::clone(&new));
         entry.unreadable.remove(&file.key);
         if has_changed {
@@ -338,11 +342,9 @@ impl Draft {
             .filter(|it| it.sha256 != new.sha256)
             .max_by_key(|it| date_ms(&it.document))?;
         let [new_day, former_day] = [&new.document, &former.document].map(|it| date(date_ms(it)));
-        let (file, id, feed) = (
-            visible_value(&new.name),
-            visible_value(&advisory.id),
-            &self.name,
-        );
+        let file = visible_value(&new.name);
+        let id = visible_value(&advisory.id);
+        let feed = &self.name;
         let message = format!(
             "{file} in the feed {feed} has {id} of {new_day}, which differs from that of \
              {former_day}."
@@ -504,7 +506,8 @@ mod tests {
 
     #[test]
     fn a_part_replaces_no_whole_and_no_other_part() {
-        let (mut draft, mut file) = (draft(), advisory("a.test", "2024-03-01"));
+        let mut draft = draft();
+        let mut file = advisory("a.test", "2024-03-01");
         assert!(add(&mut draft, &file));
         file["product_tree"].take();
         assert!(!add(&mut draft, file));

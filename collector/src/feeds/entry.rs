@@ -119,7 +119,8 @@ impl NewFile {
 
     /// Parses it, unless `known` has the document for its hash.
     pub(super) fn parse(self, known: impl Fn(&[u8]) -> Option<Document>) -> ParsedFile {
-        let (name, validators) = (self.name, self.validators);
+        let name = self.name;
+        let validators = self.validators;
         let parsed = self.content.and_then(|content| {
             let sha256 = sha256(&content);
             let document = known(&sha256).map_or_else(|| advisories::parse(&content), Ok);

@@ -46,11 +46,14 @@ impl FolderFile {
         root: &Path,
         mut skip: impl FnMut(&Path, &'static str),
     ) -> io::Result<Vec<Self>> {
-        let (mut files, mut folders, mut entries) = (Vec::new(), vec![root.to_owned()], 0);
+        let mut files = Vec::new();
+        let mut folders = vec![root.to_owned()];
+        let mut entries = 0;
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(folder)? {
                 let entry = entry?;
-                let (path, name) = (entry.path(), entry.file_name());
+                let path = entry.path();
+                let name = entry.file_name();
                 let name = name.to_string_lossy().to_lowercase();
                 entries += 1;
                 if entries > FOLDER_ENTRIES_MAX || files.len() > DOCUMENTS_MAX {
@@ -131,7 +134,8 @@ impl FolderFile {
     /// `None` for a pipe or a device.
     fn new(root: &Path, path: PathBuf, metadata: &Metadata) -> Option<Self> {
         let name = path.strip_prefix(root).ok()?.to_string_lossy().into_owned();
-        let (modified, changed) = (metadata.mtime(), metadata.ctime());
+        let modified = metadata.mtime();
+        let changed = metadata.ctime();
         let times = [
             modified,
             metadata.mtime_nsec(),

@@ -28,7 +28,8 @@ impl Feeds {
     pub(crate) fn load(reader: &mut Reader, store_bytes_max: u64) -> Result<Self, Error> {
         let mut entries = BTreeMap::new();
         for feed in reader.feeds()? {
-            let (name, mut entry) = (feed.name.clone(), Entry::new(feed));
+            let name = feed.name.clone();
+            let mut entry = Entry::new(feed);
             reader.feed_files(&name, |stored| {
                 let file = NewFile {
                     name: stored.name,

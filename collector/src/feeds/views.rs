@@ -49,7 +49,8 @@ impl Feeds {
 
     /// The advisories of the catalog; with an `id`, those that have it or have this vulnerability.
     pub(crate) fn advisories(&self, id: &str) -> Vec<v1::StoredAdvisory> {
-        let (catalog, entries) = (self.catalog(), self.entries());
+        let catalog = self.catalog();
+        let entries = self.entries();
         let selected = catalog.advisories().iter().filter(|advisory| {
             let mut ids = advisory.vulnerabilities.iter().map(|it| &it.id);
             id.is_empty() || advisory.is_named(id) || ids.any(|it| it.eq_ignore_ascii_case(id))
@@ -90,7 +91,8 @@ impl Feeds {
 }
 
 fn view(entry: &Entry, catalog: &Catalog, now_ms: u64) -> v1::Feed {
-    let (feed, status) = (&entry.feed, &entry.feed.status);
+    let feed = &entry.feed;
+    let status = &entry.feed.status;
     let (kind, proxy, every_ms) = match &feed.source {
         FeedSource::Copy => (FeedKind::Copy, String::new(), 0),
         FeedSource::Folder => (FeedKind::Folder, String::new(), 0),
@@ -139,7 +141,8 @@ fn view(entry: &Entry, catalog: &Catalog, now_ms: u64) -> v1::Feed {
 
 /// The most important problem of a feed.
 fn warning(feed: &v1::Feed, now_ms: u64) -> Option<String> {
-    let (name, content) = (&feed.name, feed.content.unwrap_or_default());
+    let name = &feed.name;
+    let content = feed.content.unwrap_or_default();
     let refused = feed.remarks.iter().filter(|it| it.refused).count();
     if !feed.error.is_empty() {
         let since = match feed.last_success_ms {

@@ -70,7 +70,8 @@ fn stated_names(device: &Device) -> Vec<Fact> {
 
 /// The stated names without the number of the device, and with the model that follows a maker.
 fn model_names(device: &Device, stated: &[Fact]) -> Vec<Fact> {
-    let (mut facts, mut number) = (Vec::new(), None);
+    let mut facts = Vec::new();
+    let mut number = None;
     for Fact { name, value } in stated {
         let mut value = value.as_str();
         if name == fact::HL7_APPLICATION {

@@ -17,8 +17,10 @@ impl Ingest<'_> {
         let is_edge = self.scope.role == GatewayRole::Edge;
         let id = audited.conversation.filter(validate::is_conversation);
         let id = id.filter(|id| is_edge && (device_id.is_empty() || id.device_id == device_id));
-        let (id, time_ms) = (id.ok_or(Ignored::Malformed)?, self.time.ms);
-        let (device_id, service) = (id.device_id.as_str(), id.service.as_str());
+        let id = id.ok_or(Ignored::Malformed)?;
+        let time_ms = self.time.ms;
+        let device_id = id.device_id.as_str();
+        let service = id.service.as_str();
         let rules = validate::text(&audited.audited_rules);
         let messages = AuditedMessages {
             reason: validate::label(&audited.reason),

@@ -23,7 +23,8 @@ impl Ingest<'_> {
     ) -> Result<(), Ignored> {
         let id = seen.conversation.take().filter(validate::is_conversation);
         let id = id.filter(|id| device_id.is_empty() || id.device_id == device_id);
-        let (id, time_ms) = (id.ok_or(Ignored::Malformed)?, self.time.ms);
+        let id = id.ok_or(Ignored::Malformed)?;
+        let time_ms = self.time.ms;
         self.with_device(
             (&id.device_id, &id.service),
             time_ms,
@@ -57,9 +58,12 @@ impl Ingest<'_> {
         let id = rejected
             .conversation
             .filter(|id| is_edge && validate::is_conversation(id));
-        let (id, time_ms) = (id.ok_or(Ignored::Malformed)?, self.time.ms);
-        let (device_id, service) = (&id.device_id, &id.service);
-        let (code, count) = (validate::text(&rejected.rejection), rejected.count.max(1));
+        let id = id.ok_or(Ignored::Malformed)?;
+        let time_ms = self.time.ms;
+        let device_id = &id.device_id;
+        let service = &id.service;
+        let code = validate::text(&rejected.rejection);
+        let count = rejected.count.max(1);
         self.with_device((device_id, service), time_ms, |ingest, device, _| {
             let index = ingest.find_or_add(device, &id, time_ms);
             let stored = device.conversations[index].answers.get_or_insert_default();
@@ -186,7 +190,8 @@ impl Ingest<'_> {
         id: &ConversationId,
         seen: &ConversationSeen,
     ) {
-        let (device_id, service) = (&id.device_id, &id.service);
+        let device_id = &id.device_id;
+        let service = &id.service;
         self.set_tls(&mut stored.device_tls, id, &seen.tls, "device");
         if seen.plaintext_fallback && !stored.plaintext_fallback {
             let message = format!("{device_id} reaches {service} in plain text, past the tunnel.");
@@ -214,7 +219,8 @@ impl Ingest<'_> {
         id: &ConversationId,
         seen: &ConversationSeen,
     ) {
-        let (device_id, service) = (&id.device_id, &id.service);
+        let device_id = &id.device_id;
+        let service = &id.service;
         self.scope.gateway.as_str().clone_into(&mut stored.core);
         self.set_tls(&mut stored.server_tls, id, &seen.tls, "server");
         let server = validate::text(&seen.address);
@@ -227,7 +233,8 @@ impl Ingest<'_> {
     }
 
     fn set_tls(&mut self, stored: &mut String, id: &ConversationId, tls: &str, side: &str) {
-        let (device_id, service) = (&id.device_id, &id.service);
+        let device_id = &id.device_id;
+        let service = &id.service;
         let tls = tls.parse().map_or("", TlsVersion::as_str);
         if let Some(before) = replace(stored, tls) {
             let message = format!(

@@ -131,7 +131,9 @@ impl Ingest<'_> {
     }
 
     fn report_change(&mut self, device_id: &str, before: &ObservedFact, after: &ObservedFact) {
-        let (name, before, after) = (after.name.as_str(), &before.value, &after.value);
+        let name = after.name.as_str();
+        let before = &before.value;
+        let after = &after.value;
         let (kind, what) = match name {
             // It names a peer, and differs between a device's conversations.
             fact::DICOM_CALLED_AE_TITLE => return,

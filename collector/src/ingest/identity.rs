@@ -29,7 +29,9 @@ impl Ingest<'_> {
         let Some(change) = changes.next() else {
             return;
         };
-        let (name, before, after) = (&change.subject, &change.before, &change.after);
+        let name = &change.subject;
+        let before = &change.before;
+        let after = &change.after;
         let alarm = Alarm {
             rule: AlarmRule::ChangedIdentity.to_string(),
             severity: Severity::Medium.as_str().to_owned(),

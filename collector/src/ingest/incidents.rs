@@ -32,7 +32,8 @@ impl Ingest<'_> {
             detail: validate::text(&refused.detail),
             source_mac: validate::mac(&refused.source_mac).unwrap_or_default(),
         };
-        let (service, sighting) = (refused.service.clone(), self.sighting(&refused));
+        let service = refused.service.clone();
+        let sighting = self.sighting(&refused);
         let message = describe(device_id, self.scope.gateway, &refused);
         let is_message = refused.is(RefusalReason::MessageRefused);
         let is_edge = self.scope.role == GatewayRole::Edge;
@@ -56,7 +57,8 @@ impl Ingest<'_> {
             })?;
         }
         if let Some(sighting) = sighting.filter(|it| self.may_add(it)) {
-            let (address, host) = (sighting.address, Host::sighted(sighting, self.now_ms));
+            let address = sighting.address;
+            let host = Host::sighted(sighting, self.now_ms);
             self.changes.add_host(self.observations, address, host);
         }
         Ok(())
@@ -74,7 +76,8 @@ impl Ingest<'_> {
         }
         let foreign = self.foreign.get_or_insert_with(|| {
             let declared = self.declarations.map_or(&[][..], |it| &it.declared.devices);
-            let (view, gateway) = (self.scope.view, self.scope.gateway);
+            let view = self.scope.view;
+            let gateway = self.scope.gateway;
             let foreign = ForeignHosts::of(self.observations, view, declared, gateway);
             self.changes.protected_hosts.clone_from(&foreign.addresses);
             foreign
@@ -101,7 +104,8 @@ impl Ingest<'_> {
         self.scope
             .relation(device_id, "", self.time.ms)
             .ok_or(Ignored::Unserved)?;
-        let (gateway, reason) = (self.scope.gateway, validate::label(&cut.reason));
+        let gateway = self.scope.gateway;
+        let reason = validate::label(&cut.reason);
         let flows = match cut.count {
             1 => "a flow".to_owned(),
             count => format!("{count} flows"),
@@ -139,7 +143,8 @@ impl Ingest<'_> {
         if self.scope.role != GatewayRole::Core {
             return Err(Ignored::Malformed);
         }
-        let (gateway, time_ms) = (self.scope.gateway, self.time.ms);
+        let gateway = self.scope.gateway;
+        let time_ms = self.time.ms;
         if !device_id.is_empty() {
             self.with_device((device_id, ""), time_ms, |_, device, _| {
                 device.last_archive_gap_ms = device.last_archive_gap_ms.max(time_ms);

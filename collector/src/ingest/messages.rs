@@ -70,9 +70,11 @@ impl Ingest<'_> {
         (device, index): (&mut Device, usize),
         kinds: &[String],
     ) {
-        let (stored, time_ms) = (&mut device.conversations[index], self.time.ms);
+        let stored = &mut device.conversations[index];
+        let time_ms = self.time.ms;
         for kind in kinds.iter().map(|kind| validate::label(kind)) {
-            let (known, times) = (&mut stored.message_kinds, &mut stored.kinds_first_seen_ms);
+            let known = &mut stored.message_kinds;
+            let times = &mut stored.kinds_first_seen_ms;
             if kind.is_empty() || known.contains(&kind) {
                 continue;
             }
@@ -104,11 +106,14 @@ impl Ingest<'_> {
         if self.new_kinds.is_empty() {
             return;
         }
-        let (models, new_kinds) = (self.models(), std::mem::take(&mut self.new_kinds));
+        let models = self.models();
+        let new_kinds = std::mem::take(&mut self.new_kinds);
         // After an update, all devices of a model have the same new kind.
         let mut usages = HashMap::new();
         for new in &new_kinds {
-            let (kind, device_id, service) = (&new.kind, &new.id.device_id, &new.id.service);
+            let kind = &new.kind;
+            let device_id = &new.id.device_id;
+            let service = &new.id.service;
             let Some(own) = models.get(device_id) else {
                 continue;
             };

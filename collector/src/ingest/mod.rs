@@ -252,7 +252,8 @@ impl Ingest<'_> {
     fn finish(mut self, report: &Report, clock: Clock) -> Tally {
         self.report_clock(clock.offset_ms);
         self.report_ignored();
-        let (mut reporter, now_ms) = (self.reporter, self.now_ms);
+        let mut reporter = self.reporter;
+        let now_ms = self.now_ms;
         let pause_ms = now_ms.abs_diff(reporter.last_report_ms);
         if reporter.last_report_ms != 0 && pause_ms > OUTAGE_MS {
             reporter.resumed_ms = now_ms;

@@ -34,7 +34,8 @@ impl Ingest<'_> {
         let mut log = self.take_log(request.log_id);
         (log.store_lost_ms, log.store_lost_sequence) = (self.now_ms, acknowledged);
         self.reporter.logs.push(log);
-        let (first, last) = ((last + 1).to_string(), acknowledged.to_string());
+        let first = (last + 1).to_string();
+        let last = acknowledged.to_string();
         let message = format!(
             "The collector's store is new or was restored: it lacks records {first} to {last} of \
              {}, which were acknowledged.",
@@ -74,12 +75,11 @@ impl Ingest<'_> {
 
     /// Records what a gateway says it has lost. Numbered events are counted by their gap.
     pub(super) fn events_lost(&mut self, lost: &EventsLost) {
-        let (gateway, count) = (self.scope.gateway, lost.count.min(COUNT_MAX));
+        let gateway = self.scope.gateway;
+        let count = lost.count.min(COUNT_MAX);
         let reason = validate::label(&lost.reason);
-        let (first, last) = (
-            lost.first_sequence.to_string(),
-            lost.last_sequence.to_string(),
-        );
+        let first = lost.first_sequence.to_string();
+        let last = lost.last_sequence.to_string();
         let (numbers, values) = match lost.first_sequence {
             0 => (String::new(), [&reason, "", ""]),
             _ => (
@@ -95,7 +95,8 @@ impl Ingest<'_> {
     }
 
     pub(super) fn started(&mut self, started: &GatewayStarted) {
-        let (gateway, version) = (self.scope.gateway, validate::label(&started.version));
+        let gateway = self.scope.gateway;
+        let version = validate::label(&started.version);
         let crash = if started.after_crash {
             " after a crash; traffic just before it may not be counted"
         } else {
@@ -123,10 +124,12 @@ impl Ingest<'_> {
     }
 
     fn check_order(&mut self, log: &Log, record: &Record) {
-        let (gateway, sequence) = (self.scope.gateway, record.sequence);
+        let gateway = self.scope.gateway;
+        let sequence = record.sequence;
         let expected = log.last_sequence + 1;
         if sequence > expected {
-            let (first, last) = (expected.to_string(), (sequence - 1).to_string());
+            let first = expected.to_string();
+            let last = (sequence - 1).to_string();
             self.tally.lost = self.tally.lost.saturating_add(sequence - expected);
             let message = format!("Numbers {first} to {last} of {gateway}'s log did not arrive.");
             let event = self.event(EventKind::SequenceGap, "", message);

@@ -50,7 +50,8 @@ impl Ingest<'_> {
         let mut counted = std::mem::take(&mut self.counted);
         // Older counters matter only as the history of one that is judged.
         counted.retain(|_, counters| counters.iter().any(|it| self.is_judged(it.hour / 24)));
-        let (mut has_read_history, _reading) = (false, store.begin_reading()?);
+        let mut has_read_history = false;
+        let _reading = store.begin_reading()?;
         for ((device_id, number), counters) in counted {
             let (id, mut device) = self.changes.take_device(self.observations, &device_id);
             let conversations = &device.conversations;
@@ -78,9 +79,12 @@ impl Ingest<'_> {
         (device, index): (&mut Device, usize),
         counters: Vec<Counter>,
     ) -> Result<bool, Error> {
-        let (mut series, mut has_read_history) = (Series::default(), false);
+        let mut series = Series::default();
+        let mut has_read_history = false;
         for counter in counters {
-            let (hour, day, time_ms) = (counter.hour, counter.hour / 24, counter.time_ms);
+            let hour = counter.hour;
+            let day = counter.hour / 24;
+            let time_ms = counter.time_ms;
             let stored = &mut device.conversations[index];
             store.fill_series(&mut series, stored.number, (hour, day..day + 1))?;
             series.add(hour, counter.traffic.counts());

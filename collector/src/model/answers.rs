@@ -58,7 +58,8 @@ mod tests {
 
     #[test]
     fn only_an_acceptance_ends_a_rejection_and_a_late_record_does_not_renew_it() {
-        let (mut stored, time_of) = (Answers::default(), |age_ms| Some(90_000 - age_ms));
+        let mut stored = Answers::default();
+        let time_of = |age_ms| Some(90_000 - age_ms);
         add_rejections(&mut stored, "HL7 AR", 2, 10_000);
         let mut after_restart = AnswerAges::default();
         update(&mut stored, after_restart.clone(), time_of);

@@ -55,8 +55,9 @@ pub(super) async fn run(
                 continue;
             }
         };
-        let (identity, connections, queue) =
-            (client.identity(), connections.clone(), queue.clone());
+        let identity = client.identity();
+        let connections = connections.clone();
+        let queue = queue.clone();
         running.spawn(async move {
             let _permit = accepted.permit;
             match handshake(accepted.tcp, &identity, &connections).await {

@@ -57,7 +57,8 @@ impl Audited for v1::RemoveFeedRequest {
 
 impl Audited for v1::ImportSightingsRequest {
     fn describe(&self) -> Vec<String> {
-        let (bytes, sha256) = (self.content.len(), sha256(&self.content));
+        let bytes = self.content.len();
+        let sha256 = sha256(&self.content);
         vec![format!("import bytes={bytes} sha256={sha256}")]
     }
 }

@@ -56,7 +56,8 @@ impl ReportService for Api {
         let peer = peer(&request)?;
         let gateway = gateway_id(&peer)?;
         let mut request = request.into_inner();
-        let (port, audit) = (request.port.take(), request.port_audit.take());
+        let port = request.port.take();
+        let audit = request.port_audit.take();
         let result = self.0.report(&gateway, request).await;
         if let Some(port) = port.filter(|_| result.is_ok()) {
             self.0.ports.note(gateway, port, audit.unwrap_or_default());
@@ -138,7 +139,8 @@ impl DiscoveryService for Api {
     async fn list_hosts(&self, _: Request<v1::ListHostsRequest>) -> Answer<v1::ListHostsResponse> {
         self.answer(|collector| {
             let view = collector.directory.view().unwrap_or_default();
-            let (observations, now_ms) = (collector.observations(), sys::clock::wall_ms());
+            let observations = collector.observations();
+            let now_ms = sys::clock::wall_ms();
             let hosts = discovery::list::list(&observations, &view, &collector.vendors, now_ms);
             Ok(v1::ListHostsResponse { hosts })
         })
@@ -182,7 +184,8 @@ fn gateway_id(peer: &Peer) -> Result<GatewayId, Status> {
 
 fn summarise<T>(collector: &Collector, work: impl FnOnce(&Summaries<'_>) -> T) -> T {
     let view = collector.directory.view().unwrap_or_default();
-    let (observations, now_ms) = (collector.observations(), sys::clock::wall_ms());
+    let observations = collector.observations();
+    let now_ms = sys::clock::wall_ms();
     work(&Summaries::new(
         &observations,
         &view,
@@ -195,7 +198,8 @@ fn traffic(
     collector: &Collector,
     request: &v1::GetTrafficRequest,
 ) -> Result<v1::GetTrafficResponse, Error> {
-    let (id, now_ms) = (&request.device_id, sys::clock::wall_ms());
+    let id = &request.device_id;
+    let now_ms = sys::clock::wall_ms();
     let retention_ms = if request.daily {
         RETENTION_MS
     } else {

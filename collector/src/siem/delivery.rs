@@ -53,7 +53,8 @@ impl Delivery {
             let Err(error) = Box::pin(self.deliver(&mut sink)).await;
             self.restart(&mut sink);
             self.store_sent().await;
-            let (destination, problem) = (&self.destination.config.name, error.to_string());
+            let destination = &self.destination.config.name;
+            let problem = error.to_string();
             count_failures(destination, 1);
             if (self.destination.progress().problem.replace(problem)).is_none() {
                 tracing::warn!(destination, "records are not delivered: {error}");
@@ -143,7 +144,8 @@ impl Delivery {
 
     /// Reads the next records of a stream that ends with the number `last`.
     async fn read(&mut self, stream: Stream, last: u64, to: &mut Entries) -> Result<(), Error> {
-        let (destination, after) = (Arc::clone(&self.destination), to.cursor().number);
+        let destination = Arc::clone(&self.destination);
+        let after = to.cursor().number;
         let records: Vec<Record> = match stream {
             Stream::Audit(node) => {
                 let log = destination.audit_logs.all().remove(&node);
@@ -220,7 +222,8 @@ impl Delivery {
         }
         // In memory first: on a full disk, records are then repeated only after a restart.
         self.destination.progress().cursors.extend(cursors.clone());
-        let (save, name) = (Arc::clone(&self.save), self.destination.config.name.clone());
+        let save = Arc::clone(&self.save);
+        let name = self.destination.config.name.clone();
         blocking(move || save(&name, &cursors)).await
     }
 }

@@ -99,7 +99,8 @@ impl Destination {
                 backlog: end.number.saturating_sub(delivered),
             }
         });
-        let (streams, cursors) = (streams.collect::<Vec<_>>(), progress.cursors.values());
+        let streams = streams.collect::<Vec<_>>();
+        let cursors = progress.cursors.values();
         v1::SiemDestination {
             name: self.config.name.clone(),
             address: self.config.address(),

@@ -69,7 +69,8 @@ impl Site {
 
     /// Starts the task from what is stored, and ends it when its status meets a condition.
     async fn run_until(&self, holds: impl Fn(&v1::SiemDestination) -> bool) -> v1::SiemDestination {
-        let (store, config) = (Arc::clone(&self.store), self.config.clone());
+        let store = Arc::clone(&self.store);
+        let config = self.config.clone();
         let reader = store.lock().unwrap().reader().unwrap();
         let destination = Arc::new(Destination::open(config, reader, Arc::default()).unwrap());
         let save: SaveCursors =
@@ -88,7 +89,8 @@ impl Site {
 }
 
 async fn receive(receiver: Receiver, mut tcp: TcpStream, received: Arc<Mutex<Vec<String>>>) {
-    let (mut lines, mut has_records) = (BufReader::new(&mut tcp).lines(), false);
+    let mut lines = BufReader::new(&mut tcp).lines();
+    let mut has_records = false;
     while let Ok(Some(line)) = lines.next_line().await {
         received.lock().unwrap().push(line);
         has_records = true;

@@ -125,8 +125,10 @@ impl Evaluator {
 impl Collector {
     /// Evaluates whenever an input has changed, for as long as the process runs.
     pub(crate) async fn follow_findings(self: &Arc<Self>) -> Infallible {
-        let (mut catalog, mut event_id) = (self.feeds.catalog(), 0);
-        let (mut due, mut has_new_alert) = (sys::clock::monotonic(), false);
+        let mut catalog = self.feeds.catalog();
+        let mut event_id = 0;
+        let mut due = sys::clock::monotonic();
+        let mut has_new_alert = false;
         loop {
             let began = sys::clock::monotonic();
             let was_read = self
@@ -234,7 +236,8 @@ impl Collector {
         if !is_due(*reading) {
             return false;
         }
-        let (began, view) = (sys::clock::monotonic(), self.directory.view());
+        let began = sys::clock::monotonic();
+        let view = self.directory.view();
         let read = Declarations::read(&self.client);
         let (read, ()) = Box::pin(futures::future::join(read, self.cases.read(&self.client))).await;
         let view_version = view.filter(|_| read.is_ok()).map(|it| it.version);
@@ -295,9 +298,11 @@ impl Collector {
         let mut hosts = stored_hosts(&observations, &view, &declarations.declared.devices);
         drop(observations);
         let reported = self.evaluator.refusals.latest();
-        let (patches, clock) = (&declarations.patches, self.clock.read());
+        let patches = &declarations.patches;
+        let clock = self.clock.read();
         let refused = refused::recent(&reported, &self.evaluator.register(), &clock);
-        let (catalog, unreadable) = (self.feeds.catalog(), self.feeds.unreadable_ids());
+        let catalog = self.feeds.catalog();
+        let unreadable = self.feeds.unreadable_ids();
         self.store_contacts(&mut hosts, catalog.indicators(), now_ms)?;
         let identities = Identities::new(&self.evaluator.register(), &catalog, unreadable);
         let input = Input {

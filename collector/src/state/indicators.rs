@@ -46,7 +46,8 @@ impl Collector {
         &self,
         request: &v1::ListIndicatorsRequest,
     ) -> Result<v1::ListIndicatorsResponse, Error> {
-        let (catalog, now_ms) = (self.feeds.catalog(), sys::clock::wall_ms());
+        let catalog = self.feeds.catalog();
+        let now_ms = sys::clock::wall_ms();
         let feed = Some(&*request.feed).filter(|name| !name.is_empty());
         if feed.is_some_and(|name| self.feeds.entry(name).is_none()) {
             let message = "there is no feed with this name; `ward advisory feeds` lists them";
@@ -114,7 +115,8 @@ fn add_findings(
 ) -> HashMap<Observable, u64> {
     let selected: HashSet<&Observable> = all.iter().map(|(value, _)| *value).collect();
     let mut numbers = HashMap::new();
-    let (mut contacted, mut installed) = (BTreeSet::<&str>::new(), BTreeSet::<&str>::new());
+    let mut contacted = BTreeSet::<&str>::new();
+    let mut installed = BTreeSet::<&str>::new();
     let is_of_rule = |entry: &&Entry| entry.finding.rule == Rule::Indicator.as_str();
     for entry in register.entries.values().filter(is_of_rule) {
         let value = Observable::named(entry.finding.subject.trim_start_matches(OWN_ADDRESS));

@@ -32,7 +32,8 @@ impl Collector {
         gateway: &GatewayId,
         request: ReportRequest,
     ) -> Result<ReportResponse, Error> {
-        let (arrived, received_ms) = (sys::clock::monotonic(), sys::clock::wall_ms());
+        let arrived = sys::clock::monotonic();
+        let received_ms = sys::clock::wall_ms();
         self.check_clock(received_ms)?;
         if request.records.iter().map(Vec::len).sum::<usize>() > REPORT_BYTES_MAX {
             let message = format!("the records of a report have at most {REPORT_BYTES_MAX} bytes");

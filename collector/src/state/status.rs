@@ -13,7 +13,8 @@ use crate::{siem, silent};
 impl Collector {
     /// The store, and the gateways that have reported and are not revoked.
     pub(crate) fn status(&self) -> v1::GetCollectorStatusResponse {
-        let (now_ms, view) = (sys::clock::wall_ms(), self.directory.view());
+        let now_ms = sys::clock::wall_ms();
+        let view = self.directory.view();
         let mut warnings = self.faults();
         warnings.extend(self.loss_warning(now_ms));
         warnings.extend(self.postponed());
@@ -75,7 +76,8 @@ impl Collector {
     }
 
     pub(crate) fn update_gauges(&self) {
-        let (status, view) = (self.status(), self.directory.view().unwrap_or_default());
+        let status = self.status();
+        let view = self.directory.view().unwrap_or_default();
         self.feeds.update_gauges(status.now_ms);
         status.siem.iter().for_each(siem::update_metrics);
         let observations = self.observations();
@@ -107,7 +109,8 @@ impl Collector {
 }
 
 fn warning(reporter: &Reporter, now_ms: u64) -> Option<String> {
-    let (gateway, offset_ms) = (&reporter.gateway, reporter.clock_offset_ms.unsigned_abs());
+    let gateway = &reporter.gateway;
+    let offset_ms = reporter.clock_offset_ms.unsigned_abs();
     if is_future(reporter.last_report_ms, now_ms) {
         Some(format!(
             "{gateway} has not reported since the collector's clock was set back."

@@ -62,7 +62,8 @@ fn write(dir: &Path, file: &File, partial: &str, target: PathBuf) -> Result<Back
     source
         .execute("VACUUM INTO ?", [partial])
         .map_err(|error| {
-            let (cause, target) = (error.to_string(), target.display());
+            let cause = error.to_string();
+            let target = target.display();
             let message =
                 format!("cannot write {target} ({cause}): check the disk and its free space");
             Error::new(failed(error).reason(), message)

@@ -131,12 +131,11 @@ pub(super) fn load_recent(
     )?;
     // There are 24 rows for each conversation, so the names are looked up once.
     let column = |name| select.column_index(name);
-    let (hour, number) = (column("hour")?, column("conversation")?);
-    let (flows, sent, received) = (
-        column("flows")?,
-        column("bytes_sent")?,
-        column("bytes_received")?,
-    );
+    let hour = column("hour")?;
+    let number = column("conversation")?;
+    let flows = column("flows")?;
+    let sent = column("bytes_sent")?;
+    let received = column("bytes_received")?;
     let hours = [Conversation::first_recent_hour(now_ms), now_ms / HOUR_MS];
     let mut rows = select.query(hours.map(int))?;
     while let Some(row) = rows.next()? {

@@ -20,7 +20,8 @@ impl Reader {
             limit => limit.min(EVENTS_PAGE_MAX),
         } as usize;
         let filter = filter(request);
-        let (condition, more) = (filter.condition(), limit + 1);
+        let condition = filter.condition();
+        let more = limit + 1;
         let select = format!("{SELECT_EVENTS} WHERE {condition} ORDER BY id DESC LIMIT {more}");
         let mut events: Vec<Event> = self.read(|transaction| {
             let mut select = transaction.prepare(&select)?;

@@ -127,7 +127,8 @@ impl Reader {
         self.read(|transaction| {
             let mut select = transaction.prepare(&select)?;
             let mut rows = select.query_map(params_from_iter(filter.values), read_change)?;
-            let (mut page, mut bytes) = (Vec::new(), 0);
+            let mut page = Vec::new();
+            let mut bytes = 0;
             while page.len() < limit
                 && bytes < CHANGES_PAGE_BYTES_MAX
                 && let Some(change) = rows.next().transpose()?

@@ -58,7 +58,8 @@ pub(super) fn load_assignments(
 ) -> rusqlite::Result<HashMap<String, Assignment>> {
     let mut select = transaction.prepare("SELECT device_id, gateway, former FROM assignments")?;
     let rows = select.query_map([], |row| {
-        let (gateway, former) = (row.get("gateway")?, from_json(row, "former")?);
+        let gateway = row.get("gateway")?;
+        let former = from_json(row, "former")?;
         Ok((row.get("device_id")?, Assignment { gateway, former }))
     })?;
     rows.collect()
@@ -99,7 +100,8 @@ fn save_records(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite::R
     let mut keys: Vec<_> = changes.records.iter().collect();
     keys.sort_unstable();
     for key in keys {
-        let (log, sequence) = (int(key.log), int(key.sequence));
+        let log = int(key.log);
+        let sequence = int(key.sequence);
         let max = int(HASHES_PER_SEQUENCE_MAX);
         limit.execute(named_params! { ":log": log, ":sequence": sequence, ":max": max })?;
         insert.execute(named_params! { ":log": log, ":sequence": sequence, ":hash": key.hash })?;

@@ -142,7 +142,8 @@ impl DeviceAccess {
         self.rule(containment, &target)?;
         let observed = containment.level == ContainLevel::Observe;
         self.check_lease()?;
-        let (stop, id) = (Arc::<StopSignal>::default(), state.next_id);
+        let stop = Arc::<StopSignal>::default();
+        let id = state.next_id;
         state.next_id += 1;
         let service = target.service.clone();
         // A flow in plain text was admitted before.
@@ -252,7 +253,8 @@ impl DeviceAccess {
         let order = |it: &ContainmentState| (it.generation, it.epoch);
         let ordered = state.containment.as_ref().map(order) != Some(order(&containment));
         if ordered && (containment.epoch > 0 || cut > 0) {
-            let (level, epoch) = (containment.level.as_str(), containment.epoch);
+            let level = containment.level.as_str();
+            let epoch = containment.epoch;
             tracing::info!(device = %self.device, level, epoch, live = state.flows.len(), cut,
                 "containment of the device changed");
         }

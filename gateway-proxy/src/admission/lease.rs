@@ -170,10 +170,8 @@ mod tests {
     fn a_lease_counts_only_with_the_table_of_its_own_generation() {
         let lease = Arc::<ForwardingLease>::default();
         let pending = PendingLease::new(Arc::clone(&lease));
-        let (second, later) = (
-            Generation::new(2).first_index(),
-            sys::clock::boottime() + LATER,
-        );
+        let second = Generation::new(2).first_index();
+        let later = sys::clock::boottime() + LATER;
         let has_ended = || lease.until().unwrap() <= sys::clock::boottime();
         pending.known_through(9);
         assert!(pending.granted(9, later));

@@ -317,7 +317,8 @@ impl DeviceTable {
             tracing::error!(%device, "device not served: there are more than {DEVICES_MAX} devices");
             return None;
         }
-        let (lease, authorizer) = (Arc::clone(&self.0.lease), Arc::clone(&self.0.authorizer));
+        let lease = Arc::clone(&self.0.lease);
+        let authorizer = Arc::clone(&self.0.authorizer);
         let changed = Arc::clone(&self.0.changed);
         let former = self.0.former.clone();
         let make = || {

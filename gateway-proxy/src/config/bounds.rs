@@ -177,7 +177,8 @@ impl Bounds {
 
     /// Decides on an address.
     pub fn permit(&self, address: SocketAddr) -> Result<(), OutOfBounds> {
-        let (ip, port) = (address.ip().to_canonical(), address.port());
+        let ip = address.ip().to_canonical();
+        let port = address.port();
         if let Some(kind) = self.forbidden_kind(ip) {
             return Err(OutOfBounds::Forbidden { address, kind });
         }
@@ -185,7 +186,8 @@ impl Bounds {
             return Err(OutOfBounds::OwnPort(address));
         }
         if !self.networks.iter().any(|network| network.contains(&ip)) {
-            let (setting, written) = (self.setting, self.written.join(", "));
+            let setting = self.setting;
+            let written = self.written.join(", ");
             return Err(OutOfBounds::Address {
                 ip,
                 written,

@@ -27,7 +27,8 @@ impl Cores {
             return meaningless("core".into(), message);
         }
         let mut cores = Vec::with_capacity(written.len());
-        let (mut ids, mut addresses) = (HashSet::new(), HashSet::new());
+        let mut ids = HashSet::new();
+        let mut addresses = HashSet::new();
         for (index, written) in written.iter().enumerate() {
             let field = |name: &str| format!("core[{index}].{name}");
             let core = Core {
@@ -169,13 +170,15 @@ mod tests {
     #[test]
     fn the_cores_of_a_route_are_configured_in_one_way_only() {
         let some = cores(&[("a", 1), ("b", 1)]);
-        let (one, odd) = (["b".to_owned()], ["d".to_owned()]);
+        let one = ["b".to_owned()];
+        let odd = ["d".to_owned()];
         let named = |core, core_id, cores| CoreReference {
             core,
             core_id,
             cores,
         };
-        let (at, id) = (Some("10.20.0.5:7200"), Some("core-1"));
+        let at = Some("10.20.0.5:7200");
+        let id = Some("core-1");
         assert_eq!(order(&some, 1, &named(None, None, &one)).unwrap(), ["b"]);
         assert_eq!(order(&some, 1, &named(at, id, &[])).unwrap(), ["core-1"]);
         for (cores, named, expected) in [

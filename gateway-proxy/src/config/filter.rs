@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn rules_must_fit_the_protocol_and_not_be_empty() {
-        let (hl7, mqtt) = (Protocol::Hl7, Protocol::Mqtt);
+        let hl7 = Protocol::Hl7;
+        let mqtt = Protocol::Mqtt;
         for (protocol, written, expected) in [
             (hl7, r#"hl7 = ["ORU^R01"]"#, ""),
             (

@@ -159,7 +159,8 @@ pub(crate) fn merge(
         merged.refusals = requested.names().map(|it| (it, refusal.clone())).collect();
         return merged;
     };
-    let (in_force, refusals) = (&mut merged.in_force, &mut merged.refusals);
+    let in_force = &mut merged.in_force;
+    let refusals = &mut merged.refusals;
     let routes = [&requested.routes[..], &before.routes];
     match &mut merged.config.role {
         RoleConfig::Edge(config) => {
@@ -255,7 +256,8 @@ fn choose<E: Entry>(
     let (unchanged, changed): (Vec<_>, Vec<_>) = by_name(requested)
         .into_iter()
         .partition(|(name, entry)| before.get(name) == Some(entry));
-    let (mut taken, mut refused) = (BTreeMap::new(), Vec::new());
+    let mut taken = BTreeMap::new();
+    let mut refused = Vec::new();
     for (name, entry) in unchanged.into_iter().chain(changed) {
         let added = match handovers.get(&name).map(|it| it.cores) {
             Some(CoresState::InForce) | None => add(entry),

@@ -64,7 +64,8 @@ fn rules(written: &file::Archive) -> Result<RetentionRules, ConfigError> {
     };
     no_gap("fail_mode", written.fail_mode, others.durable)?;
     at_most(written.devices.len(), "archive.device")?;
-    let (mut devices, mut names) = (HashMap::new(), ExpectedNames::default());
+    let mut devices = HashMap::new();
+    let mut names = ExpectedNames::default();
     for (at, device) in written.devices.iter().enumerate() {
         let field = |name: &str| format!("device[{at}].{name}");
         let id: DeviceId = parse(&format!("archive.{}", field("id")), &device.id)?;

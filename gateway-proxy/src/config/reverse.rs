@@ -16,7 +16,8 @@ pub(super) fn routes(
     cores: &Cores,
 ) -> Result<Vec<ReverseRoute>, ConfigError> {
     at_most(written.len(), "reverse_route")?;
-    let (mut routes, mut taken) = (Vec::new(), HashSet::new());
+    let mut routes = Vec::new();
+    let mut taken = HashSet::new();
     for entry in written.iter().enumerate() {
         let (index, written) = entry;
         if !taken.insert((&written.device, &written.service)) {
@@ -75,7 +76,8 @@ pub(super) fn listeners(
         .enumerate()
         .map(listener)
         .collect::<Result<_, _>>()?;
-    let (mut taken, mut bound) = (HashSet::new(), HashSet::new());
+    let mut taken = HashSet::new();
+    let mut bound = HashSet::new();
     for (index, listener) in listeners.iter().enumerate() {
         let field = |name: &str| format!("reverse_listener[{index}].{name}");
         if !taken.insert((&listener.device, &listener.service)) {

@@ -260,7 +260,8 @@ fn routes_may_share_a_listener_if_their_addresses_differ() {
     let route = &EDGE[EDGE.find("[[route]]").unwrap()..];
     let two = |one: &str, other: &str| format!("{EDGE}{one}\n{route}{other}\n");
     let from = |ip: &str| format!("from = [\"{ip}\"]");
-    let (one, other) = (from("10.20.0.0/28"), from("10.20.0.16"));
+    let one = from("10.20.0.0/28");
+    let other = from("10.20.0.16");
     let RoleConfig::Edge(edge) = load(&two(&one, &other)).unwrap().role else {
         panic!("not an edge")
     };

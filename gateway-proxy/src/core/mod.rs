@@ -133,8 +133,9 @@ pub async fn serve(shared: CoreContext, listener: Listener, drain: Drain) {
         };
         // Boxed: the task would reserve the memory of a handshake for as long as the tunnel lasts.
         let established = session::establish(Arc::clone(&shared), accepted, handshakes.clone());
-        let (shared, drain, established) =
-            (Arc::clone(&shared), drain.clone(), Box::pin(established));
+        let shared = Arc::clone(&shared);
+        let drain = drain.clone();
+        let established = Box::pin(established);
         // The task's owner is the runtime: it ends with its tunnel, or when the runtime is dropped
         // at the end of a drain.
         sys::task::spawn_connection("tunnel", async move {

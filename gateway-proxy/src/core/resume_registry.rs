@@ -247,7 +247,8 @@ mod tests {
     // Mutation: a device that knows the flow's id reaches it.
     #[test]
     fn a_flow_is_resumed_only_with_its_device_and_key() {
-        let (commands, open) = (Arc::new(ResumeRegistry::new(Duration::ZERO)), open());
+        let commands = Arc::new(ResumeRegistry::new(Duration::ZERO));
+        let open = open();
         let [device, other] = ["mon-1", "mon-2"].map(|name| name.parse::<DeviceId>().unwrap());
         let callable = commands.register(&device, &open);
         // Its id and key are in use: a second flow with both is not registered.

@@ -51,8 +51,10 @@ pub async fn listen(
             listener::reset_denied(accepted, Some((&reverse.device, &reverse.service)));
             continue;
         }
-        let (shared, reverse) = (shared.clone(), Arc::clone(&reverse));
-        let (drain, task) = (drain.clone(), drain.track());
+        let shared = shared.clone();
+        let reverse = Arc::clone(&reverse);
+        let task = drain.track();
+        let drain = drain.clone();
         let options = LocalOptions::new(reverse.protocol, reverse.user_timeout);
         let local = LocalConnection::accepted(accepted.tcp).with(options);
         let accepted = (local, accepted.source, accepted.destination);
@@ -360,7 +362,8 @@ fn find_another(shared: &CoreContext, mut request: Box<ServerFlow>, drain: &Drai
     // An edge may have connected to the device on the last tunnel. It must not take this flow for
     // that one.
     request.open.key = ResumeKey::random();
-    let (shared, drain) = (shared.clone(), drain.clone());
+    let shared = shared.clone();
+    let drain = drain.clone();
     // Owned by the runtime; ends when the connection is handed over or refused.
     sys::task::spawn_connection("reverse flow", async move {
         dispatch(&shared, request, &drain).await;

@@ -43,8 +43,10 @@ impl Router for ServerRouter {
     }
 
     fn open(&self, source: SocketAddr, destination: SocketAddr, session: Session) {
-        let (shared, reverse) = (self.shared.clone(), Arc::clone(&self.reverse));
-        let (drain, task) = (self.drain.clone(), self.drain.track());
+        let shared = self.shared.clone();
+        let reverse = Arc::clone(&self.reverse);
+        let drain = self.drain.clone();
+        let task = self.drain.track();
         let accepted = (LocalConnection::udp(session), source, Some(destination));
         // Owned by the runtime; ends when the session is handed over or rejected.
         sys::task::spawn_connection("reverse flow", async move {

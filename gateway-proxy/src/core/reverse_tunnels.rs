@@ -262,7 +262,8 @@ mod tests {
     fn the_most_recently_active_tunnel_is_used_first() {
         let offers = offers();
         let [device, service] = ["ct-1", "back"];
-        let (device, service) = (device.parse().unwrap(), service.parse().unwrap());
+        let device = device.parse().unwrap();
+        let service = service.parse().unwrap();
         let offered: Vec<_> = (0..3)
             .map(|_| offers.offer(&device, &service, KEY).unwrap())
             .collect();
@@ -279,7 +280,8 @@ mod tests {
     #[test]
     fn the_tunnels_of_an_edge_that_does_not_answer_are_used_last() {
         let offers = offers();
-        let (device, service) = ("ct-1".parse().unwrap(), "back".parse().unwrap());
+        let device = "ct-1".parse().unwrap();
+        let service = "back".parse().unwrap();
         let offer = |key| offers.offer(&device, &service, key).unwrap();
         let first = offer(KEY);
         assert!(
@@ -296,7 +298,8 @@ mod tests {
     #[test]
     fn a_refused_offer_has_a_reason() {
         let offers = offers();
-        let (device, service) = ("ct-1".parse().unwrap(), "back".parse().unwrap());
+        let device = "ct-1".parse().unwrap();
+        let service = "back".parse().unwrap();
         let typo = offers.offer(&device, &"bakc".parse().unwrap(), KEY).err();
         assert_eq!(typo, Some(OfferError::NoListener));
         let mut held: Vec<_> = std::iter::from_fn(|| offers.offer(&device, &service, KEY).ok())
@@ -312,7 +315,8 @@ mod tests {
     #[test]
     fn an_offer_lasts_as_long_as_its_listener() {
         let offers = offers();
-        let (device, service) = ("ct-1".parse().unwrap(), "back".parse().unwrap());
+        let device = "ct-1".parse().unwrap();
+        let service = "back".parse().unwrap();
         let mut offered = offers.offer(&device, &service, KEY).unwrap();
         let mut listener = ReverseListener {
             device: device.clone(),

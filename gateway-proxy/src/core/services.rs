@@ -75,7 +75,8 @@ impl Services {
         let services = self.0.load();
         let known = services.get(&open.service);
         let known = known.ok_or(RejectReason::ServiceUnknown)?;
-        let (service, protocol) = (&known.service, open.protocol);
+        let service = &known.service;
+        let protocol = open.protocol;
         // TLS that was too old for the edge goes to a server that ends it.
         let protocol_agrees = protocol == service.protocol || protocol == Protocol::Tls;
         if !protocol_agrees || !service.devices.contains(device) {
@@ -106,7 +107,8 @@ impl ResolvedService {
             max_delay_ms: self.service.max_delay_ms,
             ends: vec![drain.clone(), self.sessions.clone()],
             report_unreachable: {
-                let (device, service) = (device.clone(), self.service.name.clone());
+                let device = device.clone();
+                let service = self.service.name.clone();
                 Arc::new(move |detail: String| {
                     reporting::refused(|| Refusal {
                         detail,

@@ -43,7 +43,8 @@ pub(super) async fn establish(
         telemetry::tunnel_refused("NO_HANDSHAKE");
         return None;
     };
-    let (tls, source) = (shared.tls.load_full(), accepted.source);
+    let tls = shared.tls.load_full();
+    let source = accepted.source;
     match handshake::accept(accepted.tcp, tls, timeout).await {
         Ok((tunnel, certificate)) => Some((tunnel, Box::new(certificate))),
         Err(error) => {
@@ -173,7 +174,8 @@ async fn serve_flow(
         side: LocalSide::Upstream,
         peer: LocalPeer::Server(Arc::clone(&service.service)),
     };
-    let (info, guard) = (&recording.info, &admitted.guard);
+    let info = &recording.info;
+    let guard = &admitted.guard;
     // Boxed: it needs more memory than forwarding, which lasts longer.
     let connected = Box::pin(connect(shared, &service, info, &mut opened, guard, drain)).await;
     serve_opened(admitted, opened, connected, &recording, &mut resumable).await

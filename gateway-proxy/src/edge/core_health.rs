@@ -157,7 +157,8 @@ impl CoreHealth {
 
     /// The core as operators see it.
     pub(super) fn state(&self) -> CoreState {
-        let (state, now) = (self.lock_state(), sys::clock::monotonic());
+        let state = self.lock_state();
+        let now = sys::clock::monotonic();
         CoreState {
             id: self.core.id.to_string(),
             address: self.core.address.to_string(),
@@ -410,7 +411,8 @@ mod tests {
     // Mutation: one failed connection moves every device.
     #[test]
     fn a_timeout_counts_only_if_the_core_has_not_answered_since() {
-        let (mut core, probed_at) = (HealthState::default(), sys::clock::monotonic());
+        let mut core = HealthState::default();
+        let probed_at = sys::clock::monotonic();
         core.answered(probed_at + SECOND, probed_at + SECOND);
         assert!(!core.timed_out(probed_at, probed_at + 3 * SECOND, 0.0));
         assert_eq!(core.rank(1.0, probed_at + 3 * SECOND), HealthRank::Healthy);
@@ -422,7 +424,8 @@ mod tests {
     // Mutation: each address translation that is lost moves every device.
     #[test]
     fn after_one_silent_tunnel_the_core_is_probed_on_another() {
-        let (mut core, probed_at) = (HealthState::default(), sys::clock::monotonic());
+        let mut core = HealthState::default();
+        let probed_at = sys::clock::monotonic();
         core.answered(probed_at, probed_at);
         core.suspect(probed_at + SECOND);
         assert!(core.is_due(probed_at + SECOND));
@@ -435,8 +438,10 @@ mod tests {
     // Mutation: an answer counts from when it is read.
     #[test]
     fn a_late_answer_to_an_earlier_request_does_not_show_that_the_core_is_still_there() {
-        let (mut core, probed_at) = (HealthState::default(), sys::clock::monotonic());
-        let (lost_at, now) = (probed_at + SECOND, probed_at + 2 * SECOND);
+        let mut core = HealthState::default();
+        let probed_at = sys::clock::monotonic();
+        let lost_at = probed_at + SECOND;
+        let now = probed_at + 2 * SECOND;
         core.suspect(lost_at);
         core.answered(probed_at, now);
         assert!(core.is_due(now) && !core.has_answered(lost_at));
@@ -446,7 +451,8 @@ mod tests {
 
     #[test]
     fn an_unreachable_core_is_probed_at_growing_intervals() {
-        let (mut core, start) = (HealthState::default(), sys::clock::monotonic());
+        let mut core = HealthState::default();
+        let start = sys::clock::monotonic();
         assert!(core.is_due(start), "nobody knows anything of it");
         let mut now = start;
         let mut pauses = Vec::new();
@@ -469,7 +475,8 @@ mod tests {
     // Mutation: all devices return at once.
     #[test]
     fn devices_return_to_a_core_one_after_the_other() {
-        let (mut core, now) = (HealthState::default(), sys::clock::monotonic());
+        let mut core = HealthState::default();
+        let now = sys::clock::monotonic();
         assert_eq!(core.answered(now, now), None);
         assert_eq!(
             core.rank(1.0, now),

@@ -75,7 +75,8 @@ impl LoadingCertificates<'_> {
     /// Where a way of this device to this core finds its certificate.
     pub(super) fn credentials(&mut self, device: &DeviceId, core_id: &GatewayId) -> Credentials {
         let before = self.before.get(device);
-        let (state_dir, cores) = (self.state_dir, self.cores);
+        let state_dir = self.state_dir;
+        let cores = self.cores;
         let new = || DeviceCertificate {
             writing: before.map(|it| Arc::clone(&it.writing)).unwrap_or_default(),
             ..DeviceCertificate::new(state_dir, cores, device)
@@ -212,10 +213,8 @@ impl DeviceCertificates {
     /// certificate in place of those that are refused. Never ends. A device that has none is first
     /// left to [`obtain_missing`](Self::obtain_missing).
     pub async fn renew_loop(&self, client: &Client, device_table: &DeviceTable) {
-        let (permits, here) = (
-            Semaphore::new(ENROLMENTS_MAX),
-            Here::new(client, device_table),
-        );
+        let permits = Semaphore::new(ENROLMENTS_MAX);
+        let here = Here::new(client, device_table);
         let each = self.0.iter().map(|store| {
             if store.known_in.load(Ordering::Relaxed) == 0 {
                 store.record_known_in(device_table.generation());

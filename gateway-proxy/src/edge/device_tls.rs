@@ -84,7 +84,8 @@ pub(super) async fn secure(
 fn log_port_check(route: &Route, source: SocketAddr) {
     type Key = (DeviceId, ServiceName, IpAddr);
     static CHECKED: Repeats<Key> = Repeats::new(1, REPEATED_LINE_PERIOD);
-    let (device, service) = (&route.device, &route.service);
+    let device = &route.device;
+    let service = &route.service;
     if let Some(Line { left_out }) = CHECKED.next((device.clone(), service.clone(), source.ip())) {
         tracing::info!(%device, %service, %source, left_out,
             "connection ended before its first byte");

@@ -115,7 +115,8 @@ impl ForwardToCore {
         ended: Result<FlowResult, RejectReason>,
         connection: DeviceConnection,
     ) -> Option<Rejection<'_>> {
-        let (route, local) = (&self.route, connection.local);
+        let route = &self.route;
+        let local = connection.local;
         let reason = match ended {
             Err(reason) => {
                 flow_refused(reason);

@@ -74,7 +74,8 @@ impl<'a> Hold<'a> {
         self.tries += 1;
         let pause = Backoff::new(HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX).pause_after(self.tries);
         let waited = async {
-            let (was_there, until) = (cores.is_any_there(), Instant::now() + pause);
+            let was_there = cores.is_any_there();
+            let until = Instant::now() + pause;
             while Instant::now() < until && (was_there || !cores.is_any_there()) {
                 sleep(HOLD_RETRY_INTERVAL).await;
             }

@@ -41,7 +41,8 @@ pub(super) async fn serve(
             enter(accepted, task);
             continue;
         }
-        let (header_reader, enter) = (shared.header_reader.clone(), Arc::clone(&enter));
+        let header_reader = shared.header_reader.clone();
+        let enter = Arc::clone(&enter);
         // Owned by the runtime; bounded in number and time by `HeaderReader`.
         sys::task::spawn("introduction", async move {
             if let Some(accepted) = header_reader.read(accepted).await {

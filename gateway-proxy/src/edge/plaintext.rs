@@ -146,7 +146,8 @@ async fn pump(
     server: &mut LocalConnection,
     guard: &FlowGuard,
 ) -> FlowEnd {
-    let (mut device, mut server) = (device.stream(), server.stream());
+    let mut device = device.stream();
+    let mut server = server.stream();
     // Resets must be seen also while a lane does not read, because its other side is stalled.
     let mut device_fails = pin!(socket::failed(device.tcp()));
     let mut server_fails = pin!(socket::failed(server.tcp()));
@@ -242,7 +243,8 @@ impl CopyDirection {
         guard: &FlowGuard,
         stall_limit: StallLimit,
     ) -> Option<DenyReason> {
-        let (mut from, mut to) = (from.stream(), to.stream());
+        let mut from = from.stream();
+        let mut to = to.stream();
         let tcp = to.tcp();
         let passed = async {
             poll_fn(|context| self.poll_rest(&mut from, &mut to, guard, context)).await;

@@ -116,7 +116,8 @@ impl ResumeClient {
             mut tunnel, made, ..
         } = taken?;
         let number = tunnel.inbox.begin().ok_or(Failed::Once)?;
-        let (flow, key) = (self.flow, self.key.clone());
+        let flow = self.flow;
+        let key = self.key.clone();
         tunnel.queue(number, &ControlFrame::Over { flow, key })?;
         let answered = async {
             while tunnel.inbox.flow().is_some_and(|it| it.answer.is_none()) {

@@ -231,7 +231,8 @@ impl OfferedTunnel {
         core: &CertificateInfo,
         opened: &mut OpenedFlow,
     ) -> Result<AdmittedFlow, RejectReason> {
-        let (route, admission) = (&self.reverse.route, &self.shared.admission);
+        let route = &self.reverse.route;
+        let admission = &self.shared.admission;
         check(route, core, &opened.open)?;
         let admitted = admission.admit(&route.device, &route.service, route.protocol, || Ok(()));
         let (admitted, ()) = admitted?;

@@ -240,7 +240,8 @@ mod tests {
 
     #[test]
     fn a_missing_certificate_is_checked_for_at_the_shortest_interval() {
-        let (mut state, now) = (State::default(), sys::clock::monotonic());
+        let mut state = State::default();
+        let now = sys::clock::monotonic();
         for round in 0..100 {
             let outcome = state.record_failure(ReverseRouteProblem::NoCertificate, now);
             assert_eq!(outcome, (round == 0, OFFER_RETRY_INTERVAL));

@@ -164,10 +164,8 @@ service = "back"
 
         use crate::edge::UnservedReason;
 
-        let (state, authority) = (
-            tempfile::tempdir().unwrap(),
-            net::testing::Authority::new("ward.test"),
-        );
+        let state = tempfile::tempdir().unwrap();
+        let authority = net::testing::Authority::new("ward.test");
         let dir = IdentityDir::new(state.path().join("devices/ct-1"));
         let id = SpiffeId::new("ward.test", Role::Device, "ct-1").unwrap();
         let certificate = authority.issue_for_csr(&dir.create_csr().unwrap(), &id);

@@ -69,7 +69,8 @@ impl EdgeWorker {
         let mut accepting = Vec::with_capacity(routes.len());
         for (routes, listener) in routes {
             let routes = self.entries(&mut former, routes);
-            let (shared, drain) = (self.shared.clone(), self.drain.clone());
+            let shared = self.shared.clone();
+            let drain = self.drain.clone();
             let serving = listener::serve(shared, routes, listener, drain);
             accepting.push(Either::Left(serving));
         }

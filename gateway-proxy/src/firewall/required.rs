@@ -254,11 +254,10 @@ mod tests {
 
     #[test]
     fn rules_are_confirmed_for_ten_seconds_and_only_in_their_boot() {
-        let (dir, device) = (tempfile::tempdir().unwrap(), "mon-1".parse().unwrap());
-        let (name, rule) = (
-            route_name(&device, "lab"),
-            Rule::closed(Transport::Tcp, ([192, 0, 2, 7], 2575).into()),
-        );
+        let dir = tempfile::tempdir().unwrap();
+        let device = "mon-1".parse().unwrap();
+        let name = route_name(&device, "lab");
+        let rule = Rule::closed(Transport::Tcp, ([192, 0, 2, 7], 2575).into());
         let required = RequiredRules {
             state_dir: dir.path().to_owned(),
             is_edge: true,

@@ -219,7 +219,8 @@ impl<'a> DatagramFlow<'a> {
         }
         self.overdue = None;
         while let Some(record) = Record::first(flow.data.filled()) {
-            let (bytes, now_ms) = (record.bytes(), now_ms());
+            let bytes = record.bytes();
+            let now_ms = now_ms();
             if let Some(datagram) = record.datagram {
                 self.guard.check().map_err(FlowEnd::Revoked)?;
                 self.is_active = true;
@@ -314,7 +315,8 @@ impl<'a> DatagramFlow<'a> {
         while let Some(mut record) = Record::first(records) {
             tap.record(record.datagram.unwrap_or_default());
             record.time_ms = clock.time_ms(record.time_ms);
-            let (header, bytes) = (record.header(), record.bytes());
+            let header = record.header();
+            let bytes = record.bytes();
             records[..HEADER_BYTES].copy_from_slice(&header);
             records = &mut records[bytes..];
         }

@@ -62,7 +62,8 @@ impl Flow<'_> {
             StallLimit::WhileAlive => stall_limit,
             StallLimit::Short | StallLimit::Core => self.tunnel_stall_limit,
         };
-        let (replays, mut is_held) = (self.replays, self.outbound.is_held());
+        let replays = self.replays;
+        let mut is_held = self.outbound.is_held();
         loop {
             let changed = tokio::select! {
                 changed = poll_fn(|context| self.poll_send_rest(context, is_held)) => changed,
@@ -160,7 +161,8 @@ impl Flow<'_> {
 
     /// Writes what came out of the tunnel, and waits until the local peer has it.
     async fn write_rest(&mut self, ending: FlowEnd) -> FlowEnd {
-        let (tcp, stall_limit) = (self.local.tcp(), ending.stall_limit());
+        let tcp = self.local.tcp();
+        let stall_limit = ending.stall_limit();
         let delivered = self.deliver_received(ending.reads_on(), stall_limit).await;
         if let Ok(Delivery::Stalled) = delivered {
             return ending;

@@ -34,7 +34,8 @@ pub(crate) fn check(
     let Some(source) = source else {
         return LoopCheck::Clear;
     };
-    let (key, now) = (key(device, service), sys::clock::boottime());
+    let key = key(device, service);
+    let now = sys::clock::boottime();
     let mut routes = routes();
     if routes.len() >= 2 * ROUTES_MAX {
         routes.pop_first();
@@ -175,7 +176,8 @@ mod tests {
 
     #[test]
     fn a_route_that_is_answered_is_not_traced() {
-        let (device, service) = ("answered-1".parse().unwrap(), "lab".parse().unwrap());
+        let device = "answered-1".parse().unwrap();
+        let service = "lab".parse().unwrap();
         for port in 1..200 {
             let source = Some(([192, 0, 2, 1], port).into());
             assert_eq!(check(&device, &service, source), LoopCheck::Clear);

@@ -240,7 +240,8 @@ impl<'a> Flow<'a> {
 impl Flow<'_> {
     /// Moves bytes until the flow ends, or its tunnel does.
     async fn pump(&mut self, next_tunnel: &mut dyn TunnelSource) -> FlowEnd {
-        let (local_tcp, tunnel_tcp) = (self.local.tcp(), Arc::clone(self.tunnel.tcp()));
+        let local_tcp = self.local.tcp();
+        let tunnel_tcp = Arc::clone(self.tunnel.tcp());
         // Resets must be noticed also while a direction does not read, because its other side is
         // stalled.
         let mut local_fails = pin!(socket::failed(local_tcp));

@@ -140,7 +140,8 @@ mod tests {
 
     #[test]
     fn a_pending_source_is_polled_again_only_after_it_has_woken_the_task() {
-        let (mut events, mut source) = (RareEvents::default(), Source::default());
+        let mut events = RareEvents::default();
+        let mut source = Source::default();
         let (task, wakes) = task();
         for _ in 0..100 {
             assert!(source.poll(&mut events, &task).is_pending());
@@ -155,7 +156,8 @@ mod tests {
     #[test]
     fn a_source_that_was_left_out_of_a_poll_is_not_forgotten() {
         let mut events = RareEvents::default();
-        let ([mut early, mut late], (task, _)) = (<[Source; 2]>::default(), task());
+        let [mut early, mut late] = <[Source; 2]>::default();
+        let (task, _) = task();
         assert!(late.poll(&mut events, &task).is_pending());
         late.happen();
         assert!(early.poll(&mut events, &task).is_pending());
@@ -164,7 +166,8 @@ mod tests {
 
     #[test]
     fn a_wake_during_the_poll_leads_to_another_poll() {
-        let (mut events, mut pending) = (RareEvents::default(), PendingSince::default());
+        let mut events = RareEvents::default();
+        let mut pending = PendingSince::default();
         let (task, _) = task();
         let context = Context::from_waker(&task);
         let yielded: Poll<()> = events.poll(&context, &mut pending, |context| {
@@ -178,7 +181,8 @@ mod tests {
 
     #[test]
     fn the_task_that_polled_last_is_woken() {
-        let (mut events, mut source) = (RareEvents::default(), Source::default());
+        let mut events = RareEvents::default();
+        let mut source = Source::default();
         let [(first, first_wakes), (second, second_wakes)] = [task(), task()];
         assert!(source.poll(&mut events, &first).is_pending());
         assert!(source.poll(&mut events, &second).is_pending());
@@ -188,7 +192,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_timer_expires_also_after_a_restart() {
-        let (mut events, mut timer) = (RareEvents::default(), Timer::after(Duration::ZERO));
+        let mut events = RareEvents::default();
+        let mut timer = Timer::after(Duration::ZERO);
         for _ in 0..3 {
             std::future::poll_fn(|context| timer.poll(&mut events, context)).await;
             timer.restart(Duration::from_millis(1));

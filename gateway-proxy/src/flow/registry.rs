@@ -115,7 +115,8 @@ impl FlowRecord {
         if let Some(denied) = cut_by(&report.ending, &self.0.peer) {
             reporting::flow_cut(&self.0.info.device, RejectReason::from(denied).reported());
         }
-        let (info, state) = (&self.0.info, self.0.state());
+        let info = &self.0.info;
+        let state = self.0.state();
         if matches!(report.ending, FlowEnd::Finished) || state.to_service.min(state.to_device) > 0 {
             crate::flow::loops::record_answer(&info.device, &info.service);
         }

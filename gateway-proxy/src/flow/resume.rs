@@ -83,7 +83,8 @@ impl Flow<'_> {
             }
             self.tunnel.abandon();
         }
-        let (delivered, resumable) = (self.inbound.delivered(), self.outbound.replay.resumable());
+        let delivered = self.inbound.delivered();
+        let resumable = self.outbound.replay.resumable();
         let joined = tokio::select! {
             biased;
             denied = self.guard.stopped() => return Err(FlowEnd::Revoked(denied)),
@@ -121,7 +122,9 @@ impl Flow<'_> {
         next_tunnel: &mut dyn TunnelSource,
         lost: TunnelError,
     ) -> Result<TunnelError, FlowEnd> {
-        let (guard, replays, is_edge) = (self.guard, self.replays, self.heartbeat.is_some());
+        let guard = self.guard;
+        let replays = self.replays;
+        let is_edge = self.heartbeat.is_some();
         let resumable = self.outbound.replay.resumable();
         let called = poll_fn(|context| next_tunnel.poll_called(context, &resumable));
         let delivered = tokio::select! {

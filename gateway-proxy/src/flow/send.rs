@@ -138,7 +138,8 @@ impl Flow<'_> {
             // The peer's next ACK wakes the flow, and so does the timer for memory.
             return Poll::Pending;
         }
-        let (local, mut has_come) = (&mut self.local, true);
+        let local = &mut self.local;
+        let mut has_come = true;
         let mut come_in = |context: &mut Context<'_>| {
             let unread = local.poll_unread(context, mode);
             has_come = unread.is_ready();
@@ -367,17 +368,16 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (peer, accepted) = tokio::join!(TcpStream::connect(address), listener.accept());
-        let (mut peer, mut local) = (
-            peer.unwrap(),
-            LocalConnection::accepted(accepted.unwrap().0),
-        );
+        let mut peer = peer.unwrap();
+        let mut local = LocalConnection::accepted(accepted.unwrap().0);
         let mut local = local.stream();
         let sent: Vec<u8> = (0..80).flat_map(|_| 0..=249).collect();
         peer.write_all(&sent).await.unwrap();
         while unread(&mut local).await < sent.len() {
             tokio::task::yield_now().await;
         }
-        let (mut buffer, mut read) = (vec![0; READ_SIZES[2]], Vec::new());
+        let mut buffer = vec![0; READ_SIZES[2]];
+        let mut read = Vec::new();
         for most in [5, 17_000, usize::MAX] {
             let count = std::future::poll_fn(|context| {
                 poll_receive_blocks(&mut local, context, &mut buffer, most, ReadMode::WhenReady)

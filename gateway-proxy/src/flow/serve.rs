@@ -102,7 +102,8 @@ pub(crate) async fn serve_opened(
 ) -> Result<FinishedFlow, RejectedFlow<Box<OpenedFlow>>> {
     let report = match opened.answer(connected) {
         Ok(mut local) => {
-            let (peer, tls) = (recording.peer.clone(), local.tls_version());
+            let peer = recording.peer.clone();
+            let tls = local.tls_version();
             let record = FlowRecord::new(&recording.info, &opened.open, peer, tls);
             let parts = FlowParts {
                 local: &mut local,

@@ -162,7 +162,8 @@ impl AdminState {
     }
 
     fn status(&self) -> Status {
-        let (file, now) = (self.file.load(), self.health.check());
+        let file = self.file.load();
+        let now = self.health.check();
         let until = self.device_table.lease().until().unwrap_or_default();
         let role = match &file.meant.role {
             RoleConfig::Edge(_) => "edge",

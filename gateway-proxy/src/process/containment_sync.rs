@@ -138,7 +138,8 @@ impl ContainmentSync {
     /// Follows the KMS from now on. The tasks end when their handles are dropped.
     pub(super) fn follow(&self) -> Vec<AbortOnDrop<()>> {
         let [leases, orders] = [(); 2].map(|()| Arc::clone(&self.follower));
-        let (device_table, health) = (self.device_table(), self.health().clone());
+        let device_table = self.device_table();
+        let health = self.health().clone();
         vec![
             spawn_owned("host names", health.clone().refresh_host_names()),
             spawn_owned("health", async move { health.watch().await }),
@@ -154,7 +155,8 @@ impl ContainmentSync {
         self.follower
             .reports_condition
             .store(true, Ordering::Relaxed);
-        let (follower, state_writer) = (Arc::clone(&self.follower), Arc::clone(&self.state_writer));
+        let follower = Arc::clone(&self.follower);
+        let state_writer = Arc::clone(&self.state_writer);
         let acknowledging = async move { follower.acknowledge(&predecessors).await };
         let tasks = Arc::clone(&self.follower);
         vec![
@@ -254,7 +256,8 @@ impl SyncTasks {
     }
 
     async fn acknowledge_one(&self, order: &OrderId) -> bool {
-        let (device, epoch) = (&order.device, order.epoch);
+        let device = &order.device;
+        let epoch = order.epoch;
         let acknowledged =
             self.client
                 .acknowledge_containment_in(order.generation, device.as_str(), epoch);
@@ -298,7 +301,8 @@ impl StateWriter {
     }
 
     async fn write(self: &Arc<Self>, now: &SavedState) -> bool {
-        let (state_writer, saved) = (Arc::clone(self), now.clone());
+        let state_writer = Arc::clone(self);
+        let saved = now.clone();
         let write = move || state_writer.store.save(&saved);
         match tokio::task::spawn_blocking(write).await {
             Ok(Ok(())) => {

@@ -45,7 +45,8 @@ impl DrainingProcesses {
 }
 
 async fn is_enforced_by(socket: &Path, order: &OrderId) -> bool {
-    let (device, epoch) = (order.device.to_string(), order.epoch);
+    let device = order.device.to_string();
+    let epoch = order.epoch;
     let request = match order.generation {
         Generation::FIRST => Request::Obeys { device, epoch },
         later => Request::EnforcesIn {

@@ -101,7 +101,8 @@ mod tests {
     #[tokio::test]
     async fn each_listener_arrives_with_its_owner() {
         let (here, there) = UnixStream::pair().unwrap();
-        let (mut handed, mut addresses) = (InheritedListeners::default(), Vec::new());
+        let mut handed = InheritedListeners::default();
+        let mut addresses = Vec::new();
         for is_managers in [true, false, false] {
             let listener = TcpListener::bind("127.0.0.1:0").unwrap();
             let address = listener.local_addr().unwrap();

@@ -201,9 +201,12 @@ impl Health {
 
     /// The `stale` devices depend on the last known addresses of a name.
     fn check_with(&self, stale: &HashSet<&DeviceId>) -> Condition {
-        let (routed, unrouted) = (self.0.devices.load(), self.0.unrouted.load());
+        let routed = self.0.devices.load();
+        let unrouted = self.0.unrouted.load();
         let devices: Vec<_> = routed.union(&unrouted).collect();
-        let (mut expected, mut unserved, mut unarchived) = (0, 0, 0);
+        let mut expected = 0;
+        let mut unserved = 0;
+        let mut unarchived = 0;
         let rules_faults = self.0.required_rules.load().check().by_device();
         let mut concerned = BTreeMap::<Cause, Vec<&DeviceId>>::new();
         let unserved_devices = self
@@ -288,9 +291,11 @@ impl Health {
 
     /// How long the devices that are served can connect without another answer of the KMS.
     fn time_left(&self) -> Option<TimeLeft> {
-        let (table, now) = (&self.0.device_table, sys::clock::boottime());
+        let table = &self.0.device_table;
+        let now = sys::clock::boottime();
         let lease_end = table.lease().until()?;
-        let (devices, edge) = (self.0.devices.load(), self.0.edge_routes.load());
+        let devices = self.0.devices.load();
+        let edge = self.0.edge_routes.load();
         let served = devices
             .iter()
             .filter(|device| matches!(table.leave(device), Leave::Given));
@@ -300,7 +305,8 @@ impl Health {
             Some((end.saturating_sub(now).min(certified).as_secs(), device))
         });
         let left: Vec<_> = left.collect();
-        let (first, last) = (left.iter().min()?, left.iter().max()?);
+        let first = left.iter().min()?;
+        let last = left.iter().max()?;
         Some(TimeLeft {
             devices: left.len(),
             first_device: first.1.to_string(),
@@ -362,7 +368,8 @@ impl Health {
             }
             telemetry::offline_time_left(self.time_left().map_or(0, |left| left.first_s));
             for cause in Cause::ALL {
-                let (reason, effect) = (cause.reason(), cause.effect());
+                let reason = cause.reason();
+                let effect = cause.effect();
                 let is_it = |fault: &&Fault| fault.reason == reason && fault.effect == effect;
                 let devices = now.faults.iter().find(is_it).map_or(0, |it| it.devices);
                 telemetry::devices_with_fault(reason, effect, devices);
@@ -452,7 +459,9 @@ fn readiness(state: GatewayState, served: usize, faults: &[Fault]) -> Status {
 fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
     let key = |fault: &Fault| [fault.reason.clone(), fault.effect.clone()];
     for fault in now.faults.iter().filter(|it| !known.contains(&key(it))) {
-        let (reason, effect, devices) = (&fault.reason, &fault.effect, fault.devices);
+        let reason = &fault.reason;
+        let effect = &fault.effect;
+        let devices = fault.devices;
         let first = fault.names.first();
         tracing::warn!(reason, effect, devices, first, "{}", fault.sentence);
     }

@@ -408,7 +408,8 @@ impl GatewayProcess {
             pid = child.id(),
             "upgrade started: a new process of the program runs"
         );
-        let (over, state_dir) = (self.upgrade.over.subscribe(), self.state_dir());
+        let over = self.upgrade.over.subscribe();
+        let state_dir = self.state_dir();
         let abandoned = Arc::clone(&self.upgrade.abandoned);
         // Owned by the runtime; ends with the new process, or with this one.
         sys::task::spawn("upgrade", async move {

@@ -73,7 +73,8 @@ impl Workers {
                 .build()?;
             let handle = runtime.handle().clone();
             let (updates, updates_received) = mpsc::channel(1);
-            let (drain, mut stopped) = (drain.clone(), stopped.clone());
+            let drain = drain.clone();
+            let mut stopped = stopped.clone();
             let watchdog = watchdog.clone();
             let thread = std::thread::Builder::new().name(format!("data-{number}"));
             let thread = thread.spawn(move || {

@@ -118,7 +118,9 @@ mod tests {
     /// answer, waiting, moved (302), an accepted probe, a probe not found (404), or nothing.
     /// Returns also the rejections that count.
     fn after(history: &str) -> (v1::AnswerAges, u64) {
-        let (mut answers, mut now, mut counted) = (Answers::default(), sys::clock::monotonic(), 0);
+        let mut answers = Answers::default();
+        let mut now = sys::clock::monotonic();
+        let mut counted = 0;
         for letter in history.chars() {
             now += Duration::from_secs(1);
             let status = if letter == 'c' { 401 } else { 500 };

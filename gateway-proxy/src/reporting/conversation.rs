@@ -291,7 +291,8 @@ mod tests {
             protocol: Protocol::Hl7,
             is_reverse: false,
         };
-        let (older, newer) = (events.now, events.now + Duration::from_millis(1));
+        let older = events.now;
+        let newer = events.now + Duration::from_millis(1);
         let mut conversation = Conversation::new(key, older);
         let rules = RulesDigest::of(&BTreeMap::new());
         for (audit, since) in [(None, older), (Some(rules), newer), (None, older)] {

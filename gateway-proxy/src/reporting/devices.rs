@@ -73,7 +73,8 @@ impl Devices {
             events.dropped += 1;
             return;
         }
-        let (device, usage) = (used.device.clone(), used.usage);
+        let device = used.device.clone();
+        let usage = used.usage;
         let latest = self.certificates.entry(used).or_default();
         let sha256 = hex::encode(digest(&SHA256, der));
         if latest.get().is_some_and(|known| known.sha256 == sha256) {

@@ -393,7 +393,8 @@ mod tests {
 
     #[test]
     fn the_target_of_a_poll_is_an_address_only_after_an_answer() {
-        let (mut flows, mut events) = (Flows::default(), Events::new());
+        let mut flows = Flows::default();
+        let mut events = Events::new();
         let counters = Arc::new(FlowCounters::default());
         counters.is_accepted.store(true, Ordering::Relaxed);
         let flow = ObservedFlow {
@@ -411,7 +412,8 @@ mod tests {
             bytes_before: None,
         };
         flows.open(flow, &mut events);
-        let (mut active, mut tallies) = (Active::new(), Tallies::default());
+        let mut active = Active::new();
+        let mut tallies = Tallies::default();
         for (bytes, expected) in [
             (&counters.to_device, ""),
             (&counters.to_service, "10.20.0.64"),

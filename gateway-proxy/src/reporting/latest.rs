@@ -113,7 +113,8 @@ mod tests {
 
     #[test]
     fn a_value_that_alternates_is_logged_a_few_times_and_the_last_one_later() {
-        let (mut latest, now) = (Latest::default(), sys::clock::monotonic());
+        let mut latest = Latest::default();
+        let now = sys::clock::monotonic();
         let logged = (0..1_000).filter(|n| latest.set(n % 2, now).is_some());
         assert_eq!(logged.count(), 2 + CHANGE_BURST as usize);
         assert_eq!(latest.set(7, now), Some(&7), "a new value never waits");
@@ -125,14 +126,16 @@ mod tests {
 
     #[test]
     fn values_that_are_always_new_are_bounded() {
-        let (mut latest, now) = (Latest::default(), sys::clock::monotonic());
+        let mut latest = Latest::default();
+        let now = sys::clock::monotonic();
         let logged = (0..10_000).filter(|n| latest.set(*n, now).is_some());
         assert_eq!(logged.count(), VALUES_MAX + CHANGE_BURST as usize);
     }
 
     #[test]
     fn a_value_is_repeated_after_a_day_only_if_it_was_observed_again() {
-        let (mut latest, start) = (Latest::default(), sys::clock::monotonic());
+        let mut latest = Latest::default();
+        let start = sys::clock::monotonic();
         latest.set(1, start);
         let next_day = start + REPEAT_INTERVAL;
         assert_eq!(latest.due(next_day, false), None);

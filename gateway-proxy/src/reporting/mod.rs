@@ -77,7 +77,8 @@ impl Reporter {
         is_process_start: bool,
         announce_flows: fn(),
     ) -> io::Result<Self> {
-        let (address, bytes_max) = (settings.address.to_string(), settings.log_bytes_max);
+        let address = settings.address.to_string();
+        let bytes_max = settings.log_bytes_max;
         let state = Arc::new(ReportingState::new(address, bytes_max));
         let spool = Spool::new(
             config.state_dir.join("events"),

@@ -195,7 +195,8 @@ impl<'a> Observer<'a> {
 
     /// Reads the counters of flows, and logs them when it is time.
     fn count(&mut self, is_last: bool, events: &mut Events) {
-        let (now, is_failing) = (events.now, self.shared.state.is_failing());
+        let now = events.now;
+        let is_failing = self.shared.state.is_failing();
         if !is_failing {
             self.counters_interval = self.options.counters_interval;
         }

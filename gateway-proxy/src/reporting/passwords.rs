@@ -55,7 +55,8 @@ mod tests {
 
     #[test]
     fn a_password_is_news_at_first_and_after_a_pause_and_is_forgotten_when_unused() {
-        let (mut passwords, events) = (Passwords::default(), Events::new());
+        let mut passwords = Passwords::default();
+        let events = Events::new();
         let mut is_news = |after| passwords.mark_used(PasswordMechanism::Ftp, events.now + after);
         let half = REPEAT_INTERVAL / 2;
         let news = [0, 1, 2, 4].map(|halves: u32| is_news(half * halves));

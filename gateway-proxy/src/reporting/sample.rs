@@ -27,7 +27,8 @@ pub(crate) fn flow_opened(flow: impl FnOnce() -> ObservedFlow) -> [Option<Sample
         return [None, None];
     };
     let flow = flow();
-    let (protocol, is_reverse) = (flow.conversation.protocol, flow.conversation.is_reverse);
+    let protocol = flow.conversation.protocol;
+    let is_reverse = flow.conversation.is_reverse;
     // The edge reads the names of both peers. Each gateway reports the TLS of its own connection.
     let is_edge = flow.peer.is_device();
     let is_copied =

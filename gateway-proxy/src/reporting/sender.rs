@@ -37,7 +37,8 @@ pub(super) async fn run(shared: &Shared, client: &CollectorClient) {
 }
 
 async fn send_loop(shared: &Shared, client: &CollectorClient) {
-    let (mut answered_at, mut has_warned) = (sys::clock::monotonic(), false);
+    let mut answered_at = sys::clock::monotonic();
+    let mut has_warned = false;
     let mut backoff = Backoff::new(REPORT_RETRY_INTERVAL, REPORT_INTERVAL);
     loop {
         let is_last = shared.closed.is_cancelled();

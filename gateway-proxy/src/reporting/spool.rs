@@ -78,7 +78,8 @@ impl Spool {
 
     /// Opens this process's log. Returns whether a process before it has crashed.
     pub(super) fn open(&mut self) -> bool {
-        let (mut has_crashed, mut backlog) = (false, 0_u64);
+        let mut has_crashed = false;
+        let mut backlog = 0_u64;
         for path in self.paths().filter(|path| path.exists()) {
             if let Ok(mut log) = EventLog::open(&path, self.bytes_max) {
                 has_crashed |= log.mark_running(false);

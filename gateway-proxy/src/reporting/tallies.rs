@@ -216,7 +216,8 @@ fn describe<'a>(
             (Some(device), Event::FlowsObserved(flows))
         }
         Incident::ArchiveGap(device, reason) => {
-            let (reason, bytes) = ((*reason).to_owned(), count);
+            let reason = (*reason).to_owned();
+            let bytes = count;
             let gap = v1::ArchiveGap { reason, bytes };
             (device.as_ref(), Event::ArchiveGap(gap))
         }
@@ -277,7 +278,8 @@ mod tests {
 
     #[test]
     fn a_device_that_is_refused_each_second_for_an_hour_has_few_records_with_all_counts() {
-        let (mut tallies, start) = (Tallies::default(), sys::clock::monotonic());
+        let mut tallies = Tallies::default();
+        let start = sys::clock::monotonic();
         let mut records = Vec::new();
         for second in 0..3_600 {
             let now = start + Duration::from_secs(second);
@@ -291,7 +293,8 @@ mod tests {
 
     #[test]
     fn a_refusal_that_comes_back_after_a_pause_is_logged_soon() {
-        let (mut tallies, start) = (Tallies::default(), sys::clock::monotonic());
+        let mut tallies = Tallies::default();
+        let start = sys::clock::monotonic();
         let logged = (0..260).chain(265..290).filter(|second| {
             let now = start + Duration::from_secs(*second);
             tallies.add(refusal(RefusalReason::Denied, 1), now, 1);
@@ -302,7 +305,8 @@ mod tests {
 
     #[test]
     fn audited_messages_of_ever_new_kinds_are_all_counted_in_a_bounded_table() {
-        let (mut tallies, now) = (Tallies::default(), sys::clock::monotonic());
+        let mut tallies = Tallies::default();
+        let now = sys::clock::monotonic();
         for kind in 0..1_000 {
             let audited = Audited {
                 conversation: ConversationKey {
@@ -324,7 +328,8 @@ mod tests {
 
     #[test]
     fn a_scan_is_counted_in_a_bounded_table_and_hides_no_device() {
-        let (mut tallies, now) = (Tallies::default(), sys::clock::monotonic());
+        let mut tallies = Tallies::default();
+        let now = sys::clock::monotonic();
         for source in 0..20_000 {
             tallies.add(refusal(RefusalReason::SourceNotPermitted, source), now, 1);
         }

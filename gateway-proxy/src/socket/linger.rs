@@ -45,7 +45,8 @@ pub async fn acknowledged(tcp: &TcpStream) {
 /// Returns when the peer has taken nothing for longer than `stall_limit`.
 pub async fn stalled(tcp: &TcpStream, stall_limit: StallLimit) {
     let acknowledged = || sys::tcp::progress(tcp).map(|it| it.acknowledged).ok();
-    let (mut before, mut stalled) = (acknowledged(), Duration::ZERO);
+    let mut before = acknowledged();
+    let mut stalled = Duration::ZERO;
     loop {
         sleep(CHECK_INTERVAL).await;
         let now = acknowledged();

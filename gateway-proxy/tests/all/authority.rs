@@ -25,7 +25,8 @@ impl Authority {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let signed = params.self_signed(&key).unwrap();
-        let (certificate, pem) = (signed.der().clone(), signed.pem());
+        let certificate = signed.der().clone();
+        let pem = signed.pem();
         Self {
             issuer: Issuer::new(params, key),
             certificate,

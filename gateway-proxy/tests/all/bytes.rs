@@ -63,12 +63,15 @@ pub(crate) fn both_directions(
     largest: usize,
 ) {
     let mut dice = Dice::new("both ways");
-    let (up, down) = (dice.bytes(size), dice.bytes(size + 1));
+    let up = dice.bytes(size);
+    let down = dice.bytes(size + 1);
     let dice = |number: u64| Dice(dice.0.wrapping_add(2 * number) | 1);
     std::thread::scope(|scope| {
         let clone = |tcp: &TcpStream| tcp.try_clone().unwrap();
-        let (device_out, server_out) = (clone(&device), clone(&server));
-        let (up, down) = (&up, &down);
+        let device_out = clone(&device);
+        let server_out = clone(&server);
+        let up = &up;
+        let down = &down;
         scope.spawn(move || write_pieces(device_out, up, dice(1), largest));
         scope.spawn(move || write_pieces(server_out, down, dice(2), largest));
         let at_device = scope.spawn(move || read_pieces(device, dice(3), largest));

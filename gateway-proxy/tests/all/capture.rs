@@ -195,7 +195,8 @@ fn a_device_is_slowed_while_bytes_of_its_server_wait_for_archive_capacity() {
     fill(&mut device);
     server.write_all(ANSWER).unwrap();
     reset(server);
-    let (chunk, mut taken) = (vec![7; 1 << 20], 0);
+    let chunk = vec![7; 1 << 20];
+    let mut taken = 0;
     while let Ok(count) = device.write(&chunk) {
         taken += count;
         assert!(taken < MORE, "the core drops it");

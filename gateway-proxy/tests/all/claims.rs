@@ -48,7 +48,8 @@ async fn open(tunnel: &mut Tunnel, open: &Open) -> FlowNumber {
 /// What the core says to a RESUME: its answer, or why it aborts.
 async fn resume(tunnel: &mut Tunnel, open: &Open, offset: u64) -> Result<OpenResponse, String> {
     let number = tunnel.inbox.begin().unwrap();
-    let (flow, key) = (open.flow, open.key.clone());
+    let flow = open.flow;
+    let key = open.key.clone();
     let resume = ControlFrame::Resume(Resume { flow, key, offset });
     tunnel.queue(number, &resume).unwrap();
     let over = |tunnel: &mut Tunnel| {

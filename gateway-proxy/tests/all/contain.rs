@@ -319,7 +319,8 @@ const LAST_BYTES: &[u8] = b"fire and forget";
 /// One of the connections to a service forwards the device's last bytes, and then its reset.
 fn expect_last_bytes(mut next: impl FnMut() -> TcpStream) {
     loop {
-        let (mut server, mut received) = (next(), Vec::new());
+        let mut server = next();
+        let mut received = Vec::new();
         let end = server.read_to_end(&mut received);
         if received.is_empty() {
             continue;

@@ -93,7 +93,9 @@ fn is_reset(device: &mut TcpStream) {
 #[ignore = "ci: real processes"]
 fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
     let two = Two::new();
-    let (core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let core = two.start("core");
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     let (mut old, _server, core_id) = two.connect();
     assert_eq!(core_id, "core");
     drop(core);
@@ -125,7 +127,8 @@ fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
 #[ignore = "ci: real processes"]
 fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
     let two = Two::new();
-    let (mut core, mut second) = (two.start("core"), two.start("core-2"));
+    let mut core = two.start("core");
+    let mut second = two.start("core-2");
     let _edge = two.start_edge();
     let knocking = Knocking::start(two.site.route, &two.site.server);
     knocking.serve_more(20);
@@ -149,7 +152,9 @@ fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
 #[ignore = "ci: real processes"]
 fn a_core_that_drains_keeps_its_flows_and_gets_no_others() {
     let two = Two::new();
-    let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let _core = two.start("core");
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     let (mut device, mut server, core_id) = two.connect();
     assert_eq!(core_id, "core");
     let left: usize = two.site.order("core", &Request::Drain { within_s: 0 });
@@ -164,7 +169,9 @@ fn a_core_that_drains_keeps_its_flows_and_gets_no_others() {
 #[ignore = "ci: real processes"]
 fn without_any_core_devices_are_reset_and_served_again_by_the_first_that_is_there() {
     let two = Two::new();
-    let (core, second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let core = two.start("core");
+    let second = two.start("core-2");
+    let _edge = two.start_edge();
     drop((two.connect(), core, second));
     two.site.refused();
     let _second = two.start("core-2");
@@ -180,7 +187,8 @@ fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
     // The kernel takes them.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     two.lead_to(silent.local_addr().unwrap(), two.second);
-    let (_second, _edge) = (two.start("core-2"), two.start_edge());
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     let (_device, _server, core_id) = two.connect();
     assert_eq!(core_id, "core-2");
     until("it is known", || two.is_away("core").then_some(()));
@@ -195,7 +203,9 @@ fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
     let two = Two::new();
     let upstream = two.site.server.local_addr().unwrap().to_string();
     two.site.edit("core", &upstream, &nobody().to_string());
-    let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let _core = two.start("core");
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     // It waits for the server to speak first.
     let (mut device, mut server) = two.site.connect();
     pass(&mut server, &mut device, b"hello");
@@ -212,7 +222,9 @@ fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
 fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
     let two = Two::new();
     two.site.distrust("core");
-    let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let _core = two.start("core");
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     let speaks_at_once = || {
         let mut device = TcpStream::connect(two.site.route).unwrap();
         device.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -243,8 +255,11 @@ fn continues_after_a_pause() -> bool {
         (relay.handle().relay_to(core), relay)
     });
     two.lead_to(first.0, second.0);
-    let (first, second) = (first.1, second.1);
-    let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let first = first.1;
+    let second = second.1;
+    let _core = two.start("core");
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     let (mut device, mut server, core_id) = two.connect();
     assert_eq!(core_id, "core");
     first.fall_silent();
@@ -289,7 +304,9 @@ fn a_server_reaches_the_device_through_either_core() {
         device.local_addr().unwrap()
     );
     std::fs::write(config, text + &reverse).unwrap();
-    let (core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let core = two.start("core");
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     for listener in listeners {
         let mut server = TcpStream::connect(listener).unwrap();
         pass(&mut server, &mut accept(&device), b"an image");
@@ -303,7 +320,9 @@ fn a_server_reaches_the_device_through_either_core() {
 #[ignore = "ci: real processes"]
 fn cores_come_and_go_by_a_reload() {
     let two = Two::new();
-    let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
+    let _core = two.start("core");
+    let _second = two.start("core-2");
+    let _edge = two.start_edge();
     let (mut device, mut server, ..) = two.connect();
     let second = two.second;
     let second_entry = format!("[[core]]\nid = \"core-2\"\naddress = \"{second}\"\npriority = 2\n");

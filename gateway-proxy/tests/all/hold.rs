@@ -168,7 +168,8 @@ fn what_a_device_sent_before_its_reset_waits_for_the_core_s_answer() {
     device.write_all(&message(1)).unwrap();
     reset(device);
     outlast_refusal();
-    let (server, mut arrived) = (listen(upstream), Vec::new());
+    let server = listen(upstream);
+    let mut arrived = Vec::new();
     let end = accept(&server).read_to_end(&mut arrived).unwrap_err();
     assert_eq!(end.kind(), ErrorKind::ConnectionReset);
     assert_eq!(arrived, message(1));

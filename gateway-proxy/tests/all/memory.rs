@@ -73,7 +73,8 @@ fn a_device_that_does_not_read_takes_no_memory_from_another() {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_flow_to_a_slow_device_is_resumed_in_time_without_memory() {
-    let (site, relay) = (Site::new(), Relay::start());
+    let site = Site::new();
+    let relay = Relay::start();
     let direct = format!("core = \"{}\"", site.tunnel);
     let through = relay.handle().relay_to(site.tunnel);
     let relayed = format!("core = \"{through}\"\nreplay_kib = 16384");
@@ -103,7 +104,8 @@ fn a_flow_to_a_slow_device_is_resumed_in_time_without_memory() {
         (metric("ward_flow_memory_pauses_total") > 0).then_some(())
     });
     relay.reset_all();
-    let (lost, mut received) = (sys::clock::monotonic(), Vec::new());
+    let lost = sys::clock::monotonic();
+    let mut received = Vec::new();
     until("the flow goes on", || {
         // A device that takes 64 KiB twice a second.
         let due = lost.elapsed().as_millis() as usize / 500 * (64 << 10);

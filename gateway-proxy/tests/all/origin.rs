@@ -22,8 +22,10 @@ pub(crate) fn header(
     let (SocketAddr::V4(source), SocketAddr::V4(destination)) = (source, destination) else {
         panic!("these tests speak IPv4");
     };
-    let (from, to) = (source.ip(), destination.ip());
-    let (from_port, to_port) = (source.port(), destination.port());
+    let from = source.ip();
+    let to = destination.ip();
+    let from_port = source.port();
+    let to_port = destination.port();
     match version {
         ProxyVersion::V1 => format!("PROXY TCP4 {from} {to} {from_port} {to_port}\r\n").into(),
         ProxyVersion::V2 => [
@@ -91,7 +93,8 @@ fn proxied_with(timeouts: Timeouts) -> Pair {
 #[test]
 fn the_device_address_from_a_proxy_reaches_the_server() {
     let pair = proxied();
-    let (source, destination) = ("192.0.2.7:50000", "198.51.100.9:104");
+    let source = "192.0.2.7:50000";
+    let destination = "198.51.100.9:104";
     let [source, destination] = [source, destination].map(|it| it.parse().unwrap());
     let expected = header(ProxyVersion::V1, source, destination);
     for version in VERSIONS {

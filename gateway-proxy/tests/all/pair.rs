@@ -486,7 +486,8 @@ fn start_core(
     let reverse_address = reverse_listener.local_addr().unwrap();
     let mut listening = None;
     let half = Half::start(|drain| {
-        let (shared_too, drain_too) = (shared.clone(), drain.clone());
+        let shared_too = shared.clone();
+        let drain_too = drain.clone();
         listening = Some(Half::on_own_runtime(async move {
             let reverse_listener = Listener::new(reverse_listener.into()).unwrap();
             core::listen(shared_too, reverse, reverse_listener, drain_too).await;
@@ -533,7 +534,8 @@ fn start_edge(
     };
     let listener = socket::listen_local(route.listen).unwrap();
     let address = listener.local_addr().unwrap();
-    let (health, timeouts) = (CoreHealth::new(core.clone()), setup.timeouts);
+    let health = CoreHealth::new(core.clone());
+    let timeouts = setup.timeouts;
     let reach = CoreConnector::new(&route.device, credentials, health, timeouts);
     let reverse = target.map(|target| ReverseRoute {
         device: route.device.clone(),

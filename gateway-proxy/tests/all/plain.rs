@@ -91,7 +91,8 @@ fn a_reachable_core_forwards_everything() {
 fn resetting_core(identity: &Identity) -> SocketAddr {
     let devices = ExpectedPeer::of(TRUST_DOMAIN, &[Role::Device]);
     let tls = server_config(identity, devices, ExpiryCheck::Checked, ALPN_TUNNEL).unwrap();
-    let (tls, core) = (Arc::new(tls), TcpListener::bind("127.0.0.1:0").unwrap());
+    let tls = Arc::new(tls);
+    let core = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = core.local_addr().unwrap();
     std::thread::spawn(move || {
         for tunnel in core.incoming() {

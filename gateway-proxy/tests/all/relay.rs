@@ -156,7 +156,8 @@ impl Relay {
 impl RelayHandle {
     /// Relays from now on, in the background, until the process ends.
     pub(crate) fn relay_to(&self, core: SocketAddr) -> SocketAddr {
-        let (listener, state) = (Arc::clone(&self.listener), Arc::clone(&self.state));
+        let listener = Arc::clone(&self.listener);
+        let state = Arc::clone(&self.state);
         let address = listener.local_addr().unwrap();
         std::thread::spawn(move || {
             for edge in listener.incoming() {
@@ -253,7 +254,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[test]
 fn a_tunnel_whose_end_does_not_read_is_reset() {
-    let (relay, core) = (Relay::start(), TcpListener::bind(nobody()).unwrap());
+    let relay = Relay::start();
+    let core = TcpListener::bind(nobody()).unwrap();
     let address = relay.handle().relay_to(core.local_addr().unwrap());
     let mut edge = TcpStream::connect(address).unwrap();
     let _never_read = core.accept().unwrap();

@@ -27,7 +27,8 @@ pub(crate) struct Knocking {
 impl Knocking {
     /// At this address; the server is served here, too.
     pub(crate) fn start(at: SocketAddr, server: &TcpListener) -> Self {
-        let (over, served) = (Arc::<AtomicBool>::default(), Arc::<AtomicUsize>::default());
+        let over = Arc::<AtomicBool>::default();
+        let served = Arc::<AtomicUsize>::default();
         let server = server.try_clone().unwrap();
         server.set_nonblocking(false).unwrap();
         std::thread::spawn(move || {
@@ -41,7 +42,8 @@ impl Knocking {
             }
         });
         let device = |number: u8| {
-            let (over, served) = (Arc::clone(&over), Arc::clone(&served));
+            let over = Arc::clone(&over);
+            let served = Arc::clone(&served);
             std::thread::spawn(move || {
                 let mut wrong = Vec::new();
                 while !over.load(Ordering::Relaxed) {
@@ -304,7 +306,8 @@ fn accepting_without_descriptors_does_not_spin() {
     let mut log = log.map(Result::unwrap);
     let has_failed = |line: &String| line.contains("not accepted");
     assert!(log.any(|line| has_failed(&line)));
-    let (begun, busy) = (sys::clock::monotonic(), cpu_time(process));
+    let begun = sys::clock::monotonic();
+    let busy = cpu_time(process);
     until("it has tried again and again", || {
         (begun.elapsed() >= 50 * ACCEPT_PAUSE).then_some(())
     });

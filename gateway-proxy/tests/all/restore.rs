@@ -27,7 +27,8 @@ struct Clusters {
 impl Clusters {
     /// The edge uses the former cluster, where mon-1 is at this level since epoch 7.
     fn new(level: ContainLevel) -> Self {
-        let (site, runtime) = (Site::new(), Runtime::new().unwrap());
+        let site = Site::new();
+        let runtime = Runtime::new().unwrap();
         let node = |id, generation, order| {
             let state = MockState {
                 generation: Generation::new(generation),

@@ -286,7 +286,8 @@ fn flows_resume_under_a_renewed_certificate() {
 /// The records in what was seen: pieces of small messages are whole ones. `None` when something
 /// else was seen, such as the handshake of a spare tunnel.
 fn records(seen: &[u8]) -> Option<usize> {
-    let (mut count, mut rest) = (0, seen);
+    let mut count = 0;
+    let mut rest = seen;
     while let [0x17, 3, 3, high, low, ..] = *rest {
         rest = rest.get(5 + usize::from(u16::from_be_bytes([high, low]))..)?;
         count += 1;

@@ -136,7 +136,8 @@ fn a_slow_reader_of_the_last_flow_does_not_hold_up_the_next() {
     server.read_to_end(&mut received).unwrap();
     assert_eq!(received.len(), 4 << 20);
     drop(sender.join().unwrap());
-    let (device, server) = (pair.device(), accept(&pair.server));
+    let device = pair.device();
+    let server = accept(&pair.server);
     finish(device, server);
 }
 

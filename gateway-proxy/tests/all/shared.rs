@@ -17,8 +17,10 @@ pub(crate) const DEVICES: [(&str, &str); 2] = [("mon-1", "127.0.0.1"), ("mon-2",
 pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, allowed_sources: &str) -> Site {
     let site = Site::new();
     site.enrol("mon-2");
-    let (route, tunnel) = (site.route, site.tunnel);
-    let (mut routes, mut services) = (String::new(), format!("[tunnel]\nlisten = \"{tunnel}\"\n"));
+    let route = site.route;
+    let tunnel = site.tunnel;
+    let mut routes = String::new();
+    let mut services = format!("[tunnel]\nlisten = \"{tunnel}\"\n");
     for ((device, address), server) in DEVICES.iter().zip(servers) {
         routes += &format!(
             "[[route]]\ndevice = \"{device}\"\nprotocol = \"tcp\"\nlisten = \"{route}\"\n\

@@ -173,10 +173,8 @@ impl Site {
     }
 
     pub(crate) fn start_both(&self) -> (Gateway, Gateway) {
-        let (core, edge) = (
-            start(&self.config("core"), &[]),
-            start(&self.config("edge"), &[]),
-        );
+        let core = start(&self.config("core"), &[]);
+        let edge = start(&self.config("edge"), &[]);
         for ops in [self.core_ops, self.edge_ops] {
             until("the gateway is ready", || {
                 get(ops, "/ready").filter(|page| page.contains("200"))

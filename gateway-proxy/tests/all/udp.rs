@@ -21,7 +21,9 @@ fn socket(host: u8) -> UdpSocket {
 
 /// A device that is connected to its route, and the server. `service` has more settings.
 fn site(host: u8, service: &str) -> (Site, UdpSocket, UdpSocket) {
-    let (site, device, server) = (Site::new(), socket(host), socket(host));
+    let site = Site::new();
+    let device = socket(host);
+    let server = socket(host);
     device.connect(site.route).unwrap();
     site.write("edge", "edge", site.edge_ops, &route(&site, host));
     serve(&site, &server, service);
@@ -120,9 +122,13 @@ fn datagrams_stay_whole_and_a_session_outlives_a_reload_but_not_an_upgrade() {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_server_reaches_a_device() {
-    let (site, device, server) = (Site::new(), socket(2), socket(2));
+    let site = Site::new();
+    let device = socket(2);
+    let server = socket(2);
     let both = "device = \"mon-1\"\nprotocol = \"udp\"\nservice = \"poll\"\n";
-    let (tunnel, listen, target) = (site.tunnel, site.route, device.local_addr().unwrap());
+    let tunnel = site.tunnel;
+    let listen = site.route;
+    let target = device.local_addr().unwrap();
     let edge = format!(
         "[[reverse_route]]\n{both}target = \"{target}\"\ncore = \"{tunnel}\"\ncore_id = \"core\"\n"
     );

@@ -17,7 +17,8 @@ type Saw = (Vec<u8>, Vec<u8>);
 fn speak(mut from: TcpStream, to: TcpStream, in_line: bool) -> Saw {
     SockRef::from(&to).set_out_of_band_inline(in_line).unwrap();
     from.set_nodelay(true).unwrap();
-    let (mut stream, mut urgent) = (Vec::new(), Vec::new());
+    let mut stream = Vec::new();
+    let mut urgent = Vec::new();
     let mut receive = |stream_bytes: usize, urgent_bytes: usize| {
         until("it has arrived", || {
             let awaits_urgent = urgent.len() < urgent_bytes;

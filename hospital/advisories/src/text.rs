@@ -98,7 +98,9 @@ pub(crate) fn split_once<'a>(text: &'a str, separator: &str) -> Option<(&'a str,
 
 /// What is outside parentheses and brackets, and what is in each pair. They do not nest.
 pub(crate) fn split_parentheses(text: &str) -> (String, Vec<&str>) {
-    let (mut outside, mut inside, mut rest) = (String::new(), Vec::new(), text);
+    let mut outside = String::new();
+    let mut inside = Vec::new();
+    let mut rest = text;
     while let Some((before, opened)) = rest.split_once(['(', '[']) {
         let (content, after) = opened.split_once([')', ']']).unwrap_or((opened, ""));
         outside.push_str(before);
@@ -112,7 +114,8 @@ pub(crate) fn split_parentheses(text: &str) -> (String, Vec<&str>) {
 
 /// The sentences of a cleaned text. A full stop ends one unless it follows an initial.
 pub(crate) fn sentences(text: &str) -> Vec<&str> {
-    let (mut found, mut start) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut start = 0;
     for (at, _) in text.match_indices(". ") {
         let last = text[start..at].rsplit(' ').next().unwrap_or_default();
         let is_initial = last.len() == 1 || is_among(last, "rev ver no inc u.s e.g i.e");

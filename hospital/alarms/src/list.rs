@@ -20,7 +20,9 @@ pub fn add(alarms: &mut Vec<Alarm>, mut new: Alarm) -> Vec<Alarm> {
     if is_repeated(alarms, &new) {
         return Vec::new();
     }
-    let (day, high, mut raised) = (new.day(), Severity::High.as_str(), Vec::new());
+    let day = new.day();
+    let high = Severity::High.as_str();
+    let mut raised = Vec::new();
     for other in alarms.iter_mut().filter(|it| it.day() == day) {
         if new.is(AlarmRule::UnusualVolume) {
             high.clone_into(&mut new.severity);

@@ -24,7 +24,8 @@ pub async fn describe(
     id: &ApprovalId,
 ) -> Result<(ApprovalRequest, Vec<String>), Error> {
     let (shown, mut effects) = client.describe_approval_with_effects(id).await?;
-    let (name, policy_id) = (shown.approval.request_name(), shown.policy_id());
+    let name = shown.approval.request_name();
+    let policy_id = shown.policy_id();
     effects.extend(policy_id.and_then(|id| sentence::on_hardening(name, &id)));
     if let Some(changes) = shown.route_changes() {
         effects.extend(changes.services.iter().map(sentence::of_service));

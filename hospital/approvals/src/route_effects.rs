@@ -40,7 +40,8 @@ fn compare(present: &RouteList, changes: &RouteChanges) -> Vec<String> {
         let mut all = present.services.iter().map(|(service, _)| service);
         all.find(|service| service.name == name)
     };
-    let (mut effects, mut added) = (Vec::new(), Vec::new());
+    let mut effects = Vec::new();
+    let mut added = Vec::new();
     for service in &changes.services {
         let name = EntryName::Service(service.name.clone());
         match service_of(&service.name) {
@@ -84,7 +85,8 @@ mod tests {
     use super::*;
 
     fn route(device: &str, from: &str) -> Route {
-        let (lab, listen) = (lab("lis:2575"), "10.0.0.1:2575".parse().unwrap());
+        let lab = lab("lis:2575");
+        let listen = "10.0.0.1:2575".parse().unwrap();
         Route::new(device, &lab, "icu", listen, vec![from.to_owned()])
     }
 

@@ -21,7 +21,8 @@ pub fn sentence(request: &ApprovalRequest) -> String {
     if let Some(changes) = request.route_changes() {
         return of_routes(&changes);
     }
-    let (name, resource) = (request.approval.request_name(), &request.approval.resource);
+    let name = request.approval.request_name();
+    let resource = &request.approval.resource;
     let fields = request.fields().unwrap_or_default();
     of_fields(name, &fields).unwrap_or_else(|| title(name, resource))
 }
@@ -143,7 +144,9 @@ fn of_target(target: &Target) -> String {
 fn of_routes(changes: &RouteChanges) -> String {
     let mut parts: Vec<_> = changes.services.iter().map(of_service).collect();
     for route in &changes.routes {
-        let (device, service, summary) = (&route.device, &route.service, fields::summary(route));
+        let device = &route.device;
+        let service = &route.service;
+        let summary = fields::summary(route);
         parts.push(format!("let {device} reach {service} ({summary})"));
     }
     parts.extend(changes.remove.iter().map(|name| format!("remove {name}")));
@@ -151,7 +154,8 @@ fn of_routes(changes: &RouteChanges) -> String {
 }
 
 pub(crate) fn of_service(service: &Service) -> String {
-    let (name, server) = (&service.name, &service.upstream);
+    let name = &service.name;
+    let server = &service.upstream;
     format!("send everything for the service {name} to {server}")
 }
 

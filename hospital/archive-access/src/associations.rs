@@ -67,7 +67,8 @@ impl Associations {
         let Some((request, answer)) = self.requests.get(flow).zip(self.answers.get(flow)) else {
             return Ok(None);
         };
-        let (mut parsed, direction) = (Vec::new(), request.direction);
+        let mut parsed = Vec::new();
+        let direction = request.direction;
         for object in [request, answer] {
             let (bytes, opened) = decryptor.decrypt(object).await;
             opened?;

@@ -54,7 +54,8 @@ impl<'a> Reading<'a> {
     /// Declares the objects that are opened.
     pub fn of(mut self, objects: impl IntoIterator<Item: Borrow<ObjectInfo>>) -> Self {
         for object in objects {
-            let (device, ms) = (&object.borrow().device, time_ms(object.borrow()));
+            let device = &object.borrow().device;
+            let ms = time_ms(object.borrow());
             let read = self
                 .by_device
                 .entry(device.clone())

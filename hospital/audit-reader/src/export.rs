@@ -94,7 +94,8 @@ impl<W: Write> LogVisitor for Exporter<W> {
     }
 
     fn file(&mut self, name: &str, bytes: u64) -> Result<(), Error> {
-        let (node, name) = (self.node, name.to_owned());
+        let node = self.node;
+        let name = name.to_owned();
         self.section(&Section::File { node, name, bytes })?;
         self.left = bytes;
         match bytes {

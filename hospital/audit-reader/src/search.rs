@@ -70,7 +70,8 @@ pub async fn search_cluster(
     needle: &str,
     found: impl FnMut(u64, &[u8]),
 ) -> Result<Searched, Error> {
-    let (mut logs, mut silent) = (Vec::new(), Vec::new());
+    let mut logs = Vec::new();
+    let mut silent = Vec::new();
     for node in client.cluster_status().await?.nodes {
         // The status has no address of a node that does not answer.
         if node.api_address.is_empty() {
@@ -101,7 +102,8 @@ async fn search_logs(
     needle: &str,
     mut found: impl FnMut(u64, &[u8]),
 ) -> Result<Searched, Error> {
-    let (mut searched, needle) = (Searched::default(), Finder::new(needle));
+    let mut searched = Searched::default();
+    let needle = Finder::new(needle);
     for (node, log) in &logs {
         match log
             .search(period, &needle, &mut |line| found(*node, line))
@@ -141,7 +143,8 @@ impl Log {
         found: &mut impl FnMut(&[u8]),
     ) -> Result<(), Error> {
         for (name, bytes) in self.files_of(period).await? {
-            let (mut offset, mut text) = (0, Vec::new());
+            let mut offset = 0;
+            let mut text = Vec::new();
             while offset < bytes {
                 let data = self.read(&name, offset).await?;
                 if data.is_empty() || text.len() > LINE_BYTES_MAX {
@@ -172,7 +175,8 @@ impl Log {
         if *period == (0..u64::MAX) {
             return Ok(files);
         }
-        let (mut selected, mut older) = (Vec::new(), 0);
+        let mut selected = Vec::new();
+        let mut older = 0;
         // The newest file is still growing.
         let mut end_ms = None;
         while older < OLDER_FILES_MAX
@@ -222,7 +226,8 @@ impl Log {
         match self {
             Self::Node(client) => Ok(client.read_audit_file(name, offset).await?),
             Self::Folder(dir) => {
-                let (path, mut data) = (dir.join(name), vec![0; READ_BYTES]);
+                let path = dir.join(name);
+                let mut data = vec![0; READ_BYTES];
                 let read = File::open(&path).and_then(|file| file.read_at(&mut data, offset));
                 data.truncate(read.map_err(unreadable(&path))?);
                 Ok(data)
@@ -291,7 +296,8 @@ mod tests {
             std::fs::write(dir.path().join(name), text).unwrap();
         }
         let logs = vec![(1, Log::Folder(dir.path().to_owned()))];
-        let (period, mut lines) = (0..u64::MAX, Vec::<u8>::new());
+        let period = 0..u64::MAX;
+        let mut lines = Vec::<u8>::new();
         let search = search_logs(logs, &period, "a", |_, line| lines.extend_from_slice(line));
         assert_eq!(Box::pin(search).await.unwrap().read, [1]);
         assert_eq!(lines, b"a1a2a3");

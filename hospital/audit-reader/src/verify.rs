@@ -190,7 +190,8 @@ pub fn status_of(log: &LogReport) -> Status {
 
 /// Whether one list of authorities has all of the other: a rotation only adds to it.
 fn are_of_one_cluster(one: &[String], other: &[String]) -> bool {
-    let (one, other): (BTreeSet<_>, BTreeSet<_>) = (one.iter().collect(), other.iter().collect());
+    let one: BTreeSet<_> = one.iter().collect();
+    let other: BTreeSet<_> = other.iter().collect();
     !one.is_disjoint(&other) && (one.is_subset(&other) || other.is_subset(&one))
 }
 

@@ -137,7 +137,8 @@ impl Case {
     pub fn awareness_note(&self, shown: impl Fn(u64) -> String) -> Option<String> {
         let former = Vec::from_iter(self.former_aware_ms.values().copied().map(&shown));
         (!former.is_empty()).then(|| {
-            let (current, former) = (shown(self.aware_ms), former.join(", then "));
+            let current = shown(self.aware_ms);
+            let former = former.join(", then ");
             format!("Deadlines run from {current}; the time of awareness was formerly {former}.")
         })
     }
@@ -299,7 +300,8 @@ mod tests {
 
     #[test]
     fn a_deadline_after_another_runs_from_its_answer_until_that_is_undone() {
-        let (mut case, first) = (case_of(&[]), "nis2-notification");
+        let mut case = case_of(&[]);
+        let first = "nis2-notification";
         // From 3 February to 3 March.
         let unanswered = Some(OPENED_MS + (3 + 28) * DAY_MS);
         assert_eq!(due(&case, "nis2-report"), unanswered);

@@ -39,7 +39,8 @@ impl Overview {
 
     /// With what to say of its alarms if it is closed now.
     async fn read(client: &Client, id: &str) -> Result<(Self, Option<String>), Error> {
-        let (mut case, mut alarms) = (store::load(client, id).await?, None);
+        let mut case = store::load(client, id).await?;
+        let mut alarms = None;
         let mut models = BTreeMap::new();
         let steps = if case.is_closed() {
             if !case.devices.is_empty() {

@@ -365,7 +365,8 @@ mod tests {
             (0, "sent (alice)"),
             (4_560_000, "76 min late: sent (alice)"),
         ] {
-            let (mut case, id) = (case_of(&[]), "nis2-warning");
+            let mut case = case_of(&[]);
+            let id = "nis2-warning";
             let time_ms = case.summary().deadlines_ms[id] + late_ms;
             write(&mut case, time_ms, Action::Done.body(id, "sent"));
             let all = steps(&case, |_, _| Verdict::new(State::Unknown, ""));

@@ -30,7 +30,8 @@ pub struct Listed {
 pub async fn list(client: &Client) -> Result<Vec<Listed>, Error> {
     let mut cases = Vec::new();
     for document in client.list_documents(DocumentKind::Case).await? {
-        let (summary, id) = (document.json()?, document.name);
+        let summary = document.json()?;
+        let id = document.name;
         cases.push(Listed { id, summary });
     }
     cases.sort_by_key(|case| std::cmp::Reverse(case.summary.opened_ms));

@@ -151,14 +151,12 @@ fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrenc
     let mut candidates: Vec<_> = candidates
         .filter(|it| !is_withdrawal || it.decision.is_some())
         .collect();
-    let (id, lacks) = (
-        finding.id(),
-        if is_withdrawal {
-            "has no decision"
-        } else {
-            "is not detected"
-        },
-    );
+    let id = finding.id();
+    let lacks = if is_withdrawal {
+        "has no decision"
+    } else {
+        "is not detected"
+    };
     if let Scope::Devices(ids) = &choice.scope {
         let known: BTreeSet<&str> = candidates.iter().map(|it| it.device_id.as_str()).collect();
         if let Some(device) = ids.iter().find(|it| !known.contains(it.as_str())) {
@@ -213,7 +211,8 @@ fn who(finding: &Finding, choice: &Choice, on: &Occurrence) -> Who {
         (Scope::Class, Outcome::Accepted | Outcome::Withdrawn) => true,
     };
     if is_for_class && !on.model.is_empty() {
-        let (vendor, model) = (on.vendor.clone(), on.model.clone());
+        let vendor = on.vendor.clone();
+        let model = on.model.clone();
         Who::Model { vendor, model }
     } else if is_for_class && !on.fingerprint.is_empty() {
         Who::Class(on.fingerprint.clone())

@@ -21,7 +21,8 @@ pub(crate) async fn write<I, T: Serialize>(
     items: &[I],
     document: impl Fn(&[I]) -> T,
 ) -> Result<Vec<String>, Error> {
-    let (mut names, mut waiting) = (Vec::new(), None);
+    let mut names = Vec::new();
+    let mut waiting = None;
     for body in bodies(items, &document)? {
         let name = hex::encode(&digest(&SHA256, &body).as_ref()[..NAME_BYTES]);
         let former = client.document(kind, &name).await?;

@@ -114,7 +114,8 @@ impl Approved {
     }
 
     pub(crate) fn of(entries: impl IntoIterator<Item = Named<Entry>>) -> Self {
-        let (mut approved, mut images) = (Self::default(), Vec::new());
+        let mut approved = Self::default();
+        let mut images = Vec::new();
         for entry in entries {
             match &entry.stored.value {
                 Entry::Image(image) => images.push(with_value(&entry, (**image).clone())),
@@ -144,7 +145,8 @@ impl Approved {
     #[must_use]
     pub fn keys(&self) -> Vec<KeyView> {
         let views = self.keys.iter().map(|(key, public)| {
-            let (vendor, sha256) = (&key.stored.value.vendor, public.sha256());
+            let vendor = &key.stored.value.vendor;
+            let sha256 = public.sha256();
             let images = self.images.iter().map(|(image, _)| &image.stored.value);
             let images = images.filter(|it| names_key(it, vendor, &sha256)).count();
             KeyView {
@@ -231,7 +233,8 @@ impl Approved {
     }
 
     pub(super) fn basis(&self, image: &FirmwareImage) -> Basis {
-        let (vendor, key_sha256) = (image.vendor.clone(), image.key_sha256.clone());
+        let vendor = image.vendor.clone();
+        let key_sha256 = image.key_sha256.clone();
         if image.sha256.is_empty() {
             Basis::Baseline
         } else if image.signature.is_empty() {

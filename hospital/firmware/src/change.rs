@@ -137,7 +137,9 @@ fn effects(approved: &Approved, name: &str, entry: &Entry) -> Vec<String> {
             let Some(public) = PublicKey::decode(&key.public_key) else {
                 return Vec::new();
             };
-            let (vendor, algorithm, sha256) = (&key.vendor, public.algorithm(), public.sha256());
+            let vendor = &key.vendor;
+            let algorithm = public.algorithm();
+            let sha256 = public.sha256();
             let mut effects = vec![format!(
                 "trusts the {algorithm} key with the SHA-256 {sha256} for the models of {vendor}"
             )];
@@ -225,7 +227,8 @@ mod tests {
 
     #[test]
     fn an_approver_is_not_told_of_a_signature_that_the_vendor_has_not_made() {
-        let (algorithm, random) = (&ECDSA_P256_SHA256_ASN1_SIGNING, SystemRandom::new());
+        let algorithm = &ECDSA_P256_SHA256_ASN1_SIGNING;
+        let random = SystemRandom::new();
         let private = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
         let pair = EcdsaKeyPair::from_pkcs8(algorithm, private.as_ref(), &random).unwrap();
         let mut spki = hex::decode(SPKI_HEADER).unwrap();

@@ -79,7 +79,8 @@ pub(super) fn signers(der: &[u8]) -> Result<Vec<Signer>, Error> {
              one, or approve the image with --sha256 and --evidence",
         ));
     }
-    let (mut signers, mut refused) = (Vec::new(), "no hash");
+    let mut signers = Vec::new();
+    let mut refused = "no hash";
     for info in infos {
         let algorithm = info.child(2).and_then(|field| field.child(0));
         match algorithm.ok_or_else(damaged)?.content {

@@ -44,7 +44,8 @@ impl Approved {
             models.iter().any(|model| row.is_of_model(model)) && is_of_signer(row, basis)
         });
         let images: Vec<_> = images.map(ImageView::of).collect();
-        let (mut versions, mut clauses) = (Vec::new(), Vec::new());
+        let mut versions = Vec::new();
+        let mut clauses = Vec::new();
         for version in installed(row) {
             let same = images
                 .iter()
@@ -86,7 +87,9 @@ impl ImageView {
     ///
     /// `VERIFY_FAILED`.
     pub fn check_device(&self, row: &Row) -> Result<(), Error> {
-        let (id, what, title) = (&row.id, &row.what, self.title());
+        let id = &row.id;
+        let what = &row.what;
+        let title = self.title();
         let message = if !matches!(row.what_source, Source::Declared | Source::Class) {
             format!("nobody has named the model of {id}; run `ward device edit {id} --model MODEL`")
         } else if !self.models.iter().any(|model| row.is_of_model(model)) {
@@ -109,7 +112,9 @@ impl ImageView {
     /// Why installing it is a downgrade, or may be one.
     #[must_use]
     pub fn downgrade(&self, row: &Row) -> Option<String> {
-        let (id, version, installed) = (&row.id, &self.version, installed(row));
+        let id = &row.id;
+        let version = &self.version;
+        let installed = installed(row);
         if installed.is_empty() {
             return Some(format!(
                 "the version of {id} is not known, so {version} may be older"
@@ -136,7 +141,8 @@ impl ImageView {
 ///
 /// `VERIFY_FAILED`.
 pub fn check_models(image: &FirmwareImage, rows: &[Row]) -> Result<Vec<String>, Error> {
-    let (vendor, mut warnings) = (&image.vendor, Vec::new());
+    let vendor = &image.vendor;
+    let mut warnings = Vec::new();
     let in_service = rows.iter().filter(|row| row.is_in_service());
     for model in &image.models {
         let mut devices = in_service
@@ -185,7 +191,8 @@ pub fn model_hint(model: &str, rows: &[Row]) -> String {
 
 /// Whether one name only lacks terms of the other before the last: `Acme P3`, `Acme Medical P3`.
 fn resembles(row: &Row, model: &str) -> bool {
-    let (own, typed) = (terms(&row.what), terms(model));
+    let own = terms(&row.what);
+    let typed = terms(model);
     let has_all = |long: &[String], short: &[String]| short.iter().all(|it| long.contains(it));
     row.is_of_model(&row.what)
         && own.last() == typed.last()

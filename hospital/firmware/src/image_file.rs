@@ -64,8 +64,10 @@ fn hash(
     mut consume: impl FnMut(&[u8]) -> Result<(), Error>,
 ) -> Result<(Vec<u8>, u64), Error> {
     let file = File::open(path).map_err(|error| unreadable(path, &error))?;
-    let (mut file, mut buffer) = (file.take(bytes_max), vec![0; CHUNK_BYTES]);
-    let (mut context, mut size_bytes) = (Context::new(&SHA256), 0);
+    let mut file = file.take(bytes_max);
+    let mut buffer = vec![0; CHUNK_BYTES];
+    let mut context = Context::new(&SHA256);
+    let mut size_bytes = 0;
     loop {
         match file.read(&mut buffer) {
             Ok(0) => return Ok((context.finish().as_ref().to_vec(), size_bytes)),

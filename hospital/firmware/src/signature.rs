@@ -121,7 +121,8 @@ impl Signature {
             return Err(Error::new(Reason::VerifyFailed, message));
         }
         let has_signed = |position: &usize| {
-            let (key, mut all) = (keys[*position], signed.iter());
+            let key = keys[*position];
+            let mut all = signed.iter();
             all.any(|(signer, message)| key.verifies(signer.hash, message, &signer.value))
         };
         Ok((0..keys.len()).filter(has_signed).collect())
@@ -157,7 +158,8 @@ impl Signature {
         if !self.checksums.is_empty() {
             return Ok(Cow::Borrowed(self.checksums.as_bytes()));
         }
-        let (file, mut content) = (file.ok_or_else(no_file)?, Vec::new());
+        let file = file.ok_or_else(no_file)?;
+        let mut content = Vec::new();
         if file.size_bytes > IN_MEMORY_BYTES_MAX
             || content.try_reserve_exact(file.size_bytes as usize).is_err()
         {

@@ -143,7 +143,8 @@ pub const BLOCK_ADVICE: &str = "block it in the network too";
 #[must_use]
 pub fn address_notes(routes: &[(Route, EntryStatus)], ids: &[String]) -> Vec<String> {
     let ids: BTreeSet<_> = ids.iter().collect();
-    let (mut own, mut others) = (HashMap::<_, BTreeSet<_>>::new(), Covering::default());
+    let mut own = HashMap::<_, BTreeSet<_>>::new();
+    let mut others = Covering::default();
     for (route, _) in routes {
         if ids.contains(&route.device) {
             own.entry(&route.device)
@@ -153,7 +154,8 @@ pub fn address_notes(routes: &[(Route, EntryStatus)], ids: &[String]) -> Vec<Str
             others.add(route);
         }
     }
-    let (mut notes, mut without) = (Vec::new(), Vec::new());
+    let mut notes = Vec::new();
+    let mut without = Vec::new();
     for id in ids {
         let addresses = own.remove(id).unwrap_or_default();
         if addresses.is_empty() {

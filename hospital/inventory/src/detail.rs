@@ -93,7 +93,8 @@ impl Detail {
         // Refusals of others may have displaced its own from the latest ones.
         answers.observed.refusals.extend_from_slice(&answers.events);
         // An address that its listener has refused may be another device's by now.
-        let (mut own, refused) = (declared.only(id), answers.refused_sources(declared, id));
+        let mut own = declared.only(id);
+        let refused = answers.refused_sources(declared, id);
         let owners = declared.routes.iter().filter(|(route, _)| {
             let has_refused = || route.single_sources().iter().any(|it| refused.contains(it));
             !refused.is_empty() && route.device != id && has_refused()
@@ -106,7 +107,8 @@ impl Detail {
             return Err(Error::new(Reason::DeviceNotFound, message));
         };
         // What is older belongs to a former device with this id.
-        let (since_ms, described) = (row.history_start_ms, &mut answers.described);
+        let since_ms = row.history_start_ms;
+        let described = &mut answers.described;
         described.facts.retain(|it| it.last_seen_ms >= since_ms);
         described
             .certificates

@@ -86,7 +86,8 @@ pub fn check(changes: &Changes) -> Result<(), Error> {
     for (field, value) in changes {
         check_value(*field, value)?;
         if let Some(correction) = correction(*field, value) {
-            let (name, value) = (field.spaced_name(), spreadsheet::cell::quoted(value));
+            let name = field.spaced_name();
+            let value = spreadsheet::cell::quoted(value);
             return Err(Error::invalid(format!("{name} is {value}: {correction}")));
         }
     }
@@ -116,7 +117,8 @@ async fn update_once(
     for (field, value) in changes {
         after.set(*field, value);
     }
-    let (inventory, document) = (after.inventory(), after.document(device.enrolled_ms));
+    let inventory = after.inventory();
+    let document = after.document(device.enrolled_ms);
     let changes_document = document != before.document(device.enrolled_ms);
     if let Some(expected) = expected
         && (expected.device != device.revision || changes_document && expected.document != revision)

@@ -69,7 +69,9 @@ impl fmt::Display for State<'_> {
 
 /// The gateways as a whole. It names those that are not known to be healthy.
 pub fn summary<'a>(ids: impl Iterator<Item = &'a str>, all: &[GatewayHealth]) -> Status {
-    let (mut good, mut others, mut has_failed) = (Vec::new(), Vec::new(), false);
+    let mut good = Vec::new();
+    let mut others = Vec::new();
+    let mut has_failed = false;
     let all: HashMap<&str, _> = all.iter().map(|it| (&*it.gateway_id, it)).collect();
     for id in ids {
         let health = all.get(id).copied();
@@ -140,7 +142,8 @@ fn write_condition(condition: &GatewayCondition, out: &mut fmt::Formatter<'_>) -
     }
     for (at, fault) in condition.faults.iter().enumerate() {
         let between = if at > 0 { "; " } else { "" };
-        let (effect, lasts) = (fault.effect.replace('_', " "), fault.lasts.as_secs());
+        let effect = fault.effect.replace('_', " ");
+        let lasts = fault.lasts.as_secs();
         write!(
             out,
             "{between}{} of {} devices {effect} for {lasts} s: {}",

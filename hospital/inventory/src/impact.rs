@@ -86,7 +86,8 @@ impl Impact {
         let ports = tokio::time::timeout(IMPACT_COLLECTOR_WAIT, Box::pin(filtered_ports(client)));
         let (snapshot, ports) =
             futures::join!(Box::pin(Snapshot::load_for_order(client, ids)), ports);
-        let (mut snapshot, ports) = (snapshot?, ports.unwrap_or_default());
+        let mut snapshot = snapshot?;
+        let ports = ports.unwrap_or_default();
         for row in &mut snapshot.rows {
             let is_filtered = |it: &RowRoute| ports.get(&it.edge) == Some(&row.id);
             row.is_port_filtered |= row.routes.iter().any(is_filtered);
@@ -136,7 +137,8 @@ impl Impact {
         } else if row.is_port_filtered {
             sentences.push("Its box drops what its segment does not permit.".to_owned());
         } else if !self.firewalls.is_empty() {
-            let (ids, drops) = (self.firewalls.join(", "), drops(level));
+            let ids = self.firewalls.join(", ");
+            let drops = drops(level);
             sentences.push(format!(
                 "The firewall {ids} {drops}, unless another device has its address."
             ));

@@ -61,7 +61,8 @@ impl Observed {
         collector: &CollectorClient,
         only: Option<&str>,
     ) {
-        let (mut device_ids, mut calls) = (Vec::new(), Vec::new());
+        let mut device_ids = Vec::new();
+        let mut calls = Vec::new();
         for reporter in &self.status.reporters {
             if let Some(port) = &reporter.port
                 && let [id] = &port.devices[..]

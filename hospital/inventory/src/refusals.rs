@@ -46,7 +46,8 @@ impl Refusals {
         events.retain(|event| !is_future(event.time_ms, now_ms));
         events.sort_by_key(|event| (event.time_ms, event.id));
         events.dedup_by_key(|event| event.id);
-        let (mut all, mut owners) = (Self::default(), None);
+        let mut all = Self::default();
+        let mut owners = None;
         for event in events {
             if event.is(EventKind::Rejected) {
                 all.rejections.insert(event.subject.clone(), event.clone());

@@ -169,7 +169,8 @@ mod tests {
         history_start_ms: u64,
         change: impl FnOnce(&mut v1::Conversation, &mut v1::RuleAudit),
     ) -> RuleAudit {
-        let (service, listen) = (Service::new("lab", "hl7", "lis:1"), "10.0.0.4:1");
+        let service = Service::new("lab", "hl7", "lis:1");
+        let listen = "10.0.0.4:1";
         let mut route = Route::new(
             "mon-1",
             &service,

@@ -109,7 +109,8 @@ impl Site {
 
     /// A host that a mirror port has seen talking to 10.8.0.1:104, two minutes ago.
     pub fn host(&mut self, address: &str) -> &mut v1::Host {
-        let (first_seen_ms, last_seen_ms) = (NOW_MS - DAY_MS, NOW_MS - 120_000);
+        let first_seen_ms = NOW_MS - DAY_MS;
+        let last_seen_ms = NOW_MS - 120_000;
         self.observed.hosts.push(v1::Host {
             address: address.into(),
             hardware_vendor: "ICU Medical".into(),

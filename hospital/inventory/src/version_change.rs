@@ -41,7 +41,8 @@ pub fn check(before: &str, after: &str) -> Result<(), Error> {
 ///
 /// What is unusual about it.
 pub fn check_form(before: &str, after: &str) -> Result<(), Error> {
-    let (old, new) = (parts(before), parts(after));
+    let old = parts(before);
+    let new = parts(after);
     let is_remark = |part: &Part| match part {
         Part::Letters(run) => {
             let mut known = PREFIXES

@@ -143,7 +143,8 @@ mod tests {
     use super::*;
 
     fn proposal(protocol: &str, kinds: &[(&str, &[&str])]) -> Proposal {
-        let (service, from) = (Service::new("s", protocol, "s:1"), vec!["any".to_owned()]);
+        let service = Service::new("s", protocol, "s:1");
+        let from = vec!["any".to_owned()];
         let route = Route::new("a", &service, "edge", "10.0.0.4:1".parse().unwrap(), from);
         let mut senders = Senders::new();
         for (kind, devices) in kinds {

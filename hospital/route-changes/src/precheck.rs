@@ -23,7 +23,8 @@ fn in_entry(name: &EntryName, error: &Error) -> Error {
 
 /// By the edge's latest report; an edge that has never reported may take any address.
 pub(crate) fn bounds(list: &RouteList, route: &Route) -> Result<(), Error> {
-    let (edge, ip) = (&route.edge, route.listen.ip().to_canonical());
+    let edge = &route.edge;
+    let ip = route.listen.ip().to_canonical();
     let edges = list
         .gateways
         .iter()

@@ -182,7 +182,8 @@ impl Change<'_> {
         let idle = (IDLE_TIMEOUT + IDLE_TIMEOUT_PER_ENTRY * entries).min(IDLE_TIMEOUT_MAX);
         let timeout = wait.unwrap_or(idle);
         let mut end = sys::clock::monotonic() + timeout;
-        let (mut interval, mut pending) = (POLL_INTERVAL_MIN, usize::MAX);
+        let mut interval = POLL_INTERVAL_MIN;
+        let mut pending = usize::MAX;
         loop {
             let listed = client.list_routes_with_groups(self.device).await;
             let (list, progress, groups) = listed.map_err(|error| {
@@ -191,10 +192,8 @@ impl Change<'_> {
                     &error,
                 )
             })?;
-            let (rollout, now) = (
-                self.state(&list, &progress, &groups, stored, others),
-                sys::clock::monotonic(),
-            );
+            let rollout = self.state(&list, &progress, &groups, stored, others);
+            let now = sys::clock::monotonic();
             if rollout.pending.len() < pending && wait.is_none() {
                 (pending, end) = (rollout.pending.len(), now + idle);
             }
@@ -259,7 +258,8 @@ impl Rollout {
     /// Fails if a gateway cannot apply the change, or has not within the time that was given.
     pub fn check(&self) -> Result<(), RolloutError> {
         if let Some(first) = self.errors.first() {
-            let (first, count) = (first.clone(), self.errors.len());
+            let first = first.clone();
+            let count = self.errors.len();
             return Err(RolloutError::NotApplied { first, count });
         }
         if self.is_required && !self.pending.is_empty() {

@@ -15,7 +15,8 @@ use crate::rules::Rules;
 /// since Aerleon ends a term only by the day.
 #[must_use]
 pub fn files(plan: &Plan) -> [(&'static str, Value); 2] {
-    let (mut names, mut filters) = (Definitions::default(), Vec::new());
+    let mut names = Definitions::default();
+    let mut filters = Vec::new();
     for rules in &plan.segments {
         let isolated = plan.isolated.iter().filter(|it| rules.contains(**it));
         let mut writer = Writer {
@@ -94,7 +95,8 @@ impl Writer<'_> {
     }
 
     fn targets(&self, direction: Direction, is_stateless: bool) -> Value {
-        let (name, family) = (&self.rules.name, self.family());
+        let name = &self.rules.name;
+        let family = self.family();
         if is_stateless {
             let list = format!("ward-{name}-{direction}");
             let kind = if family == "inet" { "extended" } else { family };

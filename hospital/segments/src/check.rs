@@ -85,7 +85,8 @@ impl Check {
     }
 
     fn new(site: &Site<'_>) -> Self {
-        let (rules, snapshot) = (site.rules, site.snapshot);
+        let rules = site.rules;
+        let snapshot = site.snapshot;
         let crossings = site.crossings();
         let ids = |is_listed: &dyn Fn(&Row, &[IpAddr]) -> bool| {
             let listed = site.members.iter().filter(|(row, own)| is_listed(row, own));
@@ -293,7 +294,8 @@ impl<'a> Site<'a> {
     }
 
     fn gateway_errors(&self) -> Vec<String> {
-        let (rules, name) = (self.rules, &self.rules.name);
+        let rules = self.rules;
+        let name = &self.rules.name;
         let inside = self.index.gateways.iter();
         let inside = inside.filter(|it| rules.contains(**it) && !rules.gateways.contains(it));
         let advice = format!("Declare it: `ward segment edit {name} --gateway");
@@ -316,7 +318,8 @@ impl<'a> Site<'a> {
     }
 
     fn warnings(&self, check: &Check) -> Vec<String> {
-        let (mut warnings, unobserved) = (Vec::from_iter(self.unnamed()), self.unobserved());
+        let mut warnings = Vec::from_iter(self.unnamed());
+        let unobserved = self.unobserved();
         if !unobserved.is_empty() {
             warnings.push(format!(
                 "No sensor has seen the connections of {} in both directions in the last two \
@@ -356,7 +359,9 @@ impl<'a> Site<'a> {
 
     /// The warning of critical devices that are filtered although nobody has included them.
     fn unnamed(&self) -> Option<String> {
-        let (plan, rules, now_ms) = (self.index.plan, self.rules, self.snapshot.now_ms);
+        let plan = self.index.plan;
+        let rules = self.rules;
+        let now_ms = self.snapshot.now_ms;
         let rows = self.members.iter().map(|(row, _)| *row);
         let rows = rows.filter(|row| row.needs_naming());
         let rows = rows.filter(|row| !unnamed_addresses(plan, rules, row, now_ms).is_empty());

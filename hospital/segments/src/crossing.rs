@@ -166,7 +166,8 @@ pub fn addresses_to_stop(snapshot: &Snapshot) -> HashMap<String, Vec<IpAddr>> {
             .map(|it| &it.mac)
             .filter(|it| !it.is_empty())
     }
-    let (mut unknown, now_ms) = (HashMap::<_, Vec<_>>::new(), snapshot.now_ms);
+    let mut unknown = HashMap::<_, Vec<_>>::new();
+    let now_ms = snapshot.now_ms;
     let hosts = snapshot.rows.iter().filter(|row| !row.is_enrolled());
     for row in hosts.filter(|row| now_ms.saturating_sub(row.last_seen_ms) < PEER_CURRENT_MS) {
         for mac in macs(row) {

@@ -23,7 +23,9 @@ pub fn table(plan: &Plan, now_ms: u64) -> String {
 }
 
 fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
-    let (name, mode, all) = (&rules.name, rules.mode(), joined(&rules.networks));
+    let name = &rules.name;
+    let mode = rules.mode();
+    let all = joined(&rules.networks);
     let mut rows = Vec::new();
     let mut add =
         |rule: String, reason: &str| rows.push(row(&format!("{name},{mode},{rule}"), reason));
@@ -41,7 +43,8 @@ fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
         add(format!("permit,both,any,{all},{gateway},,"), "gateway");
     }
     for listener in &rules.listeners {
-        let (peer, port) = (listener.ip(), listener.port());
+        let peer = listener.ip();
+        let port = listener.port();
         add(format!("permit,out,tcp,{all},{peer},{port},"), "route");
     }
     let entries = rules.permits.iter().zip(&rules.document.value.entries);
@@ -50,8 +53,11 @@ fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
         let until = Some(permit.until_ms)
             .filter(|it| *it != 0)
             .and_then(rfc3339);
-        let (ports, until) = (permit.port_names().join(" "), until.unwrap_or_default());
-        let (direction, transport, peer) = (permit.direction, permit.transport, &entry.peer);
+        let ports = permit.port_names().join(" ");
+        let until = until.unwrap_or_default();
+        let direction = permit.direction;
+        let transport = permit.transport;
+        let peer = &entry.peer;
         add(
             format!("permit,{direction},{transport},{members},{peer},{ports},{until}"),
             &entry.reason,

@@ -15,7 +15,8 @@ pub async fn load_segments(client: &Client) -> Result<Segments, Error> {
     let parsed = documents.into_iter().map(|document| {
         let stored = Stored::parse(&document);
         let stored = stored.map_err(|error| {
-            let (name, why) = (&document.name, unreadable(&document.name, &error));
+            let name = &document.name;
+            let why = unreadable(&document.name, &error);
             let why = why.message();
             Error::invalid(format!("{why}; `ward segment remove {name}` removes it"))
         })?;

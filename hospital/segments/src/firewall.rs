@@ -46,7 +46,9 @@ pub fn containment_effect(
     let own = firewalls
         .iter()
         .filter(|it| addresses.iter().any(|ip| covers(it, *ip)));
-    let (mut applied, mut problem, mut missed) = (Vec::new(), "", None);
+    let mut applied = Vec::new();
+    let mut problem = "";
+    let mut missed = None;
     for firewall in own {
         let id = &firewall.id;
         let listed = firewall.orders.iter().find(|it| it.device_id == device_id);

@@ -94,7 +94,9 @@ impl Side {
             (Transport::Icmp, 6) => "58".to_owned(),
             (transport, _) => transport.to_string(),
         };
-        let (ip, peer, network) = (family.ip, self.peer, permit.peer.trunc());
+        let ip = family.ip;
+        let peer = self.peer;
+        let network = permit.peer.trunc();
         let mut tests = format!("{ip} {peer} {network} meta l4proto {transport}");
         if permit.until_ms != 0 {
             tests += &format!(" meta time < {}", permit.until_ms / 1000);
@@ -118,21 +120,24 @@ impl Side {
 
     /// Counts each packet under an entry that would let it pass.
     fn observe(self) -> Vec<String> {
-        let (own, other, peer) = (self.own, self.other, self.peer);
+        let own = self.own;
+        let other = self.other;
+        let peer = self.peer;
         let mut rules = Vec::from_iter((own == Direction::Out).then(|| COUNT_SENT.to_owned()));
         rules.push(format!(
             "meta protocol != {{ ip, ip6 }} update @{own}_frames {{ meta protocol counter }} return"
         ));
         for family in FAMILIES {
-            let (address, version) = (format!("{} {peer}", family.ip), family.version);
+            let address = format!("{} {peer}", family.ip);
+            let version = family.version;
             let [to, from] =
                 ["dport", "sport"].map(|it| format!("{address} . meta l4proto . th {it}"));
             let [opened, answered] = [own, other].map(|it| format!("@{it}_ports{version}"));
             let request = format!("update {opened} {{ {to} counter }} return");
             let answer = format!("update {answered} {{ {from} counter }} return");
             // A lookup that finds an element counts the packet too, so all are negated.
-            let (is_new, is_no_answer) =
-                (format!("{to} != {opened}"), format!("{from} != {answered}"));
+            let is_new = format!("{to} != {opened}");
+            let is_no_answer = format!("{from} != {answered}");
             rules.extend([
                 format!("{} return", family.later_fragment),
                 format!("{} type echo-reply return", family.icmp),

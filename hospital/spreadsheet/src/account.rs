@@ -139,7 +139,8 @@ impl Outcome {
 
 impl Assumed {
     fn summary(&self) -> String {
-        let (mut read, mut ignored) = (Vec::new(), Vec::new());
+        let mut read = Vec::new();
+        let mut ignored = Vec::new();
         for Column { name, field } in &self.columns {
             match field {
                 Some(field) if field == name => read.push(name.clone()),

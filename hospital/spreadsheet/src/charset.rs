@@ -53,7 +53,8 @@ pub(crate) fn decode(bytes: &[u8], stated: Option<Charset>) -> Result<Decoded, E
         Some(_) | None => Charset::Standard(UTF_8),
     };
     let may_mix = is_unicode || charset.is_single_byte();
-    let (mut text, mut damaged) = (String::new(), BTreeSet::new());
+    let mut text = String::new();
+    let mut damaged = BTreeSet::new();
     for (number, line) in (1..).zip(lines(bytes)) {
         let is_utf_8 = may_mix && is_clearly_utf_8(line);
         let of_line = if is_utf_8 {

@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn a_short_row_has_empty_cells_and_a_missing_column_none() {
-        let (columns, row) = (find("device").unwrap(), Row::default());
+        let columns = find("device").unwrap();
+        let row = Row::default();
         assert_eq!(columns.cell(&row, 'd'), Some(""));
         assert_eq!(columns.cell(&row, 's'), None);
     }

@@ -83,10 +83,8 @@ impl<'a> Rows<'a> {
             row.refuse(NOT_CLOSED);
             return None;
         };
-        let (inner, rest) = (
-            &opened[..end],
-            opened[end + 1..].trim_start_matches([' ', '\u{1a}']),
-        );
+        let inner = &opened[..end];
+        let rest = opened[end + 1..].trim_start_matches([' ', '\u{1a}']);
         let ends = [self.separator, '\n'];
         if !(rest.is_empty() || rest.starts_with(ends)) || self.hides_rows(inner) {
             // Otherwise the marks are part of the text: `"Old" wing`.

@@ -28,7 +28,8 @@ impl Layout<'_> {
     /// Returns the rows of the table, some with a problem, and an entry for each other row.
     pub(crate) fn split(&self, rows: Vec<Row>) -> (Vec<Row>, Vec<Entry>) {
         let patterns = Patterns::of(rows.iter().filter(|row| row.line > self.header.line));
-        let (mut data, mut skipped) = (Vec::new(), Vec::new());
+        let mut data = Vec::new();
+        let mut skipped = Vec::new();
         let mut other_header = None;
         let subtotals = subtotals(&rows);
         for mut row in rows {
@@ -135,7 +136,9 @@ fn subtotals(rows: &[Row]) -> HashMap<usize, Subtotal> {
         .filter(|cell| !is_figure(cell))
         .collect();
     let is_count = |cell: &&str| cell.parse().is_ok_and(|count: usize| count <= rows.len());
-    let (mut found, mut last_columns, mut width) = (HashMap::new(), Vec::new(), 0);
+    let mut found = HashMap::new();
+    let mut last_columns = Vec::new();
+    let mut width = 0;
     for row in rows {
         let (figures, texts): (Vec<_>, Vec<_>) = row.filled().partition(|cell| is_figure(cell));
         width = row.filled().count().max(width);
@@ -181,7 +184,8 @@ pub(crate) fn refuse_shifted(header: &Row, rows: &mut [Row]) {
     for row in rows.iter_mut().filter(|row| row.width() != width) {
         let length = row.width();
         let is_moved = |column: &usize| {
-            let (cell, origin) = (row.cell(*column), (column + width).checked_sub(length));
+            let cell = row.cell(*column);
+            let origin = (column + width).checked_sub(length);
             !patterns.fits(*column, cell)
                 && origin.is_some_and(|origin| patterns.fits(origin, cell))
         };

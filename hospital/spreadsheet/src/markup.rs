@@ -21,8 +21,11 @@ impl Markup {
     /// Reads one part, as far as it is XML.
     pub(crate) fn read(&mut self, xml: impl BufRead) {
         let mut reader = Reader::from_reader(xml);
-        let (mut text, mut is_struck, mut is_phonetic) = (Vec::new(), false, false);
-        let (mut is_shared, mut event) = (false, Vec::new());
+        let mut text = Vec::new();
+        let mut is_struck = false;
+        let mut is_phonetic = false;
+        let mut is_shared = false;
+        let mut event = Vec::new();
         loop {
             event.clear();
             match reader.read_event_into(&mut event) {

@@ -82,7 +82,8 @@ pub(crate) fn collect_limited(
     rows: impl Iterator<Item = Row>,
     rows_max: usize,
 ) -> Result<Vec<Row>, Error> {
-    let (mut collected, mut half_cells) = (Vec::new(), 0);
+    let mut collected = Vec::new();
+    let mut half_cells = 0;
     for mut row in rows {
         half_cells += row.cells.len() + row.filled().count();
         if collected.len() > rows_max {

@@ -155,10 +155,8 @@ impl Finder<'_> {
             .into_iter()
             .min_by_key(score)
             .unwrap_or(',');
-        let (mut rows, charset) = (
-            delimited::read(&decoded.text, separator, self.rows_max)?,
-            decoded.charset.name(),
-        );
+        let mut rows = delimited::read(&decoded.text, separator, self.rows_max)?;
+        let charset = decoded.charset.name();
         let mut notes = Vec::new();
         let example = rows
             .iter()

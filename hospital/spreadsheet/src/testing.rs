@@ -109,7 +109,8 @@ pub fn xlsx(sheets: &[(&str, &Table)]) -> Vec<u8> {
         archive.start_file(name, options).expect("a new name");
         write!(archive, r#"<{root} xmlns:r="{TYPES}">{body}</{root}>"#).expect("memory");
     };
-    let (mut names, mut links) = (String::new(), String::new());
+    let mut names = String::new();
+    let mut links = String::new();
     for (id, (name, table)) in (1..).zip(sheets) {
         names += &format!(r#"<sheet name="{name}" sheetId="{id}" r:id="r{id}"/>"#);
         links += &link(id, "worksheet", &format!("worksheets/sheet{id}.xml"));

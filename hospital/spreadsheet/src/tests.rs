@@ -199,7 +199,8 @@ fn a_stray_byte_garbles_no_other_row() {
 
 #[test]
 fn no_sheet_with_a_table_is_passed_over() {
-    let (notes, list) = (table("Read me"), table("id|make\n1|2.1"));
+    let notes = table("Read me");
+    let list = table("id|make\n1|2.1");
     let sheet = read(xlsx(&[("Notes", &notes), ("North", &list)]));
     assert!(account(&sheet).assumed.notes[0].contains("\"Notes\" is not read"));
     assert!(sheet.note_on_versions(1).is_some() && sheet.note_on_versions(0).is_none());
@@ -275,7 +276,8 @@ fn a_row_beyond_the_limit_refuses_the_file() {
         );
         sheet.map(|sheet| sheet.unwrap().rows.len())
     };
-    let (list, other) = (table("id|make\n1|A\n2|B\n3|C"), table("a\nb\nc\nd\ne\nf"));
+    let list = table("id|make\n1|A\n2|B\n3|C");
+    let other = table("a\nb\nc\nd\ne\nf");
     for bytes in [
         b"id,make\n1,A\n\n,\n2,B\n3,C\n".to_vec(),
         // Two stray quotation marks hide a row from the first reading.

@@ -52,13 +52,11 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, Error> {
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
     let mut listed = workbook.sheets_metadata().to_vec();
     listed.retain(|sheet| sheet.typ == SheetType::WorkSheet);
-    let (mut grid, mut sheets) = (
-        Grid {
-            markup,
-            ..Grid::default()
-        },
-        Vec::new(),
-    );
+    let mut grid = Grid {
+        markup,
+        ..Grid::default()
+    };
+    let mut sheets = Vec::new();
     for sheet in listed {
         grid.read_values(&mut workbook, &sheet.name)?;
         grid.mark_uncomputed(&mut workbook, &sheet.name)?;
@@ -76,7 +74,8 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, Error> {
 /// Unpacks every part, since the stated sizes may be wrong. That also verifies their checksums.
 fn unpack(bytes: &[u8]) -> Result<Markup, Error> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
-    let (mut left, mut markup) = (UNPACKED_BYTES_MAX, Markup::default());
+    let mut left = UNPACKED_BYTES_MAX;
+    let mut markup = Markup::default();
     for index in 0..archive.len() {
         let part = archive.by_index(index).map_err(unreadable)?;
         left -= io::copy(&mut part.take(left), &mut io::sink()).map_err(unreadable)?;
@@ -162,7 +161,8 @@ impl Grid {
     }
 
     fn set(&mut self, (index, column): (u32, u32), text: String) -> Result<&mut Row, Error> {
-        let (row, column) = (self.rows.entry(index).or_default(), column as usize);
+        let row = self.rows.entry(index).or_default();
+        let column = column as usize;
         let width = row.cells.len().max(column + 1);
         let size = &mut self.size;
         size.rows += usize::from(row.cells.is_empty());
@@ -244,7 +244,8 @@ fn number(value: f64, format: &str) -> String {
 /// A whole number in a format such as `000-0000` or `00"/"000`.
 fn grouped(plain: &str, format: &str) -> Option<String> {
     // The text before the first digit, and after each.
-    let (mut literals, mut letters) = (vec![String::new()], format.chars());
+    let mut literals = vec![String::new()];
+    let mut letters = format.chars();
     while let Some(letter) = letters.next() {
         let literal = literals.last_mut()?;
         match letter {

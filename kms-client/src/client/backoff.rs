@@ -60,7 +60,8 @@ mod tests {
     #[test]
     fn pauses_are_short_for_as_long_as_an_election_and_double_then() {
         let mut backoff = Backoff::default();
-        let (mut paused, mut before) = (Duration::ZERO, Duration::ZERO);
+        let mut paused = Duration::ZERO;
+        let mut before = Duration::ZERO;
         while paused < ELECTION_MAX {
             before = backoff.next();
             paused += before;

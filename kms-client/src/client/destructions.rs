@@ -63,7 +63,8 @@ impl Client {
     /// an hour after the cluster's.
     pub async fn confirm_time(&self, time_ms: u64) -> Result<(), Error> {
         let former = self.document(DocumentKind::Clock, CONFIRMATION).await?;
-        let (body, revision) = (time_ms.to_string(), former.map_or(0, |it| it.revision));
+        let body = time_ms.to_string();
+        let revision = former.map_or(0, |it| it.revision);
         let put = self.put_document(DocumentKind::Clock, CONFIRMATION, body.as_bytes(), revision);
         put.await.map(drop)
     }

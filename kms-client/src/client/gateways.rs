@@ -187,7 +187,8 @@ impl Client {
         let mut former = former.chunks(REPORTED_ORDERS_MAX);
         let calls = orders.len().max(former.len()).max(1);
         for call in 1..=calls {
-            let (orders, former) = (orders.next(), former.next());
+            let orders = orders.next();
+            let former = former.next();
             let request = v1::ReportOrdersRequest {
                 orders: orders.into_iter().flatten().map(order_to_wire).collect(),
                 former: former.into_iter().flatten().map(former_to_wire).collect(),

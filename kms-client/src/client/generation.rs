@@ -82,7 +82,8 @@ impl SeenGeneration {
     /// generation than its own: nodes of the first release do not.
     pub(super) fn accept(&self, index: u64) -> Result<(), Status> {
         self.observe(index);
-        let (answered, newest) = (Generation::of_index(index), self.get());
+        let answered = Generation::of_index(index);
+        let newest = self.get();
         if answered == newest {
             return Ok(());
         }

@@ -85,7 +85,8 @@ impl KeyStream {
             return Err(Error::new(Reason::InvalidArgument, message));
         }
         let answers = self.client.inner.retry(Route::AnyNode, |attempt| {
-            let (stream, items) = (self.clone(), items.clone());
+            let stream = self.clone();
+            let items = items.clone();
             async move { stream.exchange(attempt, items).await.map(Response::new) }
         });
         let answers = answers.await?;

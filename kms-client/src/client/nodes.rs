@@ -371,9 +371,11 @@ pub(super) fn open_channel(
         .http2_keep_alive_interval(ping_interval)
         .keep_alive_timeout(ping_timeout);
     let fault = LastTlsError::default();
-    let (address, shared_fault) = (address.to_owned(), fault.clone());
+    let address = address.to_owned();
+    let shared_fault = fault.clone();
     let channel = dialer::channel(&endpoint, move || {
-        let (config, fault) = (Arc::clone(&config), shared_fault.clone());
+        let config = Arc::clone(&config);
+        let fault = shared_fault.clone();
         connect(address.clone(), config, fault, options.clone())
     });
     Ok(NodeChannel {

@@ -108,7 +108,8 @@ mod tests {
 
     #[test]
     fn connections_get_rarer_however_often_they_are_tried_and_a_lasting_one_resets_that() {
-        let (pauses, start) = (ConnectionPauses::default(), sys::clock::monotonic());
+        let pauses = ConnectionPauses::default();
+        let start = sys::clock::monotonic();
         let minute = (0..6_000).map(|tick| start + Duration::from_millis(10 * tick));
         let begun: Vec<_> = minute.filter(|now| pauses.begin(*now).is_none()).collect();
         assert_eq!(begun[0], start);

@@ -53,11 +53,10 @@ impl Inner {
         if !self.nodes.take_refresh_due() {
             return;
         }
-        let (nodes, dir) = (Arc::clone(&self.nodes), self.dir.clone());
-        let (last_read, seen) = (
-            Arc::clone(&self.folder_endpoints),
-            Arc::clone(&self.generation),
-        );
+        let nodes = Arc::clone(&self.nodes);
+        let dir = self.dir.clone();
+        let last_read = Arc::clone(&self.folder_endpoints);
+        let seen = Arc::clone(&self.generation);
         let refresh = async move {
             // While a former cluster answers, no round fails; only the folder names the new one.
             if let Some(dir) = dir.clone()

@@ -120,7 +120,8 @@ impl Client {
         &self,
         request: admin::CreateJoinTokenRequest,
     ) -> Result<CreatedJoinToken, Error> {
-        let (group, key_ends_ms) = (request.group.clone(), request.key_ends_ms);
+        let group = request.group.clone();
+        let key_ends_ms = request.key_ends_ms;
         let response = self.call(request).await?;
         // An older node ignores the group, and its token would show the gateway every device.
         if response.group != group {

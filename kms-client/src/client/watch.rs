@@ -124,7 +124,8 @@ impl Watch {
 
 impl Client {
     fn receive(&self, open: &Open, event: v1::WatchEvent) -> Result<WatchEvent, Error> {
-        let (inner, index) = (&self.inner, event.applied_index);
+        let inner = &self.inner;
+        let index = event.applied_index;
         let accepted = inner.generation.accept(index);
         accepted.map_err(|status| self.lost(open, status.message()))?;
         drop(inner.generation.store_if_new());
@@ -136,7 +137,8 @@ impl Client {
     }
 
     fn lost(&self, open: &Open, why: &str) -> Error {
-        let (nodes, target) = (&self.inner.nodes, &open.target);
+        let nodes = &self.inner.nodes;
+        let target = &open.target;
         nodes.failed(target);
         // All members lose their watches together. Opening the next shows a broken connection.
         if nodes.pace() == Pace::Prompt {

@@ -186,7 +186,10 @@ mod tests {
                 CacheLimits { max_age: Duration::from_millis(max_age_ms), max_objects, max_bytes };
             let sent_at = Duration::from_secs(1000);
             let lease = lease(limits, sent_at);
-            let (mut now, mut objects, mut bytes, mut last) = (sent_at, 0, 0, 0);
+            let mut now = sent_at;
+            let mut objects = 0;
+            let mut bytes = 0;
+            let mut last = 0;
             for step in steps {
                 match step {
                     Step::Wait(ms) => now += Duration::from_millis(ms),

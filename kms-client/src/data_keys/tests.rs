@@ -59,7 +59,8 @@ impl Source for Script {
                 wrapped: vec![],
                 context,
             };
-            let (key_id, limits) = (self.key_id, self.limits);
+            let key_id = self.key_id;
+            let limits = self.limits;
             Ok(DataKeys {
                 keys: vec![key],
                 key_id,
@@ -115,7 +116,8 @@ async fn one_lease_serves_many_objects_and_one_fetch_many_callers() {
     let (script, cache) = cache(script(WIDE));
     let what = what();
     let (first, second) = tokio::join!(cache.get(&what, 10), cache.get(&what, 10));
-    let (first, second) = (first.unwrap(), second.unwrap());
+    let first = first.unwrap();
+    let second = second.unwrap();
     assert_eq!(first.id(), second.id());
     assert_eq!(first.key_version(), KeyVersion(1));
     assert_eq!(cache.try_get(&what, 10).unwrap().id(), first.id());
@@ -246,7 +248,8 @@ async fn other_keys_without_a_name_do_not_hinder_a_fetch_unless_there_are_very_m
     let mut gated = script(WIDE);
     gated.gate = Some((Notify::new(), Notify::new()));
     let (script, cache) = cache(gated);
-    let (what, (arrived, go)) = (what(), script.gate.as_ref().unwrap());
+    let what = what();
+    let (arrived, go) = script.gate.as_ref().unwrap();
     let meanwhile = async {
         for changes in [UNNAMED_CHANGES_MAX + 1, UNNAMED_CHANGES_MAX] {
             arrived.notified().await;

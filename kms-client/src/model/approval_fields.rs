@@ -96,8 +96,11 @@ fn put_value(
 /// JSON with a member or an element on each line. The text is not parsed, so that every character
 /// is shown, also of a key that occurs twice or of a text that is not JSON.
 fn json_lines(text: &str) -> Vec<String> {
-    let (mut lines, mut line) = (Vec::new(), String::new());
-    let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
+    let mut lines = Vec::new();
+    let mut line = String::new();
+    let mut depth = 0_usize;
+    let mut in_string = false;
+    let mut escaped = false;
     let mut end_line = |line: &mut String, depth: usize| {
         if !line.trim_matches(' ').is_empty() {
             let indent = "  ".repeat(depth.min(INDENTS_MAX));

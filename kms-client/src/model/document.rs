@@ -34,7 +34,8 @@ impl Document {
     /// `INVALID_ARGUMENT` when it is not a `T`.
     pub fn json<T: DeserializeOwned>(&self) -> Result<T, Error> {
         serde_json::from_slice(&self.body).map_err(|_| {
-            let (kind, name) = (self.kind, &self.name);
+            let kind = self.kind;
+            let name = &self.name;
             let message = format!("the document {kind}/{name} is not readable; write it again");
             Error::new(Reason::InvalidArgument, message)
         })

@@ -333,7 +333,8 @@ mod tests {
             revision: 1,
             epoch: 0,
         };
-        let (id, json) = (key.id, serde_json::to_string(&key).unwrap());
+        let id = key.id;
+        let json = serde_json::to_string(&key).unwrap();
         let expected = format!(
             "{{\"key_id\":\"{id}\",\"name\":\"k\",\"key_type\":\"aes-256-gcm\",\
              \"origin\":\"made\",\"state\":\"disabled\",\"primary_version\":2,\

@@ -62,7 +62,8 @@ impl TryFrom<admin::ListIdentitiesResponse> for Identities {
     type Error = Error;
 
     fn try_from(response: admin::ListIdentitiesResponse) -> Result<Self, Error> {
-        let (mut identities, mut keys) = (Vec::new(), BTreeMap::new());
+        let mut identities = Vec::new();
+        let mut keys = BTreeMap::new();
         for mut identity in response.identities {
             if let Some(key) = identity.operator_key.take() {
                 let key = OperatorKey {

@@ -99,7 +99,8 @@ pub(crate) async fn record_view(
     call: &RequestContext,
     request: RecordViewRequest,
 ) -> Result<RecordViewResponse, ApiError> {
-    let (subject, device_id) = (request.subject, request.device_id);
+    let subject = request.subject;
+    let device_id = request.device_id;
     let is_valid = |text: &str| text.len() <= SUBJECT_BYTES_MAX && !text.contains(char::is_control);
     if subject.is_empty() || !is_valid(&subject) || !is_valid(&request.account) {
         return Err(ApiError::invalid(

@@ -111,7 +111,8 @@ pub(crate) fn has_void_approval(call: &RequestContext, request: &ApprovalRecord)
     let Some(approver) = &request.approver else {
         return false;
     };
-    let (domain, role) = (call.caller.id.trust_domain(), Role::Operator);
+    let domain = call.caller.id.trust_domain();
+    let role = Role::Operator;
     let Ok(id) = SpiffeId::new(domain, role.into(), &approver.id) else {
         return true;
     };

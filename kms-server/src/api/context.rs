@@ -203,7 +203,8 @@ impl NodeContext {
 
     /// Whether this node's clock is far from those of most voters, and in which direction.
     pub(crate) fn clock_problem(&self) -> Option<Ailment> {
-        let (own_ms, agreed_ms) = (sys::clock::wall_ms(), self.replica.agreed_ms());
+        let own_ms = sys::clock::wall_ms();
+        let agreed_ms = self.replica.agreed_ms();
         let problem = if own_ms < agreed_ms {
             Ailment::ClockBehind
         } else {

@@ -26,7 +26,8 @@ pub(crate) async fn list(
     call: &RequestContext,
     request: ListDocumentsRequest,
 ) -> Result<ListDocumentsResponse, ApiError> {
-    let (kind, action) = (parse_kind(&request.kind)?, Action::ReadDocuments);
+    let kind = parse_kind(&request.kind)?;
+    let action = Action::ReadDocuments;
     let selected = checked_selection(&request)?;
     call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
         .await?;
@@ -71,7 +72,8 @@ fn list_settings(
     call: &RequestContext,
     request: &ListDocumentsRequest,
 ) -> Result<ListDocumentsResponse, ApiError> {
-    let (own, kind) = (call.caller.id.id(), DocumentKind::Gateway);
+    let own = call.caller.id.id();
+    let kind = DocumentKind::Gateway;
     let applied = convert::applied(call.node.replica.applied_index());
     let found = call.node.replica.read(|index| {
         let copy = |name: &str| Some((name.to_owned(), index.document(&key(kind, name))?.clone()));
@@ -131,7 +133,8 @@ fn take_page(
     let first = first.map(|it| (prefix, it)).into_iter();
     let rest = first.chain(index.documents(&after));
     let mut rest = rest.take_while(|it| it.0.starts_with(prefix)).peekable();
-    let (mut taken, mut bytes) = (Vec::new(), 0);
+    let mut taken = Vec::new();
+    let mut bytes = 0;
     while bytes < PAGE_BYTES_MAX as u64
         && let Some((name, document)) = rest.next()
     {
@@ -253,7 +256,8 @@ async fn write(
             return Err(Refusal::Conflict.into());
         }
         let next = former.as_ref().map_or(1, |it| it.sealed.revision + 1);
-        let (path, now_ms) = (RecordPath::document(key), sys::clock::wall_ms());
+        let path = RecordPath::document(key);
+        let now_ms = sys::clock::wall_ms();
         let sealed = body.map(|body| call.node.crypto.seal_record(&path, next, now_ms, body));
         let command = WriteDocument {
             key: key.clone(),

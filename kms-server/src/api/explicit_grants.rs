@@ -60,7 +60,8 @@ pub(crate) fn is_collector_excluded(
 
 /// The error of a denial. Where only an explicit grant is missing, it names the command for that.
 pub(crate) fn with_remedy(principal: &Principal, denied: Denied) -> ApiError {
-    let (id, action) = (&principal.id, denied.action);
+    let id = &principal.id;
+    let action = denied.action;
     if denied.because != DenialReason::NoPolicy || !needs_explicit_grant(principal, action) {
         return denied.into();
     }

@@ -51,7 +51,8 @@ pub(crate) struct ForwardedCaller {
 
 impl ForwardedCaller {
     pub(crate) fn of(caller: &Caller, peer: Option<SocketAddr>) -> Self {
-        let (uri, spki_sha256) = (caller.id.to_string(), caller.spki_sha256);
+        let uri = caller.id.to_string();
+        let spki_sha256 = caller.spki_sha256;
         Self {
             uri,
             spki_sha256,
@@ -69,7 +70,8 @@ impl ForwardedCaller {
             .uri
             .parse()
             .map_err(|_| ApiError::invalid("a caller is named by its SPIFFE URI"))?;
-        let (role, spki_sha256) = (id.role().into(), self.spki_sha256);
+        let role = id.role().into();
+        let spki_sha256 = self.spki_sha256;
         Ok(Caller {
             id,
             role,

@@ -126,7 +126,8 @@ impl Middleware {
         mut services: Routes,
     ) -> Result<Response<Body>, ApiError> {
         check_generation(request.headers(), self.node.generation())?;
-        let (mut is_operator, mut is_route_poll) = (false, false);
+        let mut is_operator = false;
+        let mut is_route_poll = false;
         if self.callers == Callers::Identities {
             let peer = request.extensions().get::<PeerInfo>();
             let certificate = peer.and_then(|peer| peer.certificate.clone());
@@ -297,7 +298,8 @@ async fn record_refusal(
     };
     let in_state = check_caller(node, &caller).err();
     if let Some(cause) = refusal_cause(failure, in_state.as_ref().map(refusals::cause)) {
-        let (id, verb) = (caller.id, verb.name);
+        let id = caller.id;
+        let verb = verb.name;
         refusals::record(
             node,
             RefusedCall {
@@ -480,7 +482,8 @@ mod tests {
             not_before_ms: 0,
             not_after_ms,
         };
-        let (valid, expired) = (certificate(u64::MAX), certificate(1_000));
+        let valid = certificate(u64::MAX);
+        let expired = certificate(1_000);
         let check = |certificate, path| {
             let checked = check_certificate(certificate, verb(path), 2_000);
             checked.map(drop).map_err(|refusal| refusal.reason)

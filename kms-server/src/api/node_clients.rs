@@ -131,7 +131,8 @@ impl NodeClients {
         let connector = Arc::clone(&self.connector);
         // The URI only fills the `:authority` header; the connector has the address.
         dialer::channel(&Endpoint::from_static("http://node.ward"), move || {
-            let (connector, member) = (Arc::clone(&connector), member.clone());
+            let connector = Arc::clone(&connector);
+            let member = member.clone();
             async move {
                 connector
                     .connect(node, &member.addresses.peer, &member)

@@ -46,7 +46,8 @@ impl Page {
         reads_max: usize,
         select: impl Fn(E) -> Option<T>,
     ) -> Scanned<T> {
-        let (mut selected, mut last) = (Vec::new(), "");
+        let mut selected = Vec::new();
+        let mut last = "";
         for (reads, (name, entry)) in entries.enumerate() {
             if reads == reads_max {
                 return Scanned {
@@ -140,7 +141,8 @@ mod tests {
 
     /// The even ones of these numbers in pages of two, with so many reads for each page.
     fn even(all: &[&str], reads_max: usize) -> Vec<Vec<String>> {
-        let (mut pages, mut from) = (Vec::new(), String::new());
+        let mut pages = Vec::new();
+        let mut from = String::new();
         loop {
             let page = Page::new(2, from);
             let rest = all.iter().filter(|name| **name > page.after());

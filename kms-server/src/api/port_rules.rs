@@ -27,7 +27,8 @@ pub(crate) async fn get(
     _: GetPortRulesRequest,
 ) -> Result<GetPortRulesResponse, ApiError> {
     authorize_gateway(call, Action::RenewLease).await?;
-    let (node, id) = (&call.node, call.caller.id.id());
+    let node = &call.node;
+    let id = call.caller.id.id();
     let applied = convert::applied(node.replica.applied_index());
     let mut rules = PortRules::default();
     let devices = node.replica.read(|index| {
@@ -45,13 +46,11 @@ pub(crate) async fn get(
         && let Some(port) = open::<Port>(node, &port_key(&device.gateway))?
         && (&port.device, port.enrolled_ms) == (&device.device_id, device.enrolled_ms)
     {
-        let (order, key) = (
-            node.replica.read(|index| index.containment(&port.device)),
-            DocumentKey {
-                kind: DocumentKind::Segment.as_str().to_owned(),
-                name: port.segment.clone(),
-            },
-        );
+        let order = node.replica.read(|index| index.containment(&port.device));
+        let key = DocumentKey {
+            kind: DocumentKind::Segment.as_str().to_owned(),
+            name: port.segment.clone(),
+        };
         rules.is_enforced = true;
         rules.segment = open::<Segment>(node, &key)?.map(|it| part_for(it, &port.device));
         rules.is_left_out = !port.is_included && criticality(node, device)? != port.criticality;

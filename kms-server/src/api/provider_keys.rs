@@ -78,7 +78,8 @@ impl ProviderKeys {
             tokio::time::sleep(FETCH_INTERVAL_MIN.saturating_sub(age)).await;
         }
         // Stored first: a caller that gives up must not lift the limit on fetches.
-        let (revision, began) = (provider.revision, sys::clock::monotonic());
+        let revision = provider.revision;
+        let began = sys::clock::monotonic();
         *attempt = Some((revision, began));
         let fetching = Box::pin(fetch_keys(&provider.settings));
         match tokio::time::timeout(FETCH_TIMEOUT, fetching).await {

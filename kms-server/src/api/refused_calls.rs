@@ -188,7 +188,8 @@ mod tests {
 
     #[test]
     fn calls_beyond_the_bound_get_one_record_and_hide_no_other_identity() {
-        let (calls, now) = (RefusedCalls::default(), sys::clock::monotonic());
+        let calls = RefusedCalls::default();
+        let now = sys::clock::monotonic();
         let count = |id, cause| calls.count(call(Role::App, id, cause), now);
         assert_eq!((0..500).filter_map(|_| count("eve", REVOKED)).count(), 10);
         assert!(count("bob", Cause::Expired).is_some());
@@ -204,7 +205,8 @@ mod tests {
 
     #[test]
     fn many_identities_are_bounded_too_and_every_call_is_counted() {
-        let (calls, now) = (RefusedCalls::default(), sys::clock::monotonic());
+        let calls = RefusedCalls::default();
+        let now = sys::clock::monotonic();
         calls.count(call(Role::Operator, "eve", REVOKED), now);
         let device = |number| call(Role::Device, &format!("d-{number}"), REVOKED);
         let recorded = (1..2_024).filter_map(|number| calls.count(device(number), now + WINDOW));

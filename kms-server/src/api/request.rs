@@ -376,7 +376,8 @@ impl RequestContext {
 
     /// The caller's incarnation, unless it is the first.
     fn incarnation(&self) -> Option<u32> {
-        let (role, id) = (self.caller.role, self.caller.id.id());
+        let role = self.caller.role;
+        let id = self.caller.id.id();
         self.node.replica.read(|index| {
             let accepted = index.accepts(role, id, &self.caller.spki_sha256) == Some(true);
             let current = index.incarnation(role, id).current;
@@ -428,7 +429,9 @@ const NEEDS_APPROVAL: &str = "a policy requires a second operator";
 /// # Errors
 /// When its identity has ended, or is unknown.
 pub(crate) fn check_caller(node: &NodeContext, caller: &Caller) -> Result<(), ApiError> {
-    let (role, id, key) = (caller.role, caller.id.id(), &caller.spki_sha256);
+    let role = caller.role;
+    let id = caller.id.id();
+    let key = &caller.spki_sha256;
     let (accepted, is_revoked) = node.replica.read(|index| {
         let accepted = index.accepts(role, id, key);
         let is_revoked = accepted == Some(false) && index.is_revoked(role, id, key);

@@ -63,7 +63,8 @@ impl NodeRetention {
 
     /// This node's part, as members exchange it.
     pub(crate) fn own(&self) -> GetRetentionResponse {
-        let (reading, reports) = (self.clock.read(), self.reports());
+        let reading = self.clock.read();
+        let reports = self.reports();
         let former = reading.former.iter().map(|interval| ClockInterval {
             from_ms: interval.from_ms,
             to_ms: interval.to_ms,

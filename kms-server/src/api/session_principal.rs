@@ -13,7 +13,8 @@ pub(super) fn of_session(node: &NodeContext, caller: &Caller) -> Option<Principa
     if caller.role != Role::Operator {
         return None;
     }
-    let (id, key) = (caller.id.id(), &caller.spki_sha256);
+    let id = caller.id.id();
+    let key = &caller.spki_sha256;
     node.replica.read(|index| {
         let person = index.person(id)?;
         let Some(session) = index.session(id, key) else {

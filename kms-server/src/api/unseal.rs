@@ -87,7 +87,8 @@ async fn open_ring(
     {
         return Ok(ring);
     }
-    let (own, kinds) = (Arc::clone(node), stored.seal_kinds());
+    let own = Arc::clone(node);
+    let kinds = stored.seal_kinds();
     let secret = blocking(move || own.keys.seals.first_secret(&kinds)).await;
     let root = secret.and_then(|secret| RootKey::unwrap(node.cluster_id, &stored.seals, &secret));
     KeyRing::unwrap(Arc::new(root.map_err(UnsealError::Seal)?), &sealed).map_err(UnsealError::Ring)
@@ -99,7 +100,8 @@ async fn erase_keys(
     node: &Arc<NodeContext>,
     stored: &KeyRingRecord,
 ) -> (Vec<(u32, Vec<u8>)>, bool) {
-    let (mut records, mut are_stored) = (Vec::new(), true);
+    let mut records = Vec::new();
+    let mut are_stored = true;
     for term in stored.live_terms().into_iter().chain(stored.staged_term) {
         let keys = node.keys.erase_keys.clone();
         let mut record = blocking(move || keys.load(term)).await.unwrap_or_default();

@@ -88,7 +88,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_write_ends_and_is_recorded_when_its_caller_gives_up() {
-        let (writes, recorded) = (WriteTasks::new(), Arc::new(AtomicBool::new(false)));
+        let writes = WriteTasks::new();
+        let recorded = Arc::new(AtomicBool::new(false));
         let (apply, applied) = oneshot::channel::<()>();
         let record = Arc::clone(&recorded);
         let write = async move {

@@ -21,7 +21,8 @@ pub fn download_audit_logs(
     let out = Target::open(&TargetSettings::Folder(out.to_owned()))?;
     for node in target.child("audit")?.folders()? {
         let folder = format!("audit/{node}");
-        let (from, to) = (target.child(&folder)?, out.child(&folder)?);
+        let from = target.child(&folder)?;
+        let to = out.child(&folder)?;
         let names = from.names()?;
         let whole: BTreeSet<_> = names.iter().filter(|name| is_whole_file(name)).collect();
         for name in names.iter().rev() {

@@ -128,7 +128,8 @@ impl AuditCopier {
             Some(progress) => progress,
             None => self.copy_closed(own, &open.name, is_expired)?,
         };
-        let (start, end) = (progress.file.bytes, open.bytes);
+        let start = progress.file.bytes;
+        let end = open.bytes;
         if start < end {
             let mut lines = vec![0; usize::try_from(end - start).map_err(io::Error::other)?];
             File::open(self.audit_dir.join(&open.name))?.read_exact_at(&mut lines, start)?;

@@ -243,7 +243,9 @@ pub(crate) struct Opened {
 
 impl Folder {
     fn read(dir: &Path) -> Result<Self, BackupError> {
-        let (mut full, mut increments, mut marks) = (Vec::new(), Vec::new(), Vec::new());
+        let mut full = Vec::new();
+        let mut increments = Vec::new();
+        let mut marks = Vec::new();
         for entry in std::fs::read_dir(dir)? {
             let path = entry?.path();
             let name = path
@@ -327,7 +329,8 @@ pub fn hidden_files(target: &TargetSettings) -> Result<BTreeSet<String>, BackupE
 pub(crate) fn remove(target: &Target, name: &str) -> io::Result<()> {
     let prefix = format!("{name}.");
     let is_increment = |file: &str| file.starts_with(&prefix) && file.ends_with(INCREMENT);
-    let (files, full) = (target.names()?, full_name(name));
+    let files = target.names()?;
+    let full = full_name(name);
     let files = files.iter().rev().map(String::as_str);
     target.remove_all(files.filter(|it| is_increment(it)).chain([full.as_str()]))?;
     target.remove_hidden(&prefix, is_increment)

@@ -83,7 +83,8 @@ impl GenerationSearch {
     }
 
     fn update(&mut self, target: &Target) -> io::Result<()> {
-        let (names, prefix) = (target.names()?, mark_prefix(&self.cluster_id));
+        let names = target.names()?;
+        let prefix = mark_prefix(&self.cluster_id);
         // Increments from before the start are many, and show no more than their full backups.
         let reads_increments = !self.files.is_empty();
         self.files
@@ -126,7 +127,8 @@ mod tests {
     #[test]
     fn only_the_mark_of_a_later_generation_of_this_cluster_counts() {
         let dir = tempfile::tempdir().unwrap();
-        let (target, mut search) = (folder(dir.path()), GenerationSearch::new("aa".into(), 1));
+        let target = folder(dir.path());
+        let mut search = GenerationSearch::new("aa".into(), 1);
         let mut found = |own| search.in_target(&target, Generation::new(own), 2).unwrap();
         std::fs::write(dir.path().join("restored-bb-generation-2"), "").unwrap();
         assert_eq!(found(1), None);
@@ -148,7 +150,8 @@ mod tests {
                 .in_target(&folder(&dir), Generation::new(2), now_ms)
                 .unwrap()
         };
-        let (before, after) = (header.created_ms - 1, header.created_ms + 1);
+        let before = header.created_ms - 1;
+        let after = header.created_ms + 1;
         assert!(matches!(
             found(before, after),
             Some(OtherGeneration::Earlier { .. })

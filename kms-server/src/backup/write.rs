@@ -109,7 +109,8 @@ impl Source<'_> {
         KeyRing::unwrap(root.clone(), &cluster.key_ring).map_err(|_| BackupError::Rotating)?;
         let authority =
             Authority::of_cluster(cluster, self.ring).map_err(|_| BackupError::Rotating)?;
-        let (key, backup_id) = (SecretKey::generate(), hex::encode(id));
+        let key = SecretKey::generate();
+        let backup_id = hex::encode(id);
         let sealed_key = root.seal(
             &RecordPath::backup_key(&backup_id, export.index),
             key.expose(),
@@ -209,7 +210,8 @@ struct Body {
 impl Body {
     /// The first piece is the object's header alone.
     fn begin(key: &SecretKey, file: &mut Parts<impl Write>) -> Result<Self, BackupError> {
-        let (data_key_id, mut context) = (DataKeyId::random(), EncryptionContext::new());
+        let data_key_id = DataKeyId::random();
+        let mut context = EncryptionContext::new();
         context
             .insert_reserved(reserved::DATA_KEY, data_key_id.to_string())
             .map_err(other)?;

@@ -98,7 +98,8 @@ fn serials_differ_and_are_positive() {
             .unwrap()
             .serial
     };
-    let (one, two) = (issue(), issue());
+    let one = issue();
+    let two = issue();
     assert_ne!(one, two);
     assert!(one[0] & 0x80 == 0 && one[0] != 0);
 }
@@ -173,7 +174,8 @@ fn a_request_without_possession_or_of_another_kind_is_refused() {
             .unwrap()
             + 1
     };
-    let (to, from) = (point(&theirs), point(&good));
+    let to = point(&theirs);
+    let from = point(&good);
     theirs[to..to + 65].copy_from_slice(&good[from..from + 65]);
     assert_eq!(check(&theirs), Some(CaError::Possession));
 }

@@ -45,7 +45,8 @@ fn check<'a>(
     vectors: impl Iterator<Item = Vector<'a>>,
     kind: (AlgorithmIdentifier, AlgorithmIdentifier),
 ) -> (usize, usize) {
-    let (mut valid, mut refused) = (0, 0);
+    let mut valid = 0;
+    let mut refused = 0;
     for vector in vectors {
         let what = format!("test {}: {}", vector.number, vector.comment);
         let expected = vector.expected != TestResult::Invalid;

@@ -227,7 +227,8 @@ fn promotion_delay(section: Option<&MembershipSection>) -> Result<Duration, Conf
 }
 
 fn snapshot_entries(section: Option<&LogSection>) -> Result<u64, ConfigError> {
-    let (min, max) = (SNAPSHOT_ENTRIES_MIN, SNAPSHOT_ENTRIES_MAX);
+    let min = SNAPSHOT_ENTRIES_MIN;
+    let max = SNAPSHOT_ENTRIES_MAX;
     match section.and_then(|section| section.snapshot_entries) {
         None => Ok(SNAPSHOT_ENTRIES),
         Some(found) if (min..=max).contains(&found) => Ok(found),

@@ -114,7 +114,8 @@ mod tests {
 
     #[test]
     fn the_last_lease_of_each_gateway_is_reported_with_its_condition() {
-        let (leases, began) = (Leases::default(), sys::clock::monotonic());
+        let leases = Leases::default();
+        let began = sys::clock::monotonic();
         let with_faults = |reasons: &[&str]| GatewayCondition {
             archive_without_store: false,
             ready: false,
@@ -150,7 +151,8 @@ mod tests {
     // Mutation: the latest report wins, whichever process sent it.
     #[test]
     fn a_report_without_a_condition_does_not_replace_one_with_a_lease() {
-        let (leases, began) = (Leases::default(), sys::clock::monotonic());
+        let leases = Leases::default();
+        let began = sys::clock::monotonic();
         let at = |seconds| began + Duration::from_secs(seconds);
         let runs = Duration::from_secs(10);
         let health_at = |seconds| {

@@ -87,7 +87,8 @@ impl PendingContainments {
         now: Instant,
     ) -> (Vec<Pending>, BTreeSet<String>) {
         let order = index.containment(device_id);
-        let (mut pending, mut stated_by) = (Vec::new(), BTreeSet::new());
+        let mut pending = Vec::new();
+        let mut stated_by = BTreeSet::new();
         let mut begun = self.begun(term);
         if order.is_settled() {
             begun.orders.remove(device_id);
@@ -286,7 +287,8 @@ mod tests {
 
     #[test]
     fn a_replaced_gateway_is_named_once_until_both_hosts_are_done() {
-        let (waits, now) = (PendingContainments::new(LEASE), sys::clock::monotonic());
+        let waits = PendingContainments::new(LEASE);
+        let now = sys::clock::monotonic();
         let mut index = index(&["edge"], order(1, 0));
         let former = RevokedGateway {
             gateway_id: "edge".to_owned(),
@@ -303,7 +305,8 @@ mod tests {
 
     #[test]
     fn a_revoked_box_that_filters_its_port_is_waited_for_until_it_is_stated_off() {
-        let (waits, lost) = (PendingContainments::new(LEASE), sys::clock::monotonic());
+        let waits = PendingContainments::new(LEASE);
+        let lost = sys::clock::monotonic();
         let mut index = index(&[], order(1, 0));
         let sealed = Sealed {
             revision: 1,

@@ -51,7 +51,8 @@ impl CryptoEngine {
         created_ms: u64,
     ) -> Result<ImportedVersion, CryptoError> {
         let ring = self.ring()?;
-        let (name, key_type) = (&import.name, import.key_type);
+        let name = &import.name;
+        let key_type = import.key_type;
         let private = self.open_record(&RecordPath::import(&import.import_id), &import.sealed)?;
         let private = SecretKey::from_slice(private.expose()).map_err(CryptoError::Format)?;
         let sealed_as = sealed_type(key_type);

@@ -17,7 +17,8 @@ use super::limits::PASSWORD_ATTEMPTS_MAX;
 /// # Errors
 /// [`CryptoError::NoRandom`].
 pub(crate) fn generate_password(rules: &PasswordRules) -> Result<SecretBytes, CryptoError> {
-    let (first, alphabet) = (rules.first_characters(), rules.characters(&rules.alphabet));
+    let first = rules.first_characters();
+    let alphabet = rules.characters(&rules.alphabet);
     let required = rules.required.iter();
     let required: Vec<_> = required.map(|class| rules.characters(&[*class])).collect();
     let mut random = RandomBytes::default();
@@ -106,7 +107,8 @@ mod tests {
             letter_first: false,
         };
         // All strings of `0`, `1` and `!`, less those without `!`.
-        let (allowed, expected) = (81 - 16, 200);
+        let allowed = 81 - 16;
+        let expected = 200;
         let mut counts: HashMap<Vec<u8>, i32> = HashMap::new();
         for _ in 0..allowed * expected {
             let password = generate_password(&rules).unwrap();

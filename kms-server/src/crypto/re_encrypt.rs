@@ -59,7 +59,8 @@ impl CryptoEngine {
         let plaintext = self.open(&source.key, header.purpose, source.context, source.blob)?;
         let to = &destination.key;
         let material = self.material(to)?;
-        let (purpose, context) = (header.purpose, destination.context);
+        let purpose = header.purpose;
+        let context = destination.context;
         Ok(blob::seal(
             material.cipher()?,
             to.key_id,

@@ -132,7 +132,8 @@ fn open_audit(
     identity: &Identity,
 ) -> Result<(Audit, BoundKey), NodeError> {
     let name = log_name(file);
-    let (dir, key) = (layout.audit(), layout.audit_key());
+    let dir = layout.audit();
+    let key = layout.audit_key();
     let audit = Audit::open(&AuditConfig { dir, key, name })?;
     let audit_key = BoundKey::make(&name, *audit.public_key(), identity)?;
     Ok((audit, audit_key))

@@ -158,7 +158,8 @@ impl AnchorsFile {
         if text == self.written {
             return;
         }
-        let (bytes, path) = (text.clone(), path.to_owned());
+        let bytes = text.clone();
+        let path = path.to_owned();
         let write = move || sys::file::write_atomic(&path, &bytes, 0o600);
         match tokio::task::spawn_blocking(write).await {
             Ok(Ok(())) => self.written = text,

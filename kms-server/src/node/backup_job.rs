@@ -164,7 +164,8 @@ async fn save(node: &Arc<NodeContext>, base: Option<BackupRecord>) -> Result<(),
     unseal::refresh(node)
         .await
         .map_err(|_| CryptoError::Sealed)?;
-    let (own, ring) = (Arc::clone(node), node.crypto.ring()?);
+    let own = Arc::clone(node);
+    let ring = node.crypto.ring()?;
     let keys = Arc::clone(&ring);
     let (target, prepared) = blocking(move || prepare(&own, &keys, base.as_ref())).await?;
     let header = prepared.header.clone();
@@ -211,7 +212,8 @@ async fn remove_unlisted(node: &Arc<NodeContext>, id: BackupId, name: String) {
     if bytes.unwrap_or_default() > 0 {
         return;
     }
-    let (own, file) = (Arc::clone(node), full_name(&name));
+    let own = Arc::clone(node);
+    let file = full_name(&name);
     if let Err(error) = blocking(move || own.backups.open_target()?.remove(&file)).await {
         tracing::error!(%error, name, "an unlisted backup is left in the target; delete it");
     }
@@ -226,7 +228,8 @@ fn prepare(
 ) -> Result<(Target, Prepared), BackupError> {
     let target = node.backups.open_target()?;
     let names = target.names()?;
-    let (replica, erase_keys) = (&node.replica, &node.keys.erase_keys);
+    let replica = &node.replica;
+    let erase_keys = &node.keys.erase_keys;
     let source = Source {
         replica,
         ring,
@@ -285,7 +288,8 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
     };
     let mut copier = audit_files::AuditCopier::new(node.id, layout.audit(), layout.anchors());
     while pause(node, schedule.increment).await {
-        let (own, retention) = (Arc::clone(node), schedule.audit_retention);
+        let own = Arc::clone(node);
+        let retention = schedule.audit_retention;
         let evidence = evidence(node).await;
         let copied;
         (copied, copier) = blocking(move || {
@@ -294,7 +298,8 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
                 is_postponed.set(is_postponed.get() || evidence.is_postponed(date_ms, retention));
                 evidence.has_passed(date_ms, retention)
             };
-            let (target, open) = (own.backups.open_target(), own.audit.open_file());
+            let target = own.backups.open_target();
+            let open = own.audit.open_file();
             let copied = target.and_then(|it| copier.upload(&it, &open, &is_expired));
             let sentence = || format!("the expiry of copies of audit files: {UNCONFIRMED}");
             let retained = |why: &str| format!("the removal of expired audit files: {why}");

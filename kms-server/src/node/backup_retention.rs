@@ -25,13 +25,15 @@ impl Removals {
         backups.retain(|backup| backup.bytes == 0);
         let chosen = self.choose(backups.iter().map(|it| it.backup_id).collect());
         for backup in backups.iter().filter(|it| chosen.contains(&it.backup_id)) {
-            let (id, name) = (backup.backup_id, backup.name.as_deref().unwrap_or_default());
+            let id = backup.backup_id;
+            let name = backup.name.as_deref().unwrap_or_default();
             match remove_files(node, id, name).await {
                 Ok(()) => self.0.remove(&id),
                 Err(error) => self.0.insert(id, (sys::clock::monotonic(), error.message)),
             };
         }
-        let (count, last) = (self.0.len(), self.0.values().max());
+        let count = self.0.len();
+        let last = self.0.values().max();
         let sentence = last.map(|(_, why)| format!("the removal of backups ({count}): {why}"));
         node.retention.set_postponed(Job::BackupRemoval, sentence);
     }
@@ -103,7 +105,8 @@ mod tests {
     #[test]
     fn every_locked_backup_is_tried_in_its_turn() {
         let marked: Vec<BackupId> = (0..12).map(|number| [number; 8]).collect();
-        let (mut removals, mut tried) = (Removals::default(), Vec::new());
+        let mut removals = Removals::default();
+        let mut tried = Vec::new();
         for round in 0..6 {
             let now = sys::clock::monotonic() + Duration::from_secs(round);
             for id in removals.choose(marked.clone()) {

@@ -30,18 +30,18 @@ pub(super) async fn renewal_loop(
     directory: &IdentityDir,
     configs: &TlsConfigs,
 ) {
-    let (mut pause, mut backoff) = (INTERVAL, Backoff::new(INTERVAL, RETRY_MAX));
-    let (mut begun_at, mut earliest_ms) = (sys::clock::monotonic(), u64::MAX);
+    let mut pause = INTERVAL;
+    let mut backoff = Backoff::new(INTERVAL, RETRY_MAX);
+    let mut begun_at = sys::clock::monotonic();
+    let mut earliest_ms = u64::MAX;
     loop {
         tokio::select! {
             () = node.draining.cancelled() => return,
             () = tokio::time::sleep(pause) => {}
         }
         pause = INTERVAL;
-        let (now_ms, begins_ms) = (
-            node.replica.agreed_ms(),
-            node.identity.load().facts().not_before_ms,
-        );
+        let now_ms = node.replica.agreed_ms();
+        let begins_ms = node.identity.load().facts().not_before_ms;
         earliest_ms = earliest_ms.min(begins_ms);
         if !is_future(earliest_ms, now_ms) {
             begun_at = sys::clock::monotonic();
@@ -89,7 +89,8 @@ fn has_retired_issuer(node: &NodeContext, identity: &Identity) -> bool {
 /// Whether the authorities have changed since the certificate was issued. The listeners trust those
 /// that came with it.
 fn lacks_authority_step(node: &NodeContext, identity: &Identity) -> bool {
-    let (id, key) = (identity.id().id(), &identity.facts().spki_sha256);
+    let id = identity.id().id();
+    let key = &identity.facts().spki_sha256;
     node.replica.read(|index| {
         // The state also counts a renewal whose response was lost.
         let own = identity.ca().iter().map(|certificate| certificate.to_vec());

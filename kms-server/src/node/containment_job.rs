@@ -140,7 +140,8 @@ impl ContainmentJob<'_> {
 
     async fn forget_gateways(&self) {
         for former in self.node.expired_gateways() {
-            let (gateway_id, epoch) = (former.gateway_id, former.epoch);
+            let gateway_id = former.gateway_id;
+            let epoch = former.epoch;
             let command = Command::ForgetGateway(ForgetGateway {
                 gateway_id: gateway_id.clone(),
                 epoch,

@@ -53,21 +53,21 @@ async fn find_ready(node: &NodeContext, due_since: &mut DueSince) -> Vec<(KeyId,
         due.filter_map(|(key_id, version)| index.destruction(key_id, version).cloned())
             .collect()
     });
-    let (former, requested) = (std::mem::take(due_since), sys::clock::monotonic());
+    let former = std::mem::take(due_since);
+    let requested = sys::clock::monotonic();
     if due.is_empty() {
         node.retention.set_postponed(Job::Destruction, None);
         return Vec::new();
     }
     let evidence = evidence(node).await;
-    let (mut ready, mut postponed) = (Vec::new(), Vec::new());
+    let mut ready = Vec::new();
+    let mut postponed = Vec::new();
     for stored in due {
         let Some(waiting) = Waiting::of(node, &stored) else {
             continue;
         };
-        let (id, obstacles) = (
-            (stored.key_id, stored.version),
-            waiting.obstacles(&evidence),
-        );
+        let id = (stored.key_id, stored.version);
+        let obstacles = waiting.obstacles(&evidence);
         if waiting.left_ms(&evidence) == 0 {
             let since = former
                 .get(&id)
@@ -116,7 +116,8 @@ async fn certify(node: &NodeContext) -> Result<(), ApiError> {
         erased.take(ROUND_MAX).cloned().collect()
     });
     for stored in erased {
-        let (key_id, version) = (stored.key_id, stored.version);
+        let key_id = stored.key_id;
+        let version = stored.version;
         let status = certified(node, &stored)?;
         let record = record(node, "CertifyDestruction", key_id, version);
         let text = format!(

@@ -111,7 +111,8 @@ impl IdentityFile {
         let malformed = || file_error(path.to_owned(), "is malformed; restore it", None);
         let version: Version = toml::from_str(text).map_err(|_| malformed())?;
         if version.format > FORMAT {
-            let (found, known) = (version.format, FORMAT);
+            let found = version.format;
+            let known = FORMAT;
             return Err(NodeError::VersionNewer {
                 path: path.to_owned(),
                 found,

@@ -69,7 +69,8 @@ fn init_blocking(options: &InitOptions) -> Result<Initialized, NodeError> {
     let genesis = beginning.genesis(options)?;
     genesis_file::store(&layout, &genesis)?;
     // The last file: from here on the directory is a node's.
-    let (cluster_id, node_id) = (beginning.cluster_id, FIRST);
+    let cluster_id = beginning.cluster_id;
+    let node_id = FIRST;
     IdentityFile::new(cluster_id, node_id).store(layout.root())?;
     Ok(Initialized {
         cluster_id: cluster_id.to_string(),

@@ -60,7 +60,8 @@ pub async fn join(
     // With the endpoints, so that the tool can use the node's identity for requests.
     joined.store(&tls)?;
     // The last file: from here on the directory is a node's.
-    let (cluster_id, node_id) = (joined.cluster_id, NodeId(node_id.0));
+    let cluster_id = joined.cluster_id;
+    let node_id = NodeId(node_id.0);
     IdentityFile::new(cluster_id, node_id).store(layout.root())?;
     Ok(Joined {
         cluster_id: cluster_id.to_string(),

@@ -72,7 +72,8 @@ impl KeyPeerService for KeyPeer {
         &self,
         request: Request<OfferRootRequest>,
     ) -> Result<Response<OfferRootResponse>, Status> {
-        let (node, (_, request)) = (&self.0, self.check(request)?);
+        let node = &self.0;
+        let (_, request) = self.check(request)?;
         let root = match request.root {
             Some(Root::Key(key)) => RootKey::from_slice(node.cluster_id, &key).ok(),
             Some(Root::Next(record)) => {
@@ -90,7 +91,8 @@ impl KeyPeerService for KeyPeer {
         &self,
         request: Request<SubmitShareRequest>,
     ) -> Result<Response<SubmitShareResponse>, Status> {
-        let (node, (from, mut request)) = (&self.0, self.check(request)?);
+        let node = &self.0;
+        let (from, mut request) = self.check(request)?;
         if request.collector == 0 {
             let members = node.replica.status().members.into_iter();
             request.collector = members.map(|it| it.node_id).min().unwrap_or(node.id).0;

@@ -148,7 +148,8 @@ mod tests {
 
     #[test]
     fn a_failed_rotation_is_retried_with_growing_pauses_and_delays_no_other_key() {
-        let (mut failed, began) = (Failed::default(), sys::clock::monotonic());
+        let mut failed = Failed::default();
+        let began = sys::clock::monotonic();
         let [bad, good] = [[1; 16], [2; 16]].map(KeyId::from_bytes);
         let mut now = began;
         for pause_s in [2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600] {

@@ -19,7 +19,8 @@ pub(super) async fn step_down_when_unfit(node: &NodeContext) {
             () = node.stopping.cancelled() => return,
             () = tokio::time::sleep(backoff.next_pause()) => {}
         }
-        let (sealed, fitness) = (node.crypto.is_sealed(), node.fitness());
+        let sealed = node.crypto.is_sealed();
+        let fitness = node.fitness();
         if !node.leads() || fitness == LeaderFitness::Fit {
             backoff.reset();
             complained = false;

@@ -25,7 +25,8 @@ pub(super) async fn wait_removed(
             break;
         }
     }
-    let (root, marked) = (layout.root().to_owned(), file.removed());
+    let root = layout.root().to_owned();
+    let marked = file.removed();
     let stored = tokio::task::spawn_blocking(move || marked.store(&root)).await;
     if !matches!(stored, Ok(Ok(()))) {
         tracing::warn!(
@@ -37,7 +38,8 @@ pub(super) async fn wait_removed(
 
 /// Removes dead members that others have replaced, until the node drains.
 pub(super) async fn remove_replaced_nodes(node: &Arc<NodeContext>) {
-    let (mut seen, mut rounds) = (None, 0);
+    let mut seen = None;
+    let mut rounds = 0;
     loop {
         tokio::select! {
             () = node.draining.cancelled() => return,

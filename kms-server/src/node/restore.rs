@@ -68,7 +68,8 @@ pub async fn restore(options: RestoreOptions) -> Result<Restored, NodeError> {
 }
 
 fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
-    let (backup, layout) = (&options.backup, Layout::new(&options.config.data_dir));
+    let backup = &options.backup;
+    let layout = Layout::new(&options.config.data_dir);
     let generation = check(options, &layout)?;
     let (opened, mut state) = backup.load(&options.secret)?;
     layout.create()?;

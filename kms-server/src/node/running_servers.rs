@@ -32,9 +32,11 @@ pub(super) struct RunningServers {
 
 impl RunningServers {
     pub(super) fn start(assembled: &NodeParts, listeners: Listeners, ops: Ops) -> Self {
-        let (node, configs) = (&assembled.node, &assembled.configs);
+        let node = &assembled.node;
+        let configs = &assembled.configs;
         let stop_inner = CancellationToken::new();
-        let (mut outer, mut inner) = (JoinSet::new(), JoinSet::new());
+        let mut outer = JoinSet::new();
+        let mut inner = JoinSet::new();
 
         let api = Acceptor {
             name: "api",

@@ -18,7 +18,8 @@ use crate::state::{Index, SealKind};
 /// until the node drains.
 pub(super) async fn seal_loop(node: &Arc<NodeContext>) {
     let interval = interval(node.keys.seals.pkcs11.is_some());
-    let (mut tried, mut tried_at) = (Vec::new(), None::<Instant>);
+    let mut tried = Vec::new();
+    let mut tried_at = None::<Instant>;
     while pause(node, STATE_POLL_INTERVAL).await {
         let ring = node.replica.read(Index::key_ring);
         let mut seals = ring.map(|ring| ring.seal_kinds()).unwrap_or_default();
@@ -28,7 +29,8 @@ pub(super) async fn seal_loop(node: &Arc<NodeContext>) {
         if is_current || node.crypto.is_sealed() {
             continue;
         }
-        let (dir, settings) = (node.checks.data_dir.clone(), node.keys.seals.clone());
+        let dir = node.checks.data_dir.clone();
+        let settings = node.keys.seals.clone();
         let found = blocking(move || FolderSecrets::find(&dir, &settings)).await;
         node.checks.record_folder(found);
         let mut trials = Vec::new();
@@ -43,7 +45,8 @@ pub(super) async fn seal_loop(node: &Arc<NodeContext>) {
 /// Waits for a slow token in short steps, so that it cannot delay the node's stop.
 async fn opens(node: &NodeContext, seal: &(String, SealKind)) -> bool {
     for _ in 0..TOKEN_STEPS_MAX {
-        let (settings, (name, kind)) = (node.keys.seals.with_timeout(TOKEN_STEP), seal.clone());
+        let settings = node.keys.seals.with_timeout(TOKEN_STEP);
+        let (name, kind) = seal.clone();
         let result = blocking(move || settings.secret(&name, &kind).map(drop)).await;
         if !matches!(result, Err(SealError::Token(TokenError::Timeout(_)))) {
             return result.is_ok();

@@ -182,7 +182,9 @@ struct Page {
 
 impl Page {
     fn after(index: &Index, after: Option<&RecordId>, term: u32) -> Self {
-        let (mut stale, mut bytes, mut last) = (Vec::new(), 0, None);
+        let mut stale = Vec::new();
+        let mut bytes = 0;
+        let mut last = None;
         for (id, record) in index.range_after(after).take(PAGE_RECORDS) {
             if let Some(sealed) = record.sealed().filter(|sealed| sealed.term() < Some(term)) {
                 bytes += sealed.record.len();
@@ -200,7 +202,8 @@ impl Page {
 
 /// Counts page by page, so that apply does not wait. Blocking.
 fn count_sealed(node: &NodeContext) -> u64 {
-    let (mut count, mut after) = (0, None);
+    let mut count = 0;
+    let mut after = None;
     loop {
         let last = node.replica.read(|index| {
             let page = index.range_after(after.as_ref()).take(PAGE_RECORDS);

@@ -13,7 +13,8 @@ use crate::state::commands::{Command, RecordKeyUses};
 /// Reads the clocks until the node drains: seldom, but for a while often after its own has jumped,
 /// since the others may follow.
 pub(super) async fn comparison_loop(node: &NodeContext) {
-    let (mut compared, mut jumped) = (sys::clock::monotonic(), sys::clock::monotonic());
+    let mut compared = sys::clock::monotonic();
+    let mut jumped = sys::clock::monotonic();
     let mut offset_ms = wall_offset_ms();
     while pause(node, INTERVAL).await {
         let former_ms = std::mem::replace(&mut offset_ms, wall_offset_ms());

@@ -16,7 +16,8 @@ use crate::node::periodic::pause;
 
 /// Follows the state's key ring until the node drains.
 pub(super) async fn unseal_loop(node: &Arc<NodeContext>) {
-    let (mut is_reported_unsealed, mut is_reported_sealed) = (false, false);
+    let mut is_reported_unsealed = false;
+    let mut is_reported_sealed = false;
     let mut interval = Duration::ZERO;
     while pause(node, interval).await {
         interval = INTERVAL;

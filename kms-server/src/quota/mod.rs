@@ -137,7 +137,8 @@ impl IdentityUsage {
     fn check(&mut self, cost: Cost, nodes: usize, now: Duration) -> Result<(), Exceeded> {
         let mut longest: Option<(QuotaLimit, Duration)> = None;
         for (limit, window) in &mut self.0 {
-            let (amount, share) = (cost.of(limit.class), share(limit.amount, nodes));
+            let amount = cost.of(limit.class);
+            let share = share(limit.amount, nodes);
             let limit = *limit;
             if amount > share {
                 return Err(Exceeded::TooMany { limit, share });

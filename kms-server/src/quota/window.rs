@@ -128,7 +128,8 @@ mod tests {
     /// Whatever is asked when, no window of this length ever holds more than the limit.
     #[test]
     fn no_window_ever_holds_more_than_the_limit() {
-        let (length_ms, limit) = (1_000_u64, 10_u64);
+        let length_ms = 1_000_u64;
+        let limit = 10_u64;
         let mut window = Window::new(Duration::from_millis(length_ms));
         let mut served = Vec::new();
         let mut time = 0;

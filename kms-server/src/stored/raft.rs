@@ -42,7 +42,8 @@ fn stored_types_of_raft_keep_their_bytes() {
 
 #[test]
 fn messages_of_raft_keep_their_bytes() {
-    let (vote, at) = (committed(), Some(log_id(2)));
+    let vote = committed();
+    let at = Some(log_id(2));
     let append = AppendEntriesRequest::<TypeConfig> {
         vote,
         prev_log_id: at,

@@ -88,7 +88,8 @@ pub(super) fn records() -> Vec<Record> {
 }
 
 pub(super) fn commands() -> Vec<Command> {
-    let (key_id, version) = (key(1), 2);
+    let key_id = key(1);
+    let version = 2;
     vec![
         Command::ChangeKeyRing(Box::new(ChangeKeyRing {
             expected_revision: 1,
@@ -156,7 +157,8 @@ fn kinds() -> Vec<SealKind> {
 }
 
 fn wraps() -> Vec<RootWrap> {
-    let (root, public_key) = (b"root".to_vec(), b"public".to_vec());
+    let root = b"root".to_vec();
+    let public_key = b"public".to_vec();
     vec![
         RootWrap::UnderSecret(root.clone()),
         RootWrap::ToPublicKey { root, public_key },
@@ -183,7 +185,8 @@ fn pending() -> PendingSeal {
 }
 
 fn rotation_steps() -> Vec<AdvanceRotation> {
-    let (id, sealed) = (RecordId::Cluster, b"sealed".to_vec());
+    let id = RecordId::Cluster;
+    let sealed = b"sealed".to_vec();
     vec![
         AdvanceRotation::Activate {
             term: 1,

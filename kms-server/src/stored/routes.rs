@@ -47,7 +47,8 @@ pub(super) fn records() -> Vec<Record> {
 }
 
 pub(super) fn commands() -> Vec<Command> {
-    let (roles, device_id) = (OperatorRoles::ADMINISTRATOR, text("mon-1"));
+    let roles = OperatorRoles::ADMINISTRATOR;
+    let device_id = text("mon-1");
     let token = CreateJoinToken {
         secret_sha256: [1; 32],
         role: Role::Operator,

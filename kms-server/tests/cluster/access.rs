@@ -106,7 +106,8 @@ async fn calls_with_revoked_and_replaced_keys_are_recorded_and_listed_by_every_n
         let builder = Client::builder().dir(cluster.dir.path().join(format!("app-{id}")));
         builder.only_node(node).open().unwrap()
     };
-    let (eve, portal) = (at(1, "eve"), at(1, "portal"));
+    let eve = at(1, "eve");
+    let portal = at(1, "portal");
     admin.revoke_identity(Role::App, "eve").await.unwrap();
     cluster.enlist_again(Role::App, "portal").await;
     // Its read barrier lets node 1 apply both.

@@ -36,7 +36,8 @@ async fn without_prod(cluster: &Cluster) -> Client {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alias_is_neither_taken_from_nor_given_to_a_key_that_a_policy_forbids() {
     let cluster = Cluster::of_one().await;
-    let (alice, bob) = (cluster.operator(), without_prod(&cluster).await);
+    let alice = cluster.operator();
+    let bob = without_prod(&cluster).await;
     alice.create_alias("alias/x", "prod").await.unwrap();
     bob.create_alias("alias/y", "dev").await.unwrap();
     let refused = [
@@ -69,7 +70,8 @@ async fn an_alias_is_neither_taken_from_nor_given_to_a_key_that_a_policy_forbids
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alias_that_moves_meanwhile_is_not_taken_from_its_new_key() {
     let cluster = Cluster::of_one().await;
-    let (alice, bob) = (cluster.operator(), without_prod(&cluster).await);
+    let alice = cluster.operator();
+    let bob = without_prod(&cluster).await;
     let mut revision = alice.create_alias("alias/x", "dev").await.unwrap().revision;
     for round in 0..30 {
         let takes = || bob.move_alias("alias/x", "dev-2", revision + 1);
@@ -103,7 +105,8 @@ async fn a_move_leaves_a_record_for_each_key_and_a_deletion_one() {
     // It already names this key, so no key loses it.
     operator.move_alias("alias/x", two.id, 2).await.unwrap();
     operator.delete_alias("alias/x", 3).await.unwrap();
-    let (one, two) = (hex(one.id.as_bytes()), hex(two.id.as_bytes()));
+    let one = hex(one.id.as_bytes());
+    let two = hex(two.id.as_bytes());
     let audited: Vec<_> = ["PutAlias", "DeleteAlias"]
         .iter()
         .flat_map(|action| records(&cluster, action))

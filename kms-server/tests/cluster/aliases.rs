@@ -20,7 +20,8 @@ fn labels(pairs: &[(&str, &str)]) -> Labels {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alias_is_good_wherever_a_key_is_named_and_moves_on_every_node_at_once() {
     let cluster = Cluster::of_three().await;
-    let (leader, none) = (cluster.operator(), EncryptionContext::new());
+    let leader = cluster.operator();
+    let none = EncryptionContext::new();
     let nodes = [1, 2, 3].map(|n| cluster.operator_at(n));
     let one = leader.create_key("one").await.unwrap();
     let two = leader.create_key("two").await.unwrap();
@@ -71,7 +72,8 @@ async fn an_alias_is_good_wherever_a_key_is_named_and_moves_on_every_node_at_onc
 #[tokio::test(flavor = "multi_thread")]
 async fn aliases_grant_no_more_than_the_key_s_own_name() {
     let cluster = Cluster::of_one().await;
-    let (operator, none) = (cluster.operator(), EncryptionContext::new());
+    let operator = cluster.operator();
+    let none = EncryptionContext::new();
     for key in ["app/portal/k", "app/other/k"] {
         operator.create_key(key).await.unwrap();
     }

@@ -29,10 +29,8 @@ fn part(after: LedgerChain, entries: &[u8]) -> LedgerBatch {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_cluster_records_a_ledger_and_reports_it_to_auditors() {
     let cluster = Cluster::of_three().await;
-    let (first, second) = (
-        core(&cluster, "core-1").await,
-        core(&cluster, "core-2").await,
-    );
+    let first = core(&cluster, "core-1").await;
+    let second = core(&cluster, "core-2").await;
     let archive = ArchiveId::random();
     let begins = LedgerChain::begin(archive);
     assert_eq!(first.anchor_archive(archive, None).await.unwrap(), begins);

@@ -33,7 +33,8 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// A cluster, its administrator, and the application `db` with all grants.
 async fn granted() -> (Cluster, Client, Client) {
     let cluster = Cluster::of_one().await;
-    let (admin, app) = (cluster.operator(), cluster.enlist(Role::App, "db").await);
+    let admin = cluster.operator();
+    let app = cluster.enlist(Role::App, "db").await;
     admin.put_policy("grants", GRANTS).await.unwrap();
     admin.put_policy("all-read", ALL_READ).await.unwrap();
     (cluster, admin, app)
@@ -47,7 +48,8 @@ async fn add(client: &Client, expected: Option<u32>) -> Result<u32, Reason> {
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_grant_an_application_only_lists_its_own_names() {
     let cluster = Cluster::of_one().await;
-    let (admin, app) = (cluster.operator(), cluster.enlist(Role::App, "db").await);
+    let admin = cluster.operator();
+    let app = cluster.enlist(Role::App, "db").await;
     for name in [NAME, "app/db2/1", "lab"] {
         admin.create_key(name).await.unwrap();
         admin.put_secret(name, b"value", None).await.unwrap();

@@ -185,7 +185,8 @@ async fn an_approval_is_void_if_its_target_was_changed_since_the_request() {
         admin, bob, carol, ..
     } = &operators;
     let try_put = |client: &Client, text: &str| {
-        let (client, text) = (client.clone(), text.to_owned());
+        let client = client.clone();
+        let text = text.to_owned();
         async move { client.put_policy("lab", &text).await }
     };
     assert!(try_put(bob, HARMLESS).await.is_err());
@@ -228,7 +229,8 @@ async fn an_approval_is_a_signature_of_the_approvers_own_key() {
             .load()
             .unwrap()
     };
-    let (own, other) = (folder("operator"), folder("operator-bob"));
+    let own = folder("operator");
+    let other = folder("operator-bob");
     let address = &cluster.nodes[0].file.listen.api;
     let service = channel(address, as_operator(cluster)).await;
     let service = ApprovalAdminServiceClient::new(service);
@@ -251,7 +253,8 @@ async fn an_approval_is_a_signature_of_the_approvers_own_key() {
             reason.map(|reason| reason.to_str().unwrap().to_owned())
         }
     };
-    let (key, others_key) = (own.public_key().unwrap(), other.public_key().unwrap());
+    let key = own.public_key().unwrap();
+    let others_key = other.public_key().unwrap();
     let signed = own.sign_p256(&statement).unwrap();
     let others = other.sign_p256(&statement).unwrap();
     let elsewhere = own.sign_p256(b"another purpose").unwrap();

@@ -28,7 +28,8 @@ unless { action == Ward::Action::"UnwrapDataKey" };"#;
 
 async fn data_key(cluster: &Cluster) -> DataKey {
     enroll(cluster, 60).await;
-    let (admin, context) = (cluster.operator(), EncryptionContext::new());
+    let admin = cluster.operator();
+    let context = EncryptionContext::new();
     let made = admin.generate_data_keys("device/mon-1", &context, DataKeyKind::Object, 1);
     made.await.unwrap().keys.remove(0)
 }
@@ -56,7 +57,8 @@ async fn open(client: &Client, key: &DataKey, purpose: Purpose, why: &str) -> Re
 #[tokio::test(flavor = "multi_thread")]
 async fn a_policy_demands_a_reason_and_the_audit_log_has_it() {
     let cluster = Cluster::of_one().await;
-    let (admin, key) = (cluster.operator(), data_key(&cluster).await);
+    let admin = cluster.operator();
+    let key = data_key(&cluster).await;
     admin.create_key("mine").await.unwrap();
     admin.put_policy("reasons", REASONS).await.unwrap();
     let refused = open(&admin, &key, Purpose::Export, " ").await.unwrap_err();
@@ -86,7 +88,8 @@ async fn a_policy_demands_a_reason_and_the_audit_log_has_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_application_reads_under_its_former_policies_and_never_replays() {
     let cluster = Cluster::of_one().await;
-    let (admin, key) = (cluster.operator(), data_key(&cluster).await);
+    let admin = cluster.operator();
+    let key = data_key(&cluster).await;
     let portal = cluster.enlist(Role::App, "portal").await;
     admin.put_policy("portal", PORTAL).await.unwrap();
     assert_eq!(
@@ -106,10 +109,8 @@ async fn an_application_reads_under_its_former_policies_and_never_replays() {
 async fn a_listing_is_decided_as_a_reading_and_recorded_as_a_listing() {
     let cluster = Cluster::of_one().await;
     enroll(&cluster, 60).await;
-    let (admin, portal) = (
-        cluster.operator(),
-        cluster.enlist(Role::App, "portal").await,
-    );
+    let admin = cluster.operator();
+    let portal = cluster.enlist(Role::App, "portal").await;
     let list =
         async |device: &str, why: &str| reason(portal.authorize_archive_listing(device, why).await);
     assert_eq!(list("mon-1", "").await, Some(Reason::Denied));

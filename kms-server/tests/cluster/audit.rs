@@ -37,7 +37,8 @@ pub(crate) fn records(cluster: &Cluster, action: &str) -> Vec<Value> {
 #[tokio::test(flavor = "multi_thread")]
 async fn refusals_and_moves_name_their_keys() {
     let cluster = Cluster::of_one().await;
-    let (operator, context) = (cluster.operator(), EncryptionContext::new());
+    let operator = cluster.operator();
+    let context = EncryptionContext::new();
     let from = operator.create_key("from").await.unwrap();
     operator.create_key("to").await.unwrap();
     let sealed = operator.encrypt("from", b"x", &context).await.unwrap();
@@ -131,7 +132,8 @@ async fn a_change_is_recorded_under_the_key_that_it_changed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn without_an_audit_log_keys_can_be_disabled_but_no_secret_is_returned() {
     let cluster = Cluster::of_one().await;
-    let (operator, context) = (cluster.operator_at(1), EncryptionContext::new());
+    let operator = cluster.operator_at(1);
+    let context = EncryptionContext::new();
     operator.create_key("billing").await.unwrap();
     operator.create_key("other").await.unwrap();
     let dir = cluster.nodes[0].file.data_dir.join("audit");
@@ -176,10 +178,8 @@ async fn without_an_audit_log_identities_can_be_revoked_and_the_cluster_sealed()
 #[tokio::test(flavor = "multi_thread")]
 async fn only_who_may_read_the_logs_does_and_is_recorded_once() {
     let cluster = Cluster::of_one().await;
-    let (operator, reader) = (
-        cluster.operator(),
-        cluster.enlist(Role::App, "reader").await,
-    );
+    let operator = cluster.operator();
+    let reader = cluster.enlist(Role::App, "reader").await;
     for refused in [
         reader.audit_files().await.map(drop).err(),
         reader.audit_anchors().await.map(drop).err(),

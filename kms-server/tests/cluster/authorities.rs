@@ -95,7 +95,8 @@ fn assert_refused<T>(answer: Result<T, Error>, reason: Reason, part: &str) {
 async fn clients_and_nodes_follow_a_rotation_and_who_was_off_is_named() {
     let mut cluster = Cluster::of_three().await;
     let operators = Operators::of(&cluster).await;
-    let (admin, bob) = (&operators.admin, &operators.bob);
+    let admin = &operators.admin;
+    let bob = &operators.bob;
     let first = admin.identity().ca()[0].clone();
     let late = cluster.enlist(Role::App, "late").await;
     drop(cluster.enlist(Role::Gateway, "box").await);
@@ -103,7 +104,8 @@ async fn clients_and_nodes_follow_a_rotation_and_who_was_off_is_named() {
         let created = admin.create_join_token(Role::App, Some(id), TTL).await;
         created.unwrap().token
     };
-    let (used, unused) = (invite("used").await, invite("unused").await);
+    let used = invite("used").await;
+    let unused = invite("unused").await;
     cluster.nodes[2].stop().await;
 
     assert_refused(
@@ -220,7 +222,8 @@ async fn the_next_key_is_rewrapped_and_a_backup_of_each_stage_restores() {
 async fn a_forced_retirement_leaves_an_approver() {
     let cluster = Cluster::of_one().await;
     let operators = Operators::of(&cluster).await;
-    let (admin, bob) = (&operators.admin, &operators.bob);
+    let admin = &operators.admin;
+    let bob = &operators.bob;
     operators.take(Prepare, 0).await;
     bob.rotate_authority(Activate, true).await.unwrap_err();
     approve_only(admin).await;
@@ -248,7 +251,8 @@ async fn openssl_certifies_the_authority_and_verifies_its_certificates_up_to_its
         return testkit::skip("openssl");
     }
     let cluster = Cluster::of_one().await;
-    let (dir, Operators { admin, bob }) = (cluster.dir.path(), Operators::of(&cluster).await);
+    let dir = cluster.dir.path();
+    let Operators { admin, bob } = Operators::of(&cluster).await;
     std::fs::write(
         dir.join("ward.csr"),
         bob.create_authority_csr().await.unwrap(),

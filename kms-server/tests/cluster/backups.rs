@@ -10,7 +10,8 @@ use crate::recovery::*;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_has_no_name_in_clear_and_any_cut_or_change_is_found() {
-    let (cluster, foreign) = (Cluster::of_one().await, Cluster::of_one().await);
+    let cluster = Cluster::of_one().await;
+    let foreign = Cluster::of_one().await;
     let client = cluster.operator();
     client.create_key("oncology-billing").await.unwrap();
     let unsaved = async || client.cluster_report().await.unwrap().backups.unwrap();
@@ -135,7 +136,8 @@ async fn a_new_leader_continues_the_increments_and_a_missing_one_is_found() {
 async fn a_target_that_is_away_is_reported_and_a_deleted_backup_is_replaced() {
     let mut cluster = Cluster::of_one().await;
     let folder = schedule(&mut cluster).await;
-    let (client, away) = (cluster.operator(), folder.with_extension("away"));
+    let client = cluster.operator();
+    let away = folder.with_extension("away");
     std::fs::rename(&folder, &away).unwrap();
     client.create_key("key").await.unwrap();
     eventually("the status has the failure", || async {
@@ -196,13 +198,12 @@ async fn restart_with_retention(cluster: &mut Cluster, retention: Duration) {
 #[tokio::test(flavor = "multi_thread")]
 async fn increments_and_retention_continue_while_full_backups_fail() {
     let mut cluster = Cluster::of_one().await;
-    let (folder, client) = (schedule(&mut cluster).await, cluster.operator());
+    let folder = schedule(&mut cluster).await;
+    let client = cluster.operator();
     // No full backup is possible without the erase key.
     let erase_keys = cluster.nodes[0].file.data_dir.join("erase-keys");
-    let (keys_away, folder_away) = (
-        erase_keys.with_extension("away"),
-        folder.with_extension("away"),
-    );
+    let keys_away = erase_keys.with_extension("away");
+    let folder_away = folder.with_extension("away");
     let listed = async || client.list_backups().await.unwrap();
     let status = async || client.cluster_report().await.unwrap().backups.unwrap();
     restart_with_retention(&mut cluster, Duration::MAX).await;
@@ -235,7 +236,8 @@ async fn increments_and_retention_continue_while_full_backups_fail() {
 #[tokio::test(flavor = "multi_thread")]
 async fn new_keys_force_an_increment_and_are_named_while_it_fails() {
     let mut cluster = Cluster::of_one().await;
-    let (folder, client) = (schedule(&mut cluster).await, cluster.operator());
+    let folder = schedule(&mut cluster).await;
+    let client = cluster.operator();
     let node = &mut cluster.nodes[0];
     node.stop().await;
     *node = RunningNode::start_with(node.file.clone(), |config| {

@@ -14,7 +14,8 @@ use crate::harness::Cluster;
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_refused_keeps_nothing_else_from_being_done() {
     let cluster = Cluster::of_one().await;
-    let (client, none) = (cluster.operator(), EncryptionContext::new());
+    let client = cluster.operator();
+    let none = EncryptionContext::new();
     for key in ["open", "shut"] {
         client.create_key(key).await.unwrap();
     }
@@ -93,9 +94,11 @@ async fn each_item_needs_its_own_permission() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_of_nothing_or_of_too_much_is_refused() {
     let cluster = Cluster::of_one().await;
-    let (client, none) = (cluster.operator(), EncryptionContext::new());
+    let client = cluster.operator();
+    let none = EncryptionContext::new();
     client.create_key("open").await.unwrap();
-    let (mut many, mut keys) = (Batch::new(), Batch::new());
+    let mut many = Batch::new();
+    let mut keys = Batch::new();
     for _ in 0..257 {
         many.generate_random(1);
     }

@@ -30,10 +30,8 @@ async fn reach(
 }
 
 async fn assert_certified(cluster: &Cluster, purged: &Destruction) {
-    let (certificate, authority) = (
-        purged.certificate.clone().unwrap(),
-        cluster.operator().identity().ca()[0].clone(),
-    );
+    let certificate = purged.certificate.clone().unwrap();
+    let authority = cluster.operator().identity().ca()[0].clone();
     let is_signed = |purpose: Statement| {
         purpose.is_signed(
             &authority,
@@ -59,10 +57,8 @@ async fn assert_certified(cluster: &Cluster, purged: &Destruction) {
 async fn a_destruction_is_irrecoverable_only_after_every_node_and_every_backup() {
     let mut cluster = Cluster::of_three().await;
     let client = cluster.operator();
-    let (doomed, other) = (
-        secret_under(&client, "doomed").await,
-        secret_under(&client, "other").await,
-    );
+    let doomed = secret_under(&client, "doomed").await;
+    let other = secret_under(&client, "other").await;
     save(&cluster, "before").await;
     cluster.nodes[2].stop().await;
     client
@@ -164,10 +160,8 @@ async fn a_key_in_use_at_any_node_is_refused_and_a_cancelled_one_opens_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_policy_requires_a_second_operator_for_a_destruction_and_for_a_seal() {
     let cluster = Cluster::of_one().await;
-    let (admin, bob) = (
-        cluster.operator(),
-        cluster.enlist(Role::Operator, "bob").await,
-    );
+    let admin = cluster.operator();
+    let bob = cluster.enlist(Role::Operator, "bob").await;
     admin.create_key("key").await.unwrap();
     let policy = r#"@id("two") forbid (
         principal, action in [Ward::Action::"ScheduleDestruction", Ward::Action::"AddSeal"], resource

@@ -140,7 +140,8 @@ async fn entries_are_listed_by_prefix_and_a_policy_can_let_viewers_read_them() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_reads_and_writes_only_the_copy_of_its_own_settings() {
     let cluster = Cluster::of_one().await;
-    let (admin, kind) = (cluster.operator(), kms_client::model::DocumentKind::Gateway);
+    let admin = cluster.operator();
+    let kind = kms_client::model::DocumentKind::Gateway;
     let role = net::identity::Role::Gateway;
     let one = cluster.enlist(role, "edge-1").await;
     let other = cluster.enlist(role, "edge-2").await;

@@ -30,7 +30,8 @@ fn outcomes(cluster: &Cluster) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_answer_and_each_refusal_has_one_record() {
     let cluster = Cluster::of_one().await;
-    let (operator, other) = (cluster.operator(), cluster.enlist(Role::App, "other").await);
+    let operator = cluster.operator();
+    let other = cluster.enlist(Role::App, "other").await;
     operator.create_key("billing").await.unwrap();
     for _ in 0..3 {
         assert_eq!(data_keys(&operator, 1).await, Ok(1));
@@ -55,7 +56,8 @@ async fn each_answer_and_each_refusal_has_one_record() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_record_names_the_version_of_the_answer_during_rotations() {
     let cluster = Cluster::of_one().await;
-    let (operator, rotator) = (cluster.operator(), cluster.operator());
+    let operator = cluster.operator();
+    let rotator = cluster.operator();
     operator.create_key("billing").await.unwrap();
     let rotate = async {
         for _ in 0..200 {

@@ -152,10 +152,8 @@ async fn plain_text_takes_an_end_within_a_day_and_two_operators() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_grant_ends_on_time_on_a_quiet_cluster() {
     let cluster = Cluster::of_one().await;
-    let (operator, app) = (
-        cluster.operator(),
-        cluster.enlist(Role::App, "portal").await,
-    );
+    let operator = cluster.operator();
+    let app = cluster.enlist(Role::App, "portal").await;
     operator.create_key("lab").await.unwrap();
     let grant = r#"@id("a") permit (principal == Ward::App::"portal",
         action == Ward::Action::"DescribeKey", resource);"#;

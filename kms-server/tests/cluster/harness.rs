@@ -160,10 +160,8 @@ impl Cluster {
         folder: &str,
     ) -> kms_client::Result<Client> {
         let folder = IdentityDir::new(self.dir.path().join(folder));
-        let (endpoint, csr) = (
-            &self.nodes[0].file.listen.join,
-            folder.create_csr().unwrap(),
-        );
+        let endpoint = &self.nodes[0].file.listen.join;
+        let csr = folder.create_csr().unwrap();
         let joined = kms_client::join::join(endpoint, token, &csr, None).await?;
         joined.store(&folder).unwrap();
         Client::open(folder.path())

@@ -54,7 +54,8 @@ async fn a_sealed_node_serves_its_status_and_says_that_the_rest_is_not_served() 
     let ops = file.listen.ops.clone();
     assert!(get(&ops, "/ready").await.unwrap().contains(" 200 "));
     cluster.nodes[0].stop().await;
-    let (secret, away) = (seal(cluster.dir.path()), cluster.dir.path().join("away"));
+    let secret = seal(cluster.dir.path());
+    let away = cluster.dir.path().join("away");
     std::fs::rename(&secret, &away).unwrap();
     cluster.nodes[0] = RunningNode::start(file).await;
     let page = get(&ops, "/ready").await.unwrap();

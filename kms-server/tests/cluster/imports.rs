@@ -24,7 +24,8 @@ fn secret(byte: u8) -> SecretBytes {
 #[tokio::test(flavor = "multi_thread")]
 async fn material_of_every_type_is_imported_once_and_used() {
     let cluster = Cluster::of_one().await;
-    let (client, none) = (cluster.operator(), EncryptionContext::new());
+    let client = cluster.operator();
+    let none = EncryptionContext::new();
     let pkcs8 = |algorithm| signature::generate(algorithm);
     let ed25519 = pkcs8(Algorithm::Ed25519);
     let public = signature::public_key(Algorithm::Ed25519, &ed25519).unwrap();

@@ -87,10 +87,8 @@ async fn a_revoked_gateway_s_id_can_be_used_again_but_its_old_keys_cannot() {
         assert_eq!(refused.unwrap_err().reason(), Reason::Denied);
     }
     let dir = IdentityDir::new(cluster.dir.path().join("thief"));
-    let (endpoint, csr) = (
-        &cluster.nodes[0].file.listen.join,
-        dir.create_csr().unwrap(),
-    );
+    let endpoint = &cluster.nodes[0].file.listen.join;
+    let csr = dir.create_csr().unwrap();
     let refused = kms_client::join::join(endpoint, &early, &csr, None).await;
     assert_eq!(refused.err().unwrap().reason(), Reason::Denied);
 
@@ -132,7 +130,8 @@ async fn a_device_moves_to_another_edge_and_gateways_are_notified() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     enrol(&cluster, "mon-1").await;
-    let (west, east) = (edge(&cluster, "west").await, edge(&cluster, "east").await);
+    let west = edge(&cluster, "west").await;
+    let east = edge(&cluster, "east").await;
     let before = certify(&cluster, &west, "west-mon-1").await.unwrap();
     let mut watch = east.watch();
     assert_eq!(watch.next().await.kind, WatchEventKind::Resync);

@@ -14,7 +14,8 @@ fn reason<T>(answer: &Result<T, Error>) -> Option<Reason> {
 }
 
 async fn opened(stream: &KeyStream, blobs: &[&[u8]]) -> Vec<Result<BatchResult, Error>> {
-    let (mut batch, none) = (Batch::new(), EncryptionContext::new());
+    let mut batch = Batch::new();
+    let none = EncryptionContext::new();
     blobs.iter().for_each(|blob| batch.decrypt(blob, &none));
     stream.batch(batch).await.unwrap()
 }
@@ -38,7 +39,9 @@ async fn each_use_is_answered_by_itself() {
 
     let stream = operator.key_stream();
     let halves = [0..150_usize, 150..300].map(|range| {
-        let (stream, blobs, unusable) = (stream.clone(), &blobs, &unusable);
+        let stream = stream.clone();
+        let blobs = &blobs;
+        let unusable = &unusable;
         async move {
             let mut inputs: Vec<&[u8]> = blobs[range.clone()].iter().map(|it| &**it).collect();
             inputs.insert(7, unusable);
@@ -86,7 +89,8 @@ async fn a_revoked_permission_applies_to_the_next_use_on_an_open_stream() {
 
     // Who joins again has another key: the former one's stream ends.
     let again = cluster.enlist_again(Role::App, "lab").await;
-    let (mut batch, blob) = (Batch::new(), &sealed);
+    let mut batch = Batch::new();
+    let blob = &sealed;
     batch.decrypt(blob, &none);
     let refused = stream.batch(batch).await;
     assert_eq!(refused.err().unwrap().reason(), Reason::Denied);
@@ -107,7 +111,8 @@ async fn a_stream_whose_node_stops_continues_at_another() {
     for node in 0..3 {
         let (done, load_task) = {
             let (done, is_done) = tokio::sync::watch::channel(false);
-            let (stream, sealed) = (stream.clone(), sealed.clone());
+            let stream = stream.clone();
+            let sealed = sealed.clone();
             let load_task = sys::task::spawn("uses", async move {
                 while !*is_done.borrow() {
                     assert!(opened(&stream, &[&sealed]).await[0].is_ok());
@@ -137,7 +142,8 @@ async fn an_empty_batch_asks_for_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn sealing_by_hand_applies_to_the_next_use_on_an_open_stream() {
     let cluster = Cluster::of_one().await;
-    let (operator, none) = (cluster.operator(), EncryptionContext::new());
+    let operator = cluster.operator();
+    let none = EncryptionContext::new();
     operator.create_key("key").await.unwrap();
     let blob = operator.encrypt("key", b"x", &none).await.unwrap().blob;
     let stream = operator.key_stream();

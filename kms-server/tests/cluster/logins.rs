@@ -66,7 +66,8 @@ impl Hospital {
         client: &str,
     ) -> (LoginKey, String) {
         let described = login::describe_provider(self.node()).await.unwrap();
-        let (key, now) = (LoginKey::generate().unwrap(), sys::clock::wall_ms() / 1_000);
+        let key = LoginKey::generate().unwrap();
+        let now = sys::clock::wall_ms() / 1_000;
         let token = self.provider.sign(&json!({
             "iss": described.issuer, "aud": client, "sub": subject, "iat": now, "exp": now + 600,
             "nonce": login::nonce(described.cluster_id, kind, &key),
@@ -159,7 +160,8 @@ async fn a_token_without_a_nonce_gives_one_login_of_the_tool_while_it_is_new() {
     assert_eq!(refusal(&fresh, Tool).await, None);
     assert_eq!(refusal(&fresh, Tool).await, invalid);
 
-    let (admin, mut settings) = (hospital.cluster.operator(), hospital.settings());
+    let admin = hospital.cluster.operator();
+    let mut settings = hospital.settings();
     settings.require_nonce = true;
     admin.set_login_provider(&settings).await.unwrap();
     assert_eq!(refusal(&token("3", "tool", 0), Tool).await, invalid);
@@ -346,7 +348,8 @@ async fn requester_and_approver_learn_beforehand_what_prevents_an_approval() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_listed_approver_and_a_second_console_learn_beforehand_that_they_are_refused() {
     let hospital = Hospital::of(Cluster::of_one().await).await;
-    let (admin, waits) = (hospital.cluster.operator(), Some(Reason::ApprovalRequired));
+    let admin = hospital.cluster.operator();
+    let waits = Some(Reason::ApprovalRequired);
     let two = r#"@id("two") forbid (principal, action == Ward::Action::"CreateJoinToken", resource)
         when { context.role == "app" } unless { context.approved };"#;
     admin.put_policy("two", two).await.unwrap();
@@ -373,7 +376,8 @@ async fn a_listed_approver_and_a_second_console_learn_beforehand_that_they_are_r
 #[tokio::test(flavor = "multi_thread")]
 async fn hardening_takes_a_key_for_one_half_of_an_approval() {
     let hospital = Hospital::of(Cluster::of_one().await).await;
-    let (admin, waits) = (hospital.cluster.operator(), Some(Reason::ApprovalRequired));
+    let admin = hospital.cluster.operator();
+    let waits = Some(Reason::ApprovalRequired);
     let warns = async || {
         let warnings = admin.security_review().await.unwrap().warnings;
         warnings.iter().any(|it| it.id == "alone-logins")

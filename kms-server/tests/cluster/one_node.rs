@@ -101,7 +101,8 @@ async fn a_node_without_its_seal_only_reports_its_status_until_the_seal_is_back(
     cluster.operator().create_key("billing").await.unwrap();
     let file = cluster.nodes[0].file.clone();
     cluster.nodes[0].stop().await;
-    let (secret, away) = (seal(cluster.dir.path()), cluster.dir.path().join("away"));
+    let secret = seal(cluster.dir.path());
+    let away = cluster.dir.path().join("away");
     std::fs::rename(&secret, &away).unwrap();
     cluster.nodes[0] = RunningNode::start(file).await;
 

@@ -136,7 +136,8 @@ pub(crate) async fn saved(client: &Client) {
         let Ok(report) = client.cluster_report().await else {
             return false;
         };
-        let (status, backups) = (report.status, report.backups.unwrap());
+        let status = report.status;
+        let backups = report.backups.unwrap();
         let is_leader = status.leader == Some(status.served_by);
         if !is_leader {
             drop(client.transfer_leadership(Some(status.served_by)).await);

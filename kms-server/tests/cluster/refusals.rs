@@ -145,10 +145,8 @@ async fn a_taken_port_is_named_and_so_is_a_directory_in_use() {
         .unwrap();
     assert_eq!(refused.reason(), Reason::NotInitialised);
     for name in ["identity.toml", "tls/key.pem", "tls/cert.pem", "tls/ca.pem"] {
-        let (from, to) = (
-            cluster.nodes[0].file.data_dir.join(name),
-            file.data_dir.join(name),
-        );
+        let from = cluster.nodes[0].file.data_dir.join(name);
+        let to = file.data_dir.join(name);
         std::fs::create_dir_all(to.parent().unwrap()).unwrap();
         std::fs::copy(from, to).unwrap();
     }

@@ -52,10 +52,8 @@ async fn restore(cluster: &Cluster) -> NewHost {
 async fn a_gateway_reports_its_orders_once_and_the_stricter_one_wins() {
     let cluster = Cluster::of_one().await;
     let client = cluster.operator();
-    let (level, restrict) = (
-        |level| order(level, &[]),
-        |services| order(Restrict, services),
-    );
+    let level = |level| order(level, &[]);
+    let restrict = |services| order(Restrict, services);
     // The order in the backup, that of the gateway, and the result.
     let cases = [
         (level(Free), level(Isolate), level(Isolate)),
@@ -81,10 +79,8 @@ async fn a_gateway_reports_its_orders_once_and_the_stricter_one_wins() {
     let edge = announce(&cluster, "edge", GatewayRole::Edge).await;
     edge.report_orders(&held, &[]).await.unwrap();
     let mut host = restore(&cluster).await;
-    let (edge, operator) = (
-        host.client(&cluster.dir.path().join("gateway-edge")),
-        host.operator(),
-    );
+    let edge = host.client(&cluster.dir.path().join("gateway-edge"));
+    let operator = host.operator();
     assert_eq!(order_of(&operator, "mon-0").await.level, Free);
     let former = edge.acknowledge_containment_in(Generation::FIRST, "mon-1", 1);
     assert_eq!(reason(former.await), Some(Reason::Conflict));

@@ -75,7 +75,8 @@ async fn shares_alone_restore_a_cluster_after_a_rotation_and_nothing_former_mixe
 
     assert_operator_moves(&cluster, &host, client.seen_index(), &blobs).await;
 
-    let (file, at) = (config_file(host.dir.path(), 2), &host.node.file.listen.join);
+    let file = config_file(host.dir.path(), 2);
+    let at = &host.node.file.listen.join;
     let config = || Config::from_file(file.clone()).unwrap();
     assert_eq!(
         join_node(config(), at, &token).await.unwrap_err().reason(),

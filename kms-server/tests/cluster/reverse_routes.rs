@@ -34,7 +34,8 @@ fn at(host: u8, port: u16) -> SocketAddr {
 }
 
 async fn with_route() -> Site {
-    let (site, route) = (Site::new().await, route("ct-1", 11113));
+    let site = Site::new().await;
+    let route = route("ct-1", 11113);
     let stored = site.admin.put_reverse_route(&route, Some(0)).await;
     assert_eq!(stored.unwrap().enrolled, 1);
     site
@@ -63,14 +64,16 @@ async fn report_of(gateway: &Client) -> RouteReport {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reverse_route_is_in_force_only_at_gateways_that_know_it() {
     let site = with_route().await;
-    let ([edge, other], core) = (&site.edges, &site.core);
+    let [edge, other] = &site.edges;
+    let core = &site.core;
     assert_eq!(status(&site.admin).await.pending, ["edge-1", "core-1"]);
     assert_eq!(devices_at(edge).await, ["ct-1"]);
     assert_eq!(devices_at(core).await, ["ct-1"]);
     assert!(devices_at(other).await.is_empty());
     assert_eq!(forward::devices_at(edge).await, ["mon-1"]);
 
-    let (of_core, of_edge) = (report_of(core).await, report_of(edge).await);
+    let of_core = report_of(core).await;
+    let of_edge = report_of(edge).await;
     core.report_routes_with_reverse(&of_core, None)
         .await
         .unwrap();

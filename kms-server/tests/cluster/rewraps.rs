@@ -34,7 +34,8 @@ async fn with_core(cluster: &Cluster) -> (Client, Client, KeyId) {
 
 /// Data keys as a gateway archives them.
 async fn archived(core: &Client, count: u32) -> Vec<WrappedDataKey> {
-    let (none, kind) = (EncryptionContext::new(), DataKeyKind::Object);
+    let none = EncryptionContext::new();
+    let kind = DataKeyKind::Object;
     let made = core.generate_data_keys_without_plaintext(KEY, &none, kind, count);
     made.await.unwrap().keys
 }
@@ -90,7 +91,8 @@ async fn data_keys_move_within_their_key_and_nothing_is_opened_for_the_gateway()
     for (key, moved) in keys.iter().zip(&moved) {
         let before = operator.unwrap_data_key(&key.wrapped, &key.context);
         let after = operator.unwrap_data_key(&moved.wrapped, &key.context);
-        let (before, after) = (before.await.unwrap(), after.await.unwrap());
+        let before = before.await.unwrap();
+        let after = after.await.unwrap();
         assert_eq!(before.secret.expose(), after.secret.expose());
     }
     let same = [item(&keys[0], Some(moved[0].wrapped.clone()))];

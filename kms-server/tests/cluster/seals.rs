@@ -205,7 +205,8 @@ async fn a_lost_or_damaged_erase_key_is_fetched_from_a_member() {
     let mut cluster = Cluster::of_three().await;
     let blob = secret_under(&cluster.operator(), "key").await;
     let path = |n: usize| cluster.nodes[n].file.data_dir.join("erase-keys/2.key");
-    let (paths, mut record) = ([path(1), path(2)], std::fs::read(path(0)).unwrap());
+    let paths = [path(1), path(2)];
+    let mut record = std::fs::read(path(0)).unwrap();
     let whole = record.clone();
     *record.last_mut().unwrap() ^= 1;
     std::fs::remove_file(&paths[0]).unwrap();

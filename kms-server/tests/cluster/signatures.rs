@@ -30,7 +30,8 @@ fn reason<T>(result: Result<T, Error>) -> Option<Reason> {
 async fn a_key_is_used_for_what_its_type_is_for() {
     let cluster = Cluster::of_one().await;
     let client = cluster.operator();
-    let (none, first) = (EncryptionContext::new(), KeyVersion(1));
+    let none = EncryptionContext::new();
+    let first = KeyVersion(1);
     for key_type in KeyType::ALL {
         let name = key_type.as_str();
         create(&client, name, key_type).await;
@@ -99,7 +100,8 @@ async fn a_signature_is_verified_by_the_version_that_made_it_alone() {
         assert_eq!(with_version.unwrap().key_version.0, 1);
 
         for made in [&old, &new] {
-            let (version, bytes) = (made.key_version, &made.bytes);
+            let version = made.key_version;
+            let bytes = &made.bytes;
             client
                 .verify(name, version, b"message", bytes)
                 .await

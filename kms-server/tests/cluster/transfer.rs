@@ -42,7 +42,8 @@ impl Writers {
         let tasks = (0..count).map(|number| {
             let dir = cluster.dir.path().join("operator");
             let builder = Client::builder().dir(dir).deadline(deadline);
-            let (client, stop) = (builder.open().unwrap(), stop.clone());
+            let client = builder.open().unwrap();
+            let stop = stop.clone();
             let written = written.clone();
             sys::task::spawn("writer", async move {
                 let mut made = Vec::new();
@@ -171,7 +172,8 @@ async fn requests_that_meet_a_transfer_under_way_are_sent_to_the_new_leader() {
             async move { admin.transfer_leadership(request).await }
         };
         // One after the other without waiting, until the first is answered.
-        let (mut in_flight, mut answers) = (FuturesUnordered::new(), Vec::new());
+        let mut in_flight = FuturesUnordered::new();
+        let mut answers = Vec::new();
         while answers.is_empty() {
             in_flight.push(send_request());
             let moment = Duration::from_millis(2);

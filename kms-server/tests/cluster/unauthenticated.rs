@@ -22,9 +22,11 @@ use crate::harness::{Cluster, eventually};
 
 /// A channel to `address` under exactly this TLS configuration.
 pub(crate) async fn channel(address: &str, config: rustls::ClientConfig) -> Channel {
-    let (config, address) = (Arc::new(config), address.to_owned());
+    let config = Arc::new(config);
+    let address = address.to_owned();
     let dial = tower::service_fn(move |_: Uri| {
-        let (connector, address) = (TlsConnector::from(Arc::clone(&config)), address.clone());
+        let connector = TlsConnector::from(Arc::clone(&config));
+        let address = address.clone();
         async move {
             let stream = TcpStream::connect(address).await?;
             Ok::<_, std::io::Error>(TokioIo::new(
@@ -214,7 +216,8 @@ async fn a_watcher_who_may_not_list_keys_only_gets_their_ids() {
     }
     let key = cluster.operator().create_key("device-keys").await.unwrap();
     let [operators, readers] = &mut watches;
-    let (operators, readers) = (change(operators).await, change(readers).await);
+    let operators = change(operators).await;
+    let readers = change(readers).await;
     assert_eq!((operators.key_id, readers.key_id), (key.id, key.id));
     assert_eq!(operators.name, "device-keys");
     assert_eq!(readers.name, "");

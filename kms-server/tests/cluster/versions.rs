@@ -89,7 +89,8 @@ async fn signing_key(client: &Client, name: &str) {
 async fn a_minimum_to_encrypt_ends_signing_with_old_versions_and_leaves_verifying() {
     let cluster = Cluster::of_one().await;
     let client = cluster.operator();
-    let (first, second) = (KeyVersion(1), KeyVersion(2));
+    let first = KeyVersion(1);
+    let second = KeyVersion(2);
     signing_key(&client, "reports").await;
     let old = client
         .sign("reports", b"message", Some(first))
@@ -144,7 +145,8 @@ async fn a_minimum_to_encrypt_ends_signing_with_old_versions_and_leaves_verifyin
 #[tokio::test(flavor = "multi_thread")]
 async fn data_keys_of_a_refused_version_do_not_open_and_applications_change_no_version() {
     let cluster = Cluster::of_one().await;
-    let (operator, none) = (cluster.operator(), EncryptionContext::new());
+    let operator = cluster.operator();
+    let none = EncryptionContext::new();
     operator.create_key("app/portal/k").await.unwrap();
     let portal = cluster.enlist(Role::App, "portal").await;
     let kind = DataKeyKind::Object;
@@ -183,7 +185,8 @@ async fn data_keys_of_a_refused_version_do_not_open_and_applications_change_no_v
 #[tokio::test(flavor = "multi_thread")]
 async fn the_versions_of_a_key_are_only_shown_to_its_users() {
     let cluster = Cluster::of_one().await;
-    let (operator, none) = (cluster.operator(), EncryptionContext::new());
+    let operator = cluster.operator();
+    let none = EncryptionContext::new();
     for name in ["app/portal/k", "app/other/k"] {
         signing_key(&operator, name).await;
     }

@@ -82,7 +82,8 @@ impl FromIterator<IpNet> for AllowedSources {
 }
 
 fn unmatchable(network: &IpNet, listen: Option<IpAddr>) -> Option<String> {
-    let (first, prefix) = (network.network(), network.prefix_len());
+    let first = network.network();
+    let prefix = network.prefix_len();
     let is_single = prefix == network.max_prefix_len();
     let written = |ip: IpAddr, prefix: u8| {
         if is_single {

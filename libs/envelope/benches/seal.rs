@@ -33,8 +33,12 @@ fn main() {
     let mut piece = vec![7; PIECE_BYTES];
     let sealed = sealed_object(&data_key, &prologue, &piece);
 
-    let (mut ring, mut sealing, mut opening, mut small) = (vec![], vec![], vec![], vec![]);
-    let (mut out, mut opened) = (Vec::new(), SecretVec::new());
+    let mut ring = vec![];
+    let mut sealing = vec![];
+    let mut opening = vec![];
+    let mut small = vec![];
+    let mut out = Vec::new();
+    let mut opened = SecretVec::new();
     for _ in 0..ROUNDS {
         ring.push(seconds(|| ring_chunks(&mut piece)));
         sealing.push(seconds(|| {

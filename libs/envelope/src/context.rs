@@ -180,7 +180,8 @@ impl EncryptionContext {
             text: String::with_capacity(bytes.len()),
             pairs: Vec::with_capacity(usize::from(count).min(CONTEXT_PAIRS_MAX)),
         };
-        let (mut last_key, mut is_sorted) = (None, true);
+        let mut last_key = None;
+        let mut is_sorted = true;
         for _ in 0..count {
             let key = reader.prefixed_text("a context key", CONTEXT_BYTES_MAX)?;
             let value = reader.prefixed_text("a context value", CONTEXT_BYTES_MAX)?;
@@ -195,13 +196,15 @@ impl EncryptionContext {
     }
 
     fn texts(&self, pair: Pair) -> (&str, &str) {
-        let (key, value) = (usize::from(pair.key), usize::from(pair.value));
+        let key = usize::from(pair.key);
+        let value = usize::from(pair.value);
         (&self.text[key..value], &self.text[value..pair.end.into()])
     }
 
     /// Where the pair of this name is, or else where it belongs.
     fn search(&self, key: &str) -> Result<usize, usize> {
-        let (text, key) = (self.text.as_bytes(), key.as_bytes());
+        let text = self.text.as_bytes();
+        let key = key.as_bytes();
         let name = |pair: &Pair| &text[pair.key.into()..pair.value.into()];
         // Decoding adds each pair at the end.
         if self.pairs.last().is_none_or(|last| name(last) < key) {

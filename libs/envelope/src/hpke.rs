@@ -118,7 +118,8 @@ fn message_key(dh: &[u8; 32], enc: &[u8; 32], public: &[u8; 32], info: &[u8]) ->
     let info_hash = extract(HPKE, b"", "info_hash", info);
     let context = [&[MODE_BASE][..], &*psk_id_hash, &*info_hash].concat();
     let secret = extract(HPKE, &*secret, "secret", b"");
-    let (mut key, mut base_nonce) = (Zeroizing::new([0; 32]), [0; 12]);
+    let mut key = Zeroizing::new([0; 32]);
+    let mut base_nonce = [0; 12];
     expand(HPKE, &secret, "key", &context, &mut *key);
     expand(HPKE, &secret, "base_nonce", &context, &mut base_nonce);
     MessageKey::new(&key, base_nonce)
@@ -184,7 +185,8 @@ mod tests {
             "6c93e09869df3402d7bf231bf540fadd35cd56be14f97178f0954db94b7fc256"
         );
         let info = bytes("4f6465206f6e2061204772656369616e2055726e");
-        let (own, other) = (shared(&private, &enc), shared(&ephemeral, &public));
+        let own = shared(&private, &enc);
+        let other = shared(&ephemeral, &public);
         assert_eq!(own, other);
         let mut message = bytes("4265617574792069732074727574682c20747275746820626561757479");
         let message_key = message_key(&own.unwrap(), &enc, &public, &info);
@@ -198,7 +200,8 @@ mod tests {
 
     #[test]
     fn sealed_bytes_open_with_their_key_and_info_only() {
-        let (private, other) = (SecretKey::generate(), SecretKey::generate());
+        let private = SecretKey::generate();
+        let other = SecretKey::generate();
         let public = public_key(&private);
         for plaintext in [&b""[..], b"x", &[7; 32], &[9; 4_096]] {
             let sealed = seal(&public, b"info", plaintext).unwrap();

@@ -77,7 +77,8 @@ mod tests {
 
     #[test]
     fn a_fingerprint_is_of_one_material_one_type_and_one_term() {
-        let (one, other) = (SecretKey::generate(), SecretKey::generate());
+        let one = SecretKey::generate();
+        let other = SecretKey::generate();
         let first = fingerprint(&one, KeyType::Aes256Gcm, b"material");
         assert_eq!(first, fingerprint(&one, KeyType::Aes256Gcm, b"material"));
         assert_ne!(first, fingerprint(&one, KeyType::Aes256Gcm, b"materiam"));

@@ -204,7 +204,8 @@ mod tests {
     #[test]
     fn a_signature_is_for_one_message_one_key_and_one_algorithm() {
         for algorithm in ALGORITHMS {
-            let (own, other) = (generate(algorithm), generate(algorithm));
+            let own = generate(algorithm);
+            let other = generate(algorithm);
             let signature = sign(algorithm, &own, b"message").unwrap();
             let public = public_key(algorithm, &own).unwrap();
             let others = public_key(algorithm, &other).unwrap();

@@ -119,7 +119,8 @@ mod tests {
         let key = SecretKey::generate();
         let masked = Masked::new(key.expose());
         let context = EncryptionContext::new();
-        let (id, version) = (KeyId::random(), KeyVersion(1));
+        let id = KeyId::random();
+        let version = KeyVersion(1);
         let blob = blob::seal(&key, id, version, Purpose::Data, &context, b"text").unwrap();
         assert!(blob::open(&key, Purpose::Data, &context, &blob).is_ok());
         assert_ne!(
@@ -180,7 +181,8 @@ mod tests {
     #[test]
     fn wrapped_material_and_its_private_key_are_in_memory_while_they_are_used_and_not_after() {
         let _one = LOOKING.lock().unwrap_or_else(PoisonError::into_inner);
-        let (private, material) = (SecretKey::generate(), SecretKey::generate());
+        let private = SecretKey::generate();
+        let material = SecretKey::generate();
         let masked = [
             Masked::new(private.expose()),
             Masked::new(material.expose()),

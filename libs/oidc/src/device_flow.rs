@@ -89,7 +89,8 @@ impl Provider {
             ("device_code", login.device_code.as_str()),
         ];
         let interval = login.interval.map(|it| Duration::from_secs(it.0.max(1)));
-        let (mut pause, mut failures) = (interval.unwrap_or(POLL_PAUSE_DEFAULT), 0);
+        let mut pause = interval.unwrap_or(POLL_PAUSE_DEFAULT);
+        let mut failures = 0;
         loop {
             sleep(pause).await;
             let request = self.post(&self.metadata.token_endpoint, &parameters);

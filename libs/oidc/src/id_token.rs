@@ -199,7 +199,8 @@ fn check_claims(claims: &Value, expected: &Expected<'_>) -> Result<(), TokenErro
     } else {
         require(claims["nonce"] == expected.nonce, TokenError::Nonce)?;
     }
-    let (now, skew) = (expected.now_ms as f64 / 1e3, CLOCK_SKEW_MAX.as_secs_f64());
+    let now = expected.now_ms as f64 / 1e3;
+    let skew = CLOCK_SKEW_MAX.as_secs_f64();
     let time = |name: &str| claims[name].as_f64();
     require(
         time("exp").is_some_and(|end| now < end + skew),
@@ -219,7 +220,8 @@ fn verify_rs256(key: &Value, message: &[u8], signature: &[u8]) -> Option<()> {
         let bytes = decode(key[name].as_str()?)?.into_iter();
         Some(bytes.skip_while(|byte| *byte == 0).collect::<Vec<_>>())
     };
-    let (n, e) = (number("n")?, number("e")?);
+    let n = number("n")?;
+    let e = number("e")?;
     let public = (key["kty"] == "RSA").then_some(RsaPublicKeyComponents { n, e })?;
     let verified = public.verify(&RSA_PKCS1_2048_8192_SHA256, message, signature);
     verified.ok()
@@ -252,7 +254,8 @@ mod tests {
 
     /// Verifies a valid token after `changes` to its header or claims.
     fn check(changes: &Value, is_foreign: bool) -> Result<Value, TokenError> {
-        let (own, foreign) = (generate(), generate());
+        let own = generate();
+        let foreign = generate();
         let mut fields = json!({
             "alg": "ES256", "kid": "1", "iss": "https://login.test", "aud": "ward", "nonce": "n",
             "sub": "u-1", "iat": 1000, "exp": 2000,

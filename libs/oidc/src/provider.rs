@@ -201,7 +201,8 @@ pub(crate) async fn fetch<T: DeserializeOwned>(
 pub(crate) async fn send(request: RequestBuilder, what: &str) -> Result<Reply, Error> {
     let unreachable = |error: reqwest::Error| not_returned(what, &with_causes(&error));
     let response = request.header(ACCEPT, "application/json").send().await;
-    let (mut response, mut body) = (response.map_err(unreachable)?, Zeroizing::new(Vec::new()));
+    let mut response = response.map_err(unreachable)?;
+    let mut body = Zeroizing::new(Vec::new());
     while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
         if body.len() + chunk.len() > PROVIDER_BYTES_MAX {
             return Err(not_returned(what, "the response is too large"));

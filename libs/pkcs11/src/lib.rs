@@ -33,7 +33,8 @@ impl TokenSettings {
     /// # Errors
     /// The token cannot be used, or does not answer in time.
     pub fn encrypt(&self, key_label: &str, secret: &SecretKey) -> Result<Vec<u8>, TokenError> {
-        let (label, secret) = (key_label.to_owned(), Zeroizing::new(*secret.expose()));
+        let label = key_label.to_owned();
+        let secret = Zeroizing::new(*secret.expose());
         let ciphertext = self.call(None, move |settings, session| {
             cipher::encrypt(settings, session, &label, secret.as_slice())
         })?;
@@ -45,7 +46,8 @@ impl TokenSettings {
     /// # Errors
     /// The token cannot be used, lacks the key, or does not answer in time.
     pub fn decrypt(&self, key_label: &str, ciphertext: &[u8]) -> Result<SecretKey, TokenError> {
-        let (label, ciphertext) = (key_label.to_owned(), ciphertext.to_vec());
+        let label = key_label.to_owned();
+        let ciphertext = ciphertext.to_vec();
         let secret = self.call(Some(ciphertext.clone()), move |settings, session| {
             cipher::decrypt(settings, session, &label, &ciphertext)
         })?;
@@ -81,7 +83,8 @@ impl TokenSettings {
     /// # Errors
     /// The token cannot be used, lacks the key, or does not answer in time.
     pub fn sign(&self, key_label: &str, message: &[u8]) -> Result<Vec<u8>, TokenError> {
-        let (label, message) = (key_label.to_owned(), message.to_vec());
+        let label = key_label.to_owned();
+        let message = message.to_vec();
         let signature = self.call(None, move |settings, session| {
             signing::sign(settings, session, &label, &message)
         })?;

@@ -37,8 +37,9 @@ impl Pin {
         if metadata.mode() & 0o077 != 0 {
             return Err(TokenError::PinFileMode(path.clone()));
         }
-        let (inode, seconds, nanoseconds) =
-            (metadata.ino(), metadata.mtime(), metadata.mtime_nsec());
+        let inode = metadata.ino();
+        let seconds = metadata.mtime();
+        let nanoseconds = metadata.mtime_nsec();
         let version = format!("{} {inode} {seconds}.{nanoseconds:09}\n", settings.token);
         if is_refused(settings, &version) {
             return Err(TokenError::WrongPin(path.clone()));

@@ -15,7 +15,8 @@ impl TopicFilter {
         if requested.starts_with('$') && self.0.starts_with(['+', '#']) {
             return false;
         }
-        let (mut known, mut levels) = (self.0.split('/'), requested.split('/'));
+        let mut known = self.0.split('/');
+        let mut levels = requested.split('/');
         loop {
             match (known.next(), levels.next()) {
                 (Some("#"), _) | (None, None) => return true,

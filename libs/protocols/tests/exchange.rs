@@ -9,7 +9,8 @@ fn check(protocol: Protocol, turns: &[&[u8]], expected: &str) {
     for piece_bytes in [1, 7, 1500, usize::MAX] {
         let reader = |role| ExchangeReader::new(protocol, role).expect("it has answers");
         let mut readers = [Role::Client, Role::Server].map(reader);
-        let (mut awaited, mut lines) = (Awaited::Nothing, Vec::new());
+        let mut awaited = Awaited::Nothing;
+        let mut lines = Vec::new();
         let mut found = |event: ExchangeEvent<'_>| {
             lines.push(match event {
                 ExchangeEvent::Kind(kind) => kind.to_owned(),
@@ -62,7 +63,8 @@ fn hl7_is_accepted_only_by_a_positive_code_of_the_server() {
             &format!("ORU^R01; {expected}"),
         );
     }
-    let (query, acknowledgement) = (hl7("QBP^Q22", "\r"), hl7("ACK", "\rMSA|CA|1\r"));
+    let query = hl7("QBP^Q22", "\r");
+    let acknowledgement = hl7("ACK", "\rMSA|CA|1\r");
     check(
         Protocol::Hl7,
         &[&query, &acknowledgement],
@@ -129,7 +131,8 @@ fn an_hl7_batch_is_a_probe_only_if_all_its_messages_are_queries() {
 
 #[test]
 fn dicom_is_accepted_only_by_a_status() {
-    let (request, abort) = (pdu(1, &[0; 68]), pdu(7, &[0; 4]));
+    let request = pdu(1, &[0; 68]);
+    let abort = pdu(7, &[0; 4]);
     let answer = |result| {
         pdu(
             2,

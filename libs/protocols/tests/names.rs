@@ -10,8 +10,10 @@ use protocols::protocol::Protocol;
 /// Each name, kind, version and mechanism of a password as a line.
 /// The kinds of message come last.
 fn read<'a>(protocol: Protocol, pieces: impl IntoIterator<Item = &'a [u8]>) -> Vec<String> {
-    let (mut reader, mut lines) = (NameReader::new(protocol), Vec::new());
-    let (mut exchange, mut kinds) = (ExchangeReader::new(protocol, Role::Client), Vec::new());
+    let mut reader = NameReader::new(protocol);
+    let mut lines = Vec::new();
+    let mut exchange = ExchangeReader::new(protocol, Role::Client);
+    let mut kinds = Vec::new();
     for piece in pieces {
         if let Some(exchange) = &mut exchange {
             exchange.read(piece, &mut Awaited::Nothing, &mut |event| {

@@ -213,7 +213,9 @@ pub fn joined(differences: &[Difference]) -> String {
 
 /// Where a route listens and for whom, in one line.
 pub fn summary(route: &Route) -> String {
-    let (protocol, edge, listen) = (&route.protocol, &route.edge, route.listen);
+    let protocol = &route.protocol;
+    let edge = &route.edge;
+    let listen = route.listen;
     let mut text = format!(
         "{protocol} at {edge} {listen} from {}",
         route.from.join(" ")

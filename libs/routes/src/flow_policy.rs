@@ -61,7 +61,8 @@ impl FlowPolicies {
     ///
     /// `VERSION_NEWER` when one of them is nothing that this version of Ward can decide with.
     pub fn read(texts: Arc<[String]>) -> Result<Self> {
-        let (mut connect, mut plain) = (Rules::default(), Rules::default());
+        let mut connect = Rules::default();
+        let mut plain = Rules::default();
         for text in &*texts {
             let policy = Policy::from_str(text).map_err(unreadable)?;
             let id = policy.annotation("id").unwrap_or_default().to_owned();
@@ -192,10 +193,8 @@ impl Rules {
             context.push(("now".to_owned(), now));
         }
         let context = Context::from_pairs(context).ok()?;
-        let (action, service) = (
-            uid(&TYPES.action, action),
-            uid(&TYPES.service, flow.service),
-        );
+        let action = uid(&TYPES.action, action);
+        let service = uid(&TYPES.service, flow.service);
         let request = Request::new(device, action, service, context, None).ok()?;
         Some((request, Entities::from_entities([principal], None).ok()?))
     }

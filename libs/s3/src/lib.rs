@@ -71,7 +71,8 @@ impl S3Store {
     /// `INVALID_ARGUMENT` when they name none.
     pub fn new(settings: StoreSettings) -> Result<Self> {
         let (bucket, prefix) = settings.place()?;
-        let (bucket, prefix) = (bucket.to_owned(), prefix.join("/"));
+        let bucket = bucket.to_owned();
+        let prefix = prefix.join("/");
         Ok(Self {
             settings,
             bucket,
@@ -115,7 +116,8 @@ impl S3Store {
     ///
     /// The store does not answer.
     pub fn names_ending_in(&self, suffix: &str) -> io::Result<Vec<String>> {
-        let (prefix, suffix) = (Key::from(self.prefix.as_str()), suffix.to_owned());
+        let prefix = Key::from(self.prefix.as_str());
+        let suffix = suffix.to_owned();
         let of_prefix = format!("{prefix}/");
         self.request("", |client| async move {
             let named = client.list(Some(&prefix)).try_filter_map(|object| {

@@ -73,7 +73,8 @@ impl StoreSettings {
             .into_iter()
             .flatten()
             .filter(|part| !part.is_empty());
-        let (bucket, prefix) = (parts.next(), parts.collect::<Vec<_>>());
+        let bucket = parts.next();
+        let prefix = parts.collect::<Vec<_>>();
         let is_plain = |part: &&str| {
             part.bytes()
                 .all(|it| matches!(it, b'-'..=b'9' | b'A'..=b'Z' | b'_' | b'a'..=b'z'))
@@ -129,7 +130,9 @@ impl Credentials {
     /// Reads the profile `default`, or the lines before any profile.
     fn parse(text: &str) -> Option<Self> {
         let mut is_ours = true;
-        let (mut id, mut secret, mut token) = (None, None, None);
+        let mut id = None;
+        let mut secret = None;
+        let mut token = None;
         for line in text.lines().map(str::trim) {
             if line.starts_with('[') {
                 is_ours = line == "[default]";

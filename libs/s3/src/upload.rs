@@ -111,7 +111,8 @@ impl S3Store {
     ///
     /// The store does not answer.
     pub fn abort_uploads(&self, folder: &str, time: &str) -> io::Result<usize> {
-        let (prefix, time) = (format!("{}/", self.key(folder)), time.to_owned());
+        let prefix = format!("{}/", self.key(folder));
+        let time = time.to_owned();
         self.request(folder, |client| async move {
             client.abort_uploads(&prefix, &time).await
         })

@@ -234,7 +234,8 @@ fn versions(answer: &str, key: &str) -> Vec<Version> {
 
 /// The texts within each `<tag>` of an answer. Names and ids of versions need no escapes.
 fn elements<'a>(answer: &'a str, tag: &str) -> impl Iterator<Item = &'a str> {
-    let (begin, end) = (format!("<{tag}>"), format!("</{tag}>"));
+    let begin = format!("<{tag}>");
+    let end = format!("</{tag}>");
     let mut rest = answer;
     std::iter::from_fn(move || {
         let from = rest.find(&begin)? + begin.len();

@@ -101,7 +101,8 @@ impl S3Store {
         let removed = self.request(name, |client| async move {
             let removed = tokio::time::timeout(REMOVAL_TIMEOUT, client.remove(&key)).await;
             removed.unwrap_or_else(|elapsed| {
-                let (store, source) = ("S3", Box::new(elapsed));
+                let store = "S3";
+                let source = Box::new(elapsed);
                 Err(object_store::Error::Generic { store, source })
             })
         });
@@ -133,7 +134,8 @@ impl S3Store {
     /// `ReadOnlyFilesystem` where these credentials may not list versions. Otherwise the error of
     /// the store.
     pub fn versioned_names(&self, prefix: &str) -> io::Result<Vec<String>> {
-        let (key, folder) = (self.key(prefix), format!("{}/", self.key("")));
+        let key = self.key(prefix);
+        let folder = format!("{}/", self.key(""));
         let keys = self.request(
             "",
             |client| async move { client.versioned_keys(&key).await },

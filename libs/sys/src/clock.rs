@@ -49,7 +49,8 @@ mod tests {
 
     #[test]
     fn clocks_run_forward() {
-        let (up, monotonic_start) = (boottime(), monotonic());
+        let up = boottime();
+        let monotonic_start = monotonic();
         assert!(up > Duration::ZERO);
         assert!(boottime() >= up);
         assert_eq!(boot_id(), boot_id());

@@ -56,7 +56,8 @@ pub fn write_again(file: &File, range: Range<u64>) -> io::Result<()> {
         // Only clean pages can be evicted.
         sync_data(file)?;
     }
-    let (mut at, mut buffer) = (range.start, Vec::new());
+    let mut at = range.start;
+    let mut buffer = Vec::new();
     while at < end {
         let window = at - at % WINDOW_BYTES;
         let bytes = end.min(window + WINDOW_BYTES) - at;

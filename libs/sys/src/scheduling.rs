@@ -20,7 +20,8 @@ pub fn set_batch() -> io::Result<()> {
         sched_deadline: 0,
         sched_period: 0,
     };
-    let (this_thread, flags): (libc::c_long, libc::c_long) = (0, 0);
+    let this_thread: libc::c_long = 0;
+    let flags: libc::c_long = 0;
     #[expect(unsafe_code, reason = "no safe crate calls sched_setattr")]
     // SAFETY: the kernel reads `size` bytes of `attributes`, which is as long, and keeps nothing.
     let result = unsafe {

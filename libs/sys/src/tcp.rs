@@ -143,10 +143,8 @@ mod tests {
     #[test]
     fn a_port_is_found_when_it_connects() {
         let flags = rustix::net::SocketFlags::CLOEXEC;
-        let (family, kind) = (
-            rustix::net::AddressFamily::INET,
-            rustix::net::SocketType::STREAM,
-        );
+        let family = rustix::net::AddressFamily::INET;
+        let kind = rustix::net::SocketType::STREAM;
         let socket = rustix::net::socket_with(family, kind, flags, None).unwrap();
         find_port_late(&socket).unwrap();
         rustix::net::bind(&socket, &std::net::SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();

@@ -163,7 +163,8 @@ mod tests {
             for (bytes, _) in &sent {
                 peer.send_to(bytes, socket.local_addr().unwrap()).unwrap();
             }
-            let (mut buffer, mut received) = (vec![0; BATCH_BYTES], Vec::new());
+            let mut buffer = vec![0; BATCH_BYTES];
+            let mut received = Vec::new();
             while received.len() < sent.len() {
                 socket.peek_from(&mut []).unwrap();
                 let each = |it: Datagram<'_>| received.push((it.bytes.to_vec(), it.source));

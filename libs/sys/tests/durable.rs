@@ -25,7 +25,8 @@ fn bytes_that_are_written_again_stay_as_they_are() {
 
 #[test]
 fn a_sync_fails_where_a_test_wants_it_and_nowhere_else() {
-    let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     let syncs = Syncs::of(dir.path());
     let file = File::create(dir.path().join("a")).unwrap();
     sync(&file).unwrap();

@@ -71,7 +71,8 @@ fn rpc_paths(descriptors: &FileDescriptorSet) -> String {
     for file in &descriptors.file {
         for service in &file.service {
             for method in &service.method {
-                let (package, service) = (file.package(), service.name());
+                let package = file.package();
+                let service = service.name();
                 paths += &format!("    \"/{package}.{service}/{}\",\n", method.name());
             }
         }
@@ -108,7 +109,8 @@ fn rpc_impls(descriptors: &FileDescriptorSet) -> String {
 /// `fields` has the full names of all fields.
 fn rpc_impl(path: &str, method: &MethodDescriptorProto, fields: &HashSet<String>) -> String {
     let has = |message: &str, field: &str| fields.contains(&format!("{message}.{field}"));
-    let (request, response) = (method.input_type(), method.output_type());
+    let request = method.input_type();
+    let response = method.output_type();
     let mut text = format!(
         "impl Rpc for {} {{\nconst PATH: &'static str = {path:?};\ntype Response = {};\n",
         rust_path(request),

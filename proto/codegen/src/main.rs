@@ -26,7 +26,8 @@ const CONTRACTS: [(&str, Generate); 2] = [
 fn main() -> Result<(), Box<dyn Error>> {
     for (name, generate) in CONTRACTS {
         let folder = crate_folder(name);
-        let (generated, new) = (folder.join("generated"), folder.join("generated.new"));
+        let generated = folder.join("generated");
+        let new = folder.join("generated.new");
         // Written beside the former code, which stays if a .proto file has a mistake.
         fs::create_dir_all(&new)?;
         if let Err(error) = generate(&folder.join("proto"), &new) {
@@ -64,7 +65,8 @@ mod tests {
     #[test]
     fn the_committed_code_is_that_of_the_proto_files() {
         for (name, generate) in CONTRACTS {
-            let (folder, current) = (crate_folder(name), tempfile::tempdir().unwrap());
+            let folder = crate_folder(name);
+            let current = tempfile::tempdir().unwrap();
             generate(&folder.join("proto"), current.path()).unwrap();
             assert!(
                 files(&folder.join("generated")) == files(current.path()),

@@ -51,7 +51,8 @@ impl CollectorClient {
             let message = format!("{address:?} is not an address; write HOST:PORT");
             Error::new(Reason::InvalidArgument, message).with_source(error)
         })?;
-        let (address, app_id) = (Arc::<str>::from(address), Arc::<str>::from(app_id));
+        let address = Arc::<str>::from(address);
+        let app_id = Arc::<str>::from(app_id);
         let target = Arc::clone(&address);
         let endpoint = endpoint
             .http2_keep_alive_interval(PING_INTERVAL)

@@ -63,7 +63,8 @@ mod tests {
 
     #[test]
     fn it_has_the_bytes_of_the_generated_response() {
-        let (devices, now_ms) = (devices(), 7);
+        let devices = devices();
+        let now_ms = 7;
         let table = DeviceTable::new(devices.iter().cloned(), now_ms);
         let generated = Generated { devices, now_ms };
         assert_eq!(table.encode_to_vec(), generated.encode_to_vec());

@@ -11,11 +11,13 @@ type Seen = ([Vec<(usize, Completeness)>; 2], [Anomalies; 2]);
 /// Shows the parts to the two directions in turn, each in pieces of this size.
 fn seen(protocol: Protocol, parts: &[&[u8]], piece: usize) -> Seen {
     let mut framers = MessageFramer::both_directions(protocol);
-    let (mut ends, mut at) = ([Vec::new(), Vec::new()], [0, 0]);
+    let mut ends = [Vec::new(), Vec::new()];
+    let mut at = [0, 0];
     let mut unread = [Vec::new(), Vec::new()];
     for (number, part) in parts.iter().enumerate() {
         let side = number % 2;
-        let (framer, rest) = (&mut framers[side], &mut unread[side]);
+        let framer = &mut framers[side];
+        let rest = &mut unread[side];
         let before = at[side] + rest.len();
         for piece in part.chunks(piece) {
             rest.extend_from_slice(piece);

@@ -7,7 +7,8 @@ use protocols::names::{Disclosure, NAME_BYTES_MAX, NameReader};
 use protocols::protocol::Protocol;
 
 fn read(protocol: Protocol, stream: &[u8], piece_bytes: usize) -> Vec<String> {
-    let (mut reader, mut all) = (NameReader::new(protocol), Vec::new());
+    let mut reader = NameReader::new(protocol);
+    let mut all = Vec::new();
     for piece in stream.chunks(piece_bytes) {
         reader.read(piece, &mut |finding| {
             if let Disclosure::Names(names) = finding {

@@ -21,7 +21,8 @@ const MANUAL: &str = "docs/operate/monitoring.md";
 
 /// Finds metrics without a text, names without a metric, and alarms without a tested rule.
 pub fn check(files: &[File]) -> Vec<Violation> {
-    let (mut violations, mut known) = (Vec::new(), BTreeSet::new());
+    let mut violations = Vec::new();
+    let mut known = BTreeSet::new();
     for (path, crates) in TEXTS {
         let described = lines(files, path).filter_map(|(at, line)| {
             let name = line.split_once(' ')?.0;

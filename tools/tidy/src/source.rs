@@ -30,7 +30,8 @@ pub fn paths(tokens: TokenStream) -> Vec<(Path, usize)> {
 
 fn read_paths(tokens: TokenStream, prefix: &[String], found: &mut Vec<(Path, usize)>) {
     let mut path = prefix.to_vec();
-    let (mut colons, mut line) = (0, 0);
+    let mut colons = 0;
+    let mut line = 0;
     for token in tokens {
         if is_mark(&token, ':') {
             colons += 1;
@@ -80,7 +81,8 @@ pub fn functions(tokens: TokenStream) -> Vec<Function> {
             && keyword == "fn"
             && let Some(end) = body_end(rest)
         {
-            let (name, line) = (name.to_string(), keyword.span().start().line);
+            let name = name.to_string();
+            let line = keyword.span().start().line;
             found.push(Function { name, line, end });
         }
     }

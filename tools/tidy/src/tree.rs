@@ -68,7 +68,8 @@ pub fn read(root: &Path) -> io::Result<Vec<File>> {
 fn read_folder(root: &Path, folder: &Path, files: &mut Vec<File>) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        let (path, name) = (entry.path(), entry.file_name());
+        let path = entry.path();
+        let name = entry.file_name();
         let kind = entry.file_type()?;
         if kind.is_dir() && !FOREIGN.iter().any(|foreign| name == *foreign) {
             read_folder(root, &path, files)?;

@@ -87,7 +87,8 @@ fn every_dependency_has_its_reason() {
 #[ignore = "ci: slow"]
 fn most_files_and_functions_are_smaller_still() {
     let files = repository();
-    let (by_file, by_function) = (sizes::files(files), sizes::functions(files));
+    let by_file = sizes::files(files);
+    let by_function = sizes::functions(files);
     for (what, sizes, p95_max) in [
         ("files", &by_file, FILE_LINES_P95),
         ("functions", &by_function, FUNCTION_LINES_P95),

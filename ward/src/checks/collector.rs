@@ -33,7 +33,8 @@ pub(crate) fn report(path: &Path) -> Report {
         Err(error) => report.error("oui_file", &error),
     }
     for destination in &config.siem {
-        let (subject, address) = (format!("siem {}", destination.name), destination.address());
+        let subject = format!("siem {}", destination.name);
+        let address = destination.address();
         match check_destination(destination) {
             Ok(()) => report.ok(subject, format!("the files for {address} can be used")),
             Err(error) => report.error(subject, &error),
@@ -70,7 +71,8 @@ fn store(report: &mut Report, config: &Config) {
     }
     match check_store(dir) {
         Ok(Some(bytes)) => {
-            let (used, limit) = (size(bytes), size(config.store_bytes_max));
+            let used = size(bytes);
+            let limit = size(config.store_bytes_max);
             report.ok("store", format!("it has {used} of at most {limit}"));
         }
         Ok(None) => report.ok("store", format!("it will be created in {}", dir.display())),

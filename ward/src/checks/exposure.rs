@@ -34,7 +34,8 @@ pub(crate) fn report(global: &GlobalOptions, config: Option<&Path>) -> Report {
 }
 
 fn cluster(report: &mut Report, global: &GlobalOptions) {
-    let (subject, unknown) = ("cluster", "what one person can do alone is unknown");
+    let subject = "cluster";
+    let unknown = "what one person can do alone is unknown";
     if identity_dir(global).is_err() {
         let remedy = "once there is a cluster, name an operator's folder with --data-dir";
         return report.warn(subject, unknown, remedy);

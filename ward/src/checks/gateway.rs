@@ -128,7 +128,8 @@ fn listeners(report: &mut Report, written: &ConfigFile, running: Process) {
 fn udp_ports(report: &mut Report, config: &Config, running: Process) {
     for (address, kind) in config.udp_listeners() {
         if kind != AddressKind::Transparent {
-            let (shown, bind) = (address.to_string(), || udp::bind(address, kind));
+            let shown = address.to_string();
+            let bind = || udp::bind(address, kind);
             checks::port(report, "UDP listener", &shown, running, "", bind);
         }
     }
@@ -261,7 +262,8 @@ fn cluster_routes(report: &mut Report, config: &Config) {
         }
     };
     let refusals = saved.merged_with(config).1;
-    let (routes, services) = (saved.requested.routes.len(), saved.requested.services.len());
+    let routes = saved.requested.routes.len();
+    let services = saved.requested.services.len();
     let routes = routes + saved.requested.reverse_routes.len();
     match &refusals[..] {
         [] => report.ok(

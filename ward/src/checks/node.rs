@@ -108,7 +108,8 @@ fn seals(report: &mut Report, seals: &SealSection) {
 
 /// Does not log in: a wrong PIN counts towards locking the token.
 fn token(report: &mut Report, settings: &TokenSettings) {
-    let (module, pin_file) = (settings.module.display(), settings.pin_file.display());
+    let module = settings.module.display();
+    let pin_file = settings.pin_file.display();
     // The loader searches for a name without a folder.
     if settings.module.is_absolute() && !settings.module.is_file() {
         let remedy = "install the PKCS#11 module, or correct `module`";

@@ -64,7 +64,8 @@ fn certificate(
             return None;
         }
     };
-    let (path, until) = (own.chain.display(), shown(facts.not_after_ms));
+    let path = own.chain.display();
+    let until = shown(facts.not_after_ms);
     let left_ms = facts.not_after_ms.saturating_sub(sys::clock::wall_ms());
     let remedy = "renew it in its place: the gateway reads it again by itself";
     if left_ms == 0 {

@@ -242,7 +242,8 @@ impl Output for RequestView {
             Some(approver) => format!("approved by operator {approver}"),
             None => "waits for a second operator".to_owned(),
         };
-        let (id, proposer) = (hex::encode(approval.id), &approval.proposer);
+        let id = hex::encode(approval.id);
+        let proposer = &approval.proposer;
         let state = format!("{state}, until {}", local(approval.expires_ms));
         let request = format!("{} {}", approval.request_name(), approval.resource);
         let sentence = sys::terminal::visible_value(&self.sentence);

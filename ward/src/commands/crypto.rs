@@ -114,7 +114,8 @@ pub(crate) async fn decrypt(
 }
 
 pub(crate) async fn sign(global: &GlobalOptions, arguments: SignArguments) -> Result<(), Failure> {
-    let (client, message) = (client(global)?, message()?);
+    let client = client(global)?;
+    let message = message()?;
     let version = arguments.version.map(KeyVersion);
     let made = client
         .sign(arguments.key.as_str(), &message, version)
@@ -124,7 +125,8 @@ pub(crate) async fn sign(global: &GlobalOptions, arguments: SignArguments) -> Re
 }
 
 pub(crate) async fn mac(global: &GlobalOptions, arguments: SignArguments) -> Result<(), Failure> {
-    let (client, message) = (client(global)?, message()?);
+    let client = client(global)?;
+    let message = message()?;
     let version = arguments.version.map(KeyVersion);
     let made = client
         .generate_mac(arguments.key.as_str(), &message, version)
@@ -138,7 +140,8 @@ pub(crate) async fn verify(
     global: &GlobalOptions,
     arguments: VerifySignedArguments,
 ) -> Result<(), Failure> {
-    let (client, message) = (client(global)?, message()?);
+    let client = client(global)?;
+    let message = message()?;
     let Versioned { version, bytes } = arguments.signature;
     let key = arguments.key.as_str();
     client.verify(key, version, &message, &bytes).await?;
@@ -149,7 +152,8 @@ pub(crate) async fn verify_mac(
     global: &GlobalOptions,
     arguments: VerifySignedArguments,
 ) -> Result<(), Failure> {
-    let (client, message) = (client(global)?, message()?);
+    let client = client(global)?;
+    let message = message()?;
     let Versioned { version, bytes } = arguments.signature;
     let key = arguments.key.as_str();
     client.verify_mac(key, version, &message, &bytes).await?;

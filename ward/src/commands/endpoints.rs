@@ -99,7 +99,8 @@ fn identity_dir_of(config: &Path) -> Result<PathBuf, Failure> {
 
 /// Leaves out nodes that do not answer, unless none does: clients learn them from the others.
 async fn identify(identity: &Identity, nodes: Vec<NodeAddress>) -> Result<Vec<Endpoint>, Failure> {
-    let (mut endpoints, mut unreachable) = (Vec::<Endpoint>::new(), Vec::new());
+    let mut endpoints = Vec::<Endpoint>::new();
+    let mut unreachable = Vec::new();
     for NodeAddress { id, address } in nodes {
         let identified = match id {
             Some(id) => Ok(id),

@@ -30,7 +30,8 @@ pub(crate) struct HardenArguments {
 }
 
 pub(crate) async fn run(global: &GlobalOptions, arguments: HardenArguments) -> Result<(), Failure> {
-    let (client, format) = (client(global)?, global.format());
+    let client = client(global)?;
+    let format = global.format();
     let plan = View::read(&client).await?;
     let is_stored = plan.in_force || plan.replaces;
     let can_confirm = format == Format::Text && is_at_terminal();

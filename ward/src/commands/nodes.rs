@@ -74,7 +74,8 @@ struct Removed {
 
 impl Output for Removed {
     fn text(&self) -> String {
-        let (node_id, voters) = (self.node_id, self.voters.len());
+        let node_id = self.node_id;
+        let voters = self.voters.len();
         let whom = match self.id {
             Some(number) => format!("node-{number} (member {node_id})"),
             None => format!("member {node_id}"),

@@ -154,7 +154,9 @@ fn typed(limits: &[QuotaLimit]) -> String {
 
 impl Output for Quota {
     fn text(&self) -> String {
-        let (whose, limits, revision) = (self.subject(), typed(&self.limits), self.revision);
+        let whose = self.subject();
+        let limits = typed(&self.limits);
+        let revision = self.revision;
         format!("quota of {whose} is {limits}, revision {revision}\n")
     }
 }

@@ -196,7 +196,8 @@ impl<'a> Firewalls<'a> {
     async fn of_routers(&self, source: &Source, device: &Device) -> Option<FirewallEffect> {
         let order = &device.containment;
         let unknown = |message: &str| {
-            let (state, message) = (FirewallState::Unknown, message.to_owned());
+            let state = FirewallState::Unknown;
+            let message = message.to_owned();
             Some(FirewallEffect { state, message })
         };
         let matters = source.has_segments && order.level != ContainLevel::Observe;

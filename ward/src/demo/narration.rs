@@ -78,7 +78,8 @@ impl Narration {
         self.line(format_args!("\nDone in {took:.1} s."));
         match home.persistent_dir() {
             Some(dir) => {
-                let (shown, quoted) = (dir.display(), shell_quoted(dir));
+                let shown = dir.display();
+                let quoted = shell_quoted(dir);
                 self.line(format_args!(
                     "Everything stays in {shown}. To bring it back:"
                 ));

@@ -142,7 +142,8 @@ fn take(stream: TcpStream) -> Outcome<Vec<u8>> {
         .ae_title("PACS")
         .read_timeout(TIMEOUT)
         .establish(stream)?;
-    let (mut command, mut image) = (Vec::new(), Vec::new());
+    let mut command = Vec::new();
+    let mut image = Vec::new();
     loop {
         match association.receive()? {
             Pdu::PData { data } => {

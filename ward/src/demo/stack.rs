@@ -84,7 +84,8 @@ impl Up {
     ) -> Result<Self, Failure> {
         let own = home.dir().join("demo");
         std::fs::create_dir_all(&own).map_err(|error| Failure::io("the demo's folder", &error))?;
-        let (ready, talk) = (own.join("ready"), own.join("up.log"));
+        let ready = own.join("ready");
+        let talk = own.join("up.log");
         let log = std::fs::File::create(&talk);
         let log = log.map_err(|error| Failure::io("the demo's log", &error))?;
         let mut command = Command::new(OWN_PROGRAM);

@@ -87,7 +87,8 @@ async fn relay(edge: TcpStream, cluster: PathBuf, captured: Arc<Mutex<CapturedTr
         // Only a matter of speed here.
         drop(stream.set_nodelay(true));
     }
-    let ((from_edge, to_edge), (from_core, to_core)) = (edge.into_split(), core.into_split());
+    let (from_edge, to_edge) = edge.into_split();
+    let (from_core, to_core) = core.into_split();
     let copied = tokio::try_join!(
         pass(from_edge, to_core, &captured),
         pass(from_core, to_edge, &captured),

@@ -154,9 +154,11 @@ struct Typed<'a> {
 impl<'a> Typed<'a> {
     /// Follows the arguments up to the name that is not a command.
     fn find(root: &'a Command, args: &[OsString], unknown: &str) -> Self {
-        let (mut path, mut command) = (String::new(), root);
+        let mut path = String::new();
+        let mut command = root;
         let mut args = args.iter().skip(1).map(|arg| arg.to_string_lossy());
-        let (mut other_arguments, mut options) = (0, Vec::new());
+        let mut other_arguments = 0;
+        let mut options = Vec::new();
         while let Some(arg) = args.next() {
             if let Some(below) = command.find_subcommand(&*arg) {
                 (path, command) = (path_below(&path, below.get_name()), below);

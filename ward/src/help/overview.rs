@@ -66,10 +66,8 @@ fn in_order(command: Command, first: &[&str]) -> Command {
 /// A command with its summary, and its verbs on the lines below.
 fn entry(command: &Command) -> String {
     let literal = command.get_styles().get_literal();
-    let (name, about) = (
-        command.get_name(),
-        command.get_about().cloned().unwrap_or_default(),
-    );
+    let name = command.get_name();
+    let about = command.get_about().cloned().unwrap_or_default();
     let mut text = format!("  {literal}{name:NAME_COLUMNS$}{literal:#}{about}\n");
     let mut verbs: Vec<_> = command.get_subcommands().collect();
     verbs.retain(|verb| !verb.is_hide_set());

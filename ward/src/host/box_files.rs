@@ -16,8 +16,10 @@ pub(crate) struct SystemFile {
 
 /// The network files sort before those of installers, since the first match applies.
 pub(crate) fn system_files(inline: &Inline, uplink: &Uplink) -> Vec<SystemFile> {
-    let (bridge, port) = (&inline.bridge, &inline.device_port);
-    let (name, mac) = (&uplink.name, &uplink.mac);
+    let bridge = &inline.bridge;
+    let port = &inline.device_port;
+    let name = &uplink.name;
+    let mac = &uplink.mac;
     let files = [
         (
             "etc/systemd/network/05-ward-bridge.netdev",
@@ -73,7 +75,8 @@ pub(crate) fn system_files(inline: &Inline, uplink: &Uplink) -> Vec<SystemFile> 
 /// The settings `text` for a box with these interfaces. Its bounds and cores stay, if it has any.
 pub(crate) fn settings(text: &str, inline: &Inline, cores: &[(String, String)]) -> String {
     let present: toml::Table = text.parse().unwrap_or_default();
-    let (bridge, port) = (quoted(&inline.bridge), quoted(&inline.device_port));
+    let bridge = quoted(&inline.bridge);
+    let port = quoted(&inline.device_port);
     let line = |line: &str| match line.split_once('=').map(|(key, _)| key.trim()) {
         Some("bridge") => format!("bridge = {bridge}\n"),
         Some("device_port") => format!("device_port = {port}\n"),
@@ -88,7 +91,8 @@ pub(crate) fn settings(text: &str, inline: &Inline, cores: &[(String, String)]) 
                  listen = [\"0.0.0.0/0\", \"::/0\"]\nports = [\"1-65535\"]\n";
     }
     for (id, address) in cores.iter().filter(|_| !present.contains_key("core")) {
-        let (id, address) = (quoted(id), quoted(address));
+        let id = quoted(id);
+        let address = quoted(address);
         text += &format!("\n[[core]]\nid = {id}\naddress = {address}\n");
     }
     text

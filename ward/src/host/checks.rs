@@ -61,8 +61,10 @@ pub(crate) fn identity(report: &mut Report, dir: &Path) {
             format!("chmod 600 {}", key.display()),
         );
     }
-    let (facts, now_ms) = (identity.facts(), sys::clock::wall_ms());
-    let (id, until) = (identity.id(), rfc3339_or_unknown(facts.not_after_ms));
+    let facts = identity.facts();
+    let now_ms = sys::clock::wall_ms();
+    let id = identity.id();
+    let until = rfc3339_or_unknown(facts.not_after_ms);
     if facts.is_expired(now_ms) {
         let remedy = "check the clock; a running process renews it as soon as it reaches the KMS";
         report.warn("certificate", format!("{id} ended at {until}"), remedy);

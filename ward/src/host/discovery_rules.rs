@@ -46,7 +46,9 @@ END
 
 /// The sets for each family of addresses, and the chains that fill them.
 fn sets(source: &str, networks: &[IpNet]) -> String {
-    let (mut families, mut select, mut answers) = (String::new(), String::new(), String::new());
+    let mut families = String::new();
+    let mut select = String::new();
+    let mut answers = String::new();
     for (version, ip) in [(4, "ip"), (6, "ip6")] {
         let own = networks
             .iter()
@@ -55,7 +57,8 @@ fn sets(source: &str, networks: &[IpNet]) -> String {
         if own.is_empty() {
             continue;
         }
-        let (name, own) = (format!("{source}{version}"), own.join(", "));
+        let name = format!("{source}{version}");
+        let own = own.join(", ");
         let typed = format!("ipv{version}_addr . ipv{version}_addr . inet_proto . inet_service");
         for (suffix, more) in SETS {
             families += &format!(

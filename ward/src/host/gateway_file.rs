@@ -24,8 +24,10 @@ pub(crate) struct GatewayFile<'a> {
 impl GatewayFile<'_> {
     pub(crate) fn text(&self) -> String {
         let Self { home, port, .. } = self;
-        let (id, role) = (quoted(self.id), quoted(self.role.as_str()));
-        let (identity, state) = (quoted(home), quoted(&format!("{home}/state")));
+        let id = quoted(self.id);
+        let role = quoted(self.role.as_str());
+        let identity = quoted(home);
+        let state = quoted(&format!("{home}/state"));
         let ops = quoted(&format!("127.0.0.1:{}", port.saturating_add(3)));
         let (floating, bounds) = floating_and_bounds(self.floating);
         let rest = match self.role {
@@ -172,7 +174,9 @@ mod tests {
     }
 
     fn text_with(role: GatewayRole, floating: &[IpAddr]) -> String {
-        let (id, home, port) = ("gw-1", "/var/lib/ward/gw", 7200);
+        let id = "gw-1";
+        let home = "/var/lib/ward/gw";
+        let port = 7200;
         let file = GatewayFile {
             id,
             role,

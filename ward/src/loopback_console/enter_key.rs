@@ -18,7 +18,8 @@ pub(crate) fn presses() -> Receiver<()> {
 }
 
 fn forward(sender: &Sender<()>) {
-    let (input, mut bytes) = (stdin(), [0; 256]);
+    let input = stdin();
+    let mut bytes = [0; 256];
     loop {
         let ready = poll(&mut [PollFd::new(&input, PollFlags::IN)], None);
         // A background process that reads its terminal is stopped by SIGTTIN.

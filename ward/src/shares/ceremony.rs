@@ -23,7 +23,9 @@ pub(crate) fn hand_out(
     let mut typed = Vec::new();
     for text in shares {
         let share = Share::parse(text)?;
-        let (number, count, seal) = (share.number(), shares.len(), share.seal_name());
+        let number = share.number();
+        let count = shares.len();
+        let seal = share.seal_name();
         let heading =
             format!("Share {number} of {count} of {seal}; any {threshold} open the cluster.\n\n");
         typed.push(if console.is_terminal() {
@@ -75,7 +77,8 @@ fn compare(typed: &str, shown: &Share) -> Result<(), Failure> {
     if typed.text() == shown.text() {
         return Ok(());
     }
-    let (found, expected) = (typed.number(), shown.number());
+    let found = typed.number();
+    let expected = shown.number();
     let sentence = if typed.seal_name() == shown.seal_name() {
         format!("this is share {found}, not share {expected}; type the one that was shown")
     } else {

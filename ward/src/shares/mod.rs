@@ -19,7 +19,8 @@ pub(crate) fn read_set(
     seals: &[&str],
     count: Option<usize>,
 ) -> Result<ShareSet, Failure> {
-    let (console, mut set) = (HiddenInput::open()?, ShareSet::default());
+    let console = HiddenInput::open()?;
+    let mut set = ShareSet::default();
     loop {
         let entered = set.shares().len();
         let needed = count.or(set.shares().first().map(|it| it.threshold().into()));

@@ -114,7 +114,8 @@ impl Follower<'_> {
         if let Some(content) = self.logs[index].tail.read_backlog() {
             self.import(index, content).await?;
         }
-        let (log, now) = (&mut self.logs[index], monotonic());
+        let log = &mut self.logs[index];
+        let now = monotonic();
         log.totals.behind_bytes = log.tail.behind_bytes();
         if log.totals.is_due(now) {
             print(self.global.format(), &log.totals)?;
@@ -157,7 +158,8 @@ impl Follower<'_> {
         &mut self,
         request: &ImportSightingsRequest,
     ) -> Result<ImportSightingsResponse, Failure> {
-        let (mut backoff, mut reported) = (Backoff::new(PAUSE / 4, RETRY_PAUSE_MAX), None);
+        let mut backoff = Backoff::new(PAUSE / 4, RETRY_PAUSE_MAX);
+        let mut reported = None;
         loop {
             let was_connected = self.collector.is_some();
             let failure = match self.send(request.clone()).await {

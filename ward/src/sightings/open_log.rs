@@ -49,7 +49,8 @@ impl OpenLog {
     /// The next whole lines behind their header, or nothing. `None` if the file was cut: the next
     /// read is from its beginning. With `is_closed`, the last line needs no line feed.
     pub(super) fn read(&mut self, is_closed: bool) -> io::Result<Option<Vec<u8>>> {
-        let (length, known) = (self.file.metadata()?.len(), self.last_bytes.len() as u64);
+        let length = self.file.metadata()?.len();
+        let known = self.last_bytes.len() as u64;
         let bytes = self.bytes_at(self.offset - known, known + PART_BYTES)?;
         let Some(new) = bytes.strip_prefix(self.last_bytes.as_slice()) else {
             (self.offset, self.unread_bytes) = (0, length);

@@ -52,13 +52,12 @@ pub(crate) fn counts(account: &ImportAccount) -> String {
 }
 
 fn headline(answer: &ImportSightingsResponse) -> String {
-    let (hosts, new) = (counted(answer.hosts, "host"), grouped(answer.new_hosts));
+    let hosts = counted(answer.hosts, "host");
+    let new = grouped(answer.new_hosts);
     let mut text = format!("{}: {hosts}, {new} new", answer.format);
     if let Some(it) = &answer.imported {
-        let (findings, devices) = (
-            counted(it.findings, "finding"),
-            counted(it.devices, "device"),
-        );
+        let findings = counted(it.findings, "finding");
+        let devices = counted(it.devices, "device");
         text += &format!("; {findings} on {devices}");
         if it.unmatched_entries > 0 {
             let [unmatched, all] = [it.unmatched_entries, it.entries].map(grouped);
@@ -100,7 +99,8 @@ fn omitted(rows: &[ImportRows]) -> Vec<String> {
 }
 
 fn line_range(run: &[&ImportRows]) -> String {
-    let (first, last) = (run[0].line, run[run.len() - 1].last_line);
+    let first = run[0].line;
+    let last = run[run.len() - 1].last_line;
     if first == last {
         first.to_string()
     } else {

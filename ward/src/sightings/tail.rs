@@ -199,7 +199,8 @@ mod tests {
 
     impl Followed {
         fn new(name: &str, files: &[(&str, &[u8])]) -> Self {
-            let (dir, now) = (tempfile::tempdir().unwrap(), sys::clock::monotonic());
+            let dir = tempfile::tempdir().unwrap();
+            let now = sys::clock::monotonic();
             for (name, content) in files {
                 fs::write(dir.path().join(name), content).unwrap();
             }

@@ -109,7 +109,8 @@ mod tests {
 
     #[test]
     fn a_new_reason_is_printed_at_once_and_its_repetitions_are_counted() {
-        let (mut totals, now) = (Totals::new("log".to_owned()), sys::clock::monotonic());
+        let mut totals = Totals::new("log".to_owned());
+        let now = sys::clock::monotonic();
         for reason in ["cut off", "no time"] {
             totals.add_refused(reason, 1);
             assert!(totals.is_due(now));

@@ -25,7 +25,8 @@ use crate::ports::local;
 /// Starts the collector, and waits a moment for it. What is not done by then continues in the
 /// background.
 pub(crate) async fn start(stack: &mut Stack, client: &Client) {
-    let (plan, status) = (Arc::clone(stack.plan()), stack.status().clone());
+    let plan = Arc::clone(stack.plan());
+    let status = stack.status().clone();
     let Some(ports) = plan.collector() else {
         return;
     };

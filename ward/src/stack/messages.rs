@@ -21,12 +21,14 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: boo
     ));
     for (name, node) in cluster.node_names().zip(&cluster.nodes) {
         let name = name.to_string();
-        let (api, ops) = (local(node.api), local(node.ops));
+        let api = local(node.api);
+        let ops = local(node.ops);
         print_note(format_args!(
             "  {name:<8} clients {api}, metrics http://{ops}/metrics"
         ));
     }
-    let (tunnel, ops) = (local(cluster.core.tunnel), local(cluster.core.ops));
+    let tunnel = local(cluster.core.tunnel);
+    let ops = local(cluster.core.ops);
     print_note(format_args!(
         "  core     tunnel  {tunnel}, metrics http://{ops}/metrics"
     ));
@@ -89,8 +91,11 @@ fn print_given_routes(plan: &Plan) {
     }
     for listener in plan.listeners() {
         let route = &listener.route;
-        let (device, listen, protocol) = (&route.device, listener.listen, route.protocol);
-        let (far, service) = (&route.upstream, route.service());
+        let device = &route.device;
+        let listen = listener.listen;
+        let protocol = route.protocol;
+        let far = &route.upstream;
+        let service = route.service();
         match listener.direction {
             RouteDirection::ToService => print_note(format_args!(
                 "  device {device}: connect it to {listen} ({protocol}); the server is {far}, \
@@ -106,7 +111,9 @@ fn print_given_routes(plan: &Plan) {
 
 fn print_cluster_routes(listed: &RouteList) {
     for (route, _) in listed.routes.iter().take(ROUTES_SHOWN_MAX) {
-        let (device, listen, protocol) = (&route.device, route.listen, &route.protocol);
+        let device = &route.device;
+        let listen = route.listen;
+        let protocol = &route.protocol;
         print_note(format_args!(
             "  device {device}: connect it to {listen} ({protocol}); service {}",
             route.service

@@ -109,7 +109,8 @@ impl RouteListener {
     /// Whether both want the same port of some address. The edge's listeners are of one family
     /// each, so 0.0.0.0 covers no address of IPv6.
     fn overlaps(&self, other: &Self) -> bool {
-        let (one, two) = (self.listen.ip(), other.listen.ip());
+        let one = self.listen.ip();
+        let two = other.listen.ip();
         let covers = one == two || one.is_unspecified() || two.is_unspecified();
         self.route.protocol.is_udp() == other.route.protocol.is_udp()
             && self.listen.port() == other.listen.port()

@@ -66,7 +66,8 @@ pub(crate) fn store(layout: &Layout, listeners: &[RouteListener]) -> Result<(), 
     }
     let text = toml::to_string_pretty(&file);
     let text = text.map_err(|error| Failure::with_reason("INTERNAL", &error))?;
-    let (path, text) = (layout.routes_file(), format!("{HEAD}{text}"));
+    let path = layout.routes_file();
+    let text = format!("{HEAD}{text}");
     // The same command still starts on a full disk.
     if sys::text::read(&path).is_ok_and(|stored| stored == text) {
         return Ok(());

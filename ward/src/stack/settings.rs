@@ -187,7 +187,8 @@ impl Settings<'_> {
     /// The collector's settings, with those that users have added.
     fn collector(&self) -> Result<collector::ConfigFile, Failure> {
         let name = ProcessName::Collector;
-        let (ports, path) = (self.collector.unwrap_or_default(), self.layout.config(name));
+        let ports = self.collector.unwrap_or_default();
+        let path = self.layout.config(name);
         let written = path
             .exists()
             .then(|| collector::ConfigFile::load(&path))

@@ -37,7 +37,8 @@ async fn come_up(stack: &mut Stack, last: &LastFailure) -> Result<Client, Failur
     let plan = stack.plan().clone();
     let status = stack.status().clone();
     let mut names: Vec<_> = plan.cluster().node_names().collect();
-    let (mut members, mut newcomers) = (Vec::new(), Vec::new());
+    let mut members = Vec::new();
+    let mut newcomers = Vec::new();
     for (number, &name) in (1..).zip(&names) {
         match join::membership_state(&plan, number)? {
             MembershipState::Member => members.push(name),

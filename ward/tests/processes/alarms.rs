@@ -19,9 +19,12 @@ fn a_query_a_changed_identity_and_a_burst_are_findings_and_cut_nothing() {
     if !is_installed(&format!("{DCMTK}/findscu"), "--version") || !is_installed("python3", "-V") {
         return skip("alarms of real clients (install dcmtk and python3)");
     }
-    let ((mut stack, _lab), echo, pacs) = (with_lab(), Server::echo(), free_address());
+    let (mut stack, _lab) = with_lab();
+    let echo = Server::echo();
+    let pacs = free_address();
     let folder = tempfile::tempdir().unwrap();
-    let (settings, store) = (folder.path().join("pacs.cfg"), folder.path().display());
+    let settings = folder.path().join("pacs.cfg");
+    let store = folder.path().display();
     let titles = format!("AETable BEGIN\nPACS {store} RW (9, 1mb) ANY\nAETable END\n");
     let hosts = "HostTable BEGIN\nHostTable END\nVendorTable BEGIN\nVendorTable END\n";
     std::fs::write(&settings, format!("MaxAssociations = 4\n{hosts}{titles}")).unwrap();
@@ -116,7 +119,8 @@ fn dcmtk(program: &str, address: SocketAddr, arguments: &[&str]) {
 
 /// Sends blocks of 64 KiB to a server that returns them.
 fn send_blocks(address: SocketAddr, count: usize) {
-    let (mut device, mut block) = (TcpStream::connect(address).unwrap(), vec![0; 64 << 10]);
+    let mut device = TcpStream::connect(address).unwrap();
+    let mut block = vec![0; 64 << 10];
     for _ in 0..count {
         device.write_all(&block).unwrap();
         device.read_exact(&mut block).unwrap();
@@ -143,7 +147,8 @@ fn finding(stack: &Stack, rule: &str) -> String {
     wait_for(rule, || {
         let list = json_of(stack, "finding list");
         let found = list.as_array()?.iter().find(|it| it["rule"] == rule)?;
-        let (worst, why) = (found["worst"].as_str()?, found["why"].as_str()?);
+        let worst = found["worst"].as_str()?;
+        let why = found["why"].as_str()?;
         Some(format!("{worst} {} {why}", found["open_devices"]))
     })
 }

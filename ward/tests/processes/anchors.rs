@@ -58,7 +58,8 @@ fn verified(stack: &Stack, dir: &Path, more: &[&str]) -> (Value, Option<String>)
 
 /// A copy of the archive to tamper with.
 fn copy(stack: &Stack, name: &str) -> PathBuf {
-    let (from, to) = (stack.dir().join("core/archive"), stack.dir().join(name));
+    let from = stack.dir().join("core/archive");
+    let to = stack.dir().join(name);
     std::fs::create_dir(&to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
@@ -87,7 +88,8 @@ fn forge_ledger(dir: &Path, sequences: &[u64]) {
     use envelope::segment::{LedgerChain, LedgerEntry, LedgerEvent, ledger_header};
     let archive = archive::reader::Ledger::open(dir).unwrap().unwrap();
     let archive = archive.archive_id();
-    let (mut chain, mut bytes) = (LedgerChain::begin(archive), ledger_header(archive).to_vec());
+    let mut chain = LedgerChain::begin(archive);
+    let mut bytes = ledger_header(archive).to_vec();
     for sequence in sequences {
         let found = archive::reader::scan(dir, *sequence, None).unwrap();
         let entry = LedgerEntry::of(LedgerEvent::Closed, *sequence, &found.summary).encode();
@@ -105,7 +107,8 @@ fn enter_deletion(dir: &Path, sequence: u64) {
     let entries: Vec<_> = ledger.by_ref().map(Result::unwrap).collect();
     let mut entry = *entries.iter().find(|it| it.sequence == sequence).unwrap();
     entry.event = LedgerEvent::Deleted;
-    let (entry, mut chain) = (entry.encode(), ledger.reached());
+    let entry = entry.encode();
+    let mut chain = ledger.reached();
     chain.push(&entry);
     let mut bytes = std::fs::read(dir.join(LEDGER)).unwrap();
     bytes.extend_from_slice(&entry);
@@ -167,7 +170,8 @@ fn removed_segments_are_found_even_if_the_gateway_is_compromised() {
 
     let forged = copy(&stack, "forged");
     let summary = Index::open(&forged, 2).unwrap().unwrap().summary().clone();
-    let (sequence, deleted_ms) = (2, 7);
+    let sequence = 2;
+    let deleted_ms = 7;
     let mut record = Vec::new();
     Deletion {
         sequence,

@@ -36,7 +36,8 @@ fn a_policy_is_put_by_one_operator_and_approved_by_another() {
         std::fs::write(&file, text).unwrap();
         file.to_str().unwrap().to_owned()
     };
-    let (second, lab) = (file("second.cedar", SECOND), file("lab.cedar", LAB));
+    let second = file("second.cedar", SECOND);
+    let lab = file("lab.cedar", LAB);
     // The first operator invited bob, so bob could approve none of that operator's requests.
     assert_eq!(
         stack.reason(&["policy", "put", &second]),
@@ -127,13 +128,12 @@ fn check_cases(stack: &Stack) {
         case(&at("2019-12-27T00:00:00+01:00"), false),
         case(&at("2019-12-27T00:00:00Z"), true),
     ];
-    let (file, draft) = (
-        stack.dir().join("cases.toml"),
-        stack.dir().join("freeze.cedar"),
-    );
+    let file = stack.dir().join("cases.toml");
+    let draft = stack.dir().join("freeze.cedar");
     std::fs::write(&file, cases.concat()).unwrap();
     std::fs::write(&draft, FREEZE).unwrap();
-    let (file, draft) = (file.to_str().unwrap(), draft.to_str().unwrap());
+    let file = file.to_str().unwrap();
+    let draft = draft.to_str().unwrap();
     let test = ["policy", "test", file, "--draft", draft];
     succeeded(&test, stack.ward(&test));
 }

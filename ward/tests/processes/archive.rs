@@ -46,8 +46,10 @@ pub(crate) fn send_messages(address: SocketAddr, messages: &[Vec<u8>]) {
 
 #[test]
 fn both_directions_of_two_routes_are_archived() {
-    let (echo, hl7) = (Server::echo(), Server::hl7());
-    let (pump, monitor) = (free_address(), free_address());
+    let echo = Server::echo();
+    let hl7 = Server::hl7();
+    let pump = free_address();
+    let monitor = free_address();
     let routes = [
         format!("pump-1:tcp@{pump}={}", echo.address),
         format!("mon-1:hl7@{monitor}={}", hl7.address),
@@ -176,7 +178,8 @@ fn holds_no_canary(stack: &Stack) {
 #[ignore = "ci: real processes"]
 fn what_is_archived_is_counted_held_and_exported_by_device() {
     let hl7 = Server::hl7();
-    let (first, second) = (free_address(), free_address());
+    let first = free_address();
+    let second = free_address();
     let routes = [("mon-1", first), ("mon-2", second)]
         .map(|(device, listen)| format!("{device}:hl7@{listen}={}", hl7.address));
     let stack = Stack::up(&["--nodes", "1", "--route", &routes[0], "--route", &routes[1]]);
@@ -291,7 +294,8 @@ fn a_restore_names_the_rotation_and_its_objects_as_lost(stack: &Stack) {
     let mut new = Nodes::unfounded();
     new.plan(101);
     std::fs::copy(seal, new.text("seal")).unwrap();
-    let (home, operator) = (new.text("node-101"), new.text("operator"));
+    let home = new.text("node-101");
+    let operator = new.text("operator");
     let restore = ["init", "--restore", &backup, "--audit", &former];
     let folders = ["--out", &home, "--operator-out", &operator];
     let restored = new.ward(&[&restore[..], &folders[..]].concat());

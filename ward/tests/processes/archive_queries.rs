@@ -60,7 +60,8 @@ fn archive_one(stack: &Stack, address: SocketAddr, message: Vec<u8>) {
 #[test]
 fn a_period_of_a_device_is_listed_shown_and_exported() {
     let hl7 = Server::hl7();
-    let (pump, monitor) = (free_address(), free_address());
+    let pump = free_address();
+    let monitor = free_address();
     let routes = [("pump-3", pump), ("mon-1", monitor)]
         .map(|(device, listen)| format!("{device}:hl7@{listen}={}", hl7.address));
     let stack = Stack::up(&["--nodes", "1", "--route", &routes[0], "--route", &routes[1]]);
@@ -70,7 +71,8 @@ fn a_period_of_a_device_is_listed_shown_and_exported() {
     archive_one(&stack, pump, message("ADT^A01", 3));
     archive_one(&stack, pump, message("ORU^R01", 4));
     let sent = json_lines(&stack, "archive list --direction to-service");
-    let (from, to) = (field(&sent[1], "time"), field(&sent[4], "time"));
+    let from = field(&sent[1], "time");
+    let to = field(&sent[4], "time");
     let selection = format!("--device pump-3 --from {from} --to {to}");
 
     let list = |more: &str| json_lines(&stack, &format!("archive list {selection} {more}"));

@@ -219,10 +219,8 @@ fn replace_once(bytes: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
 
 /// Tampers with the files of a stopped cluster, one kind of change at a time.
 fn finds_changes(stack: &Stack) {
-    let (one, two) = (
-        stack.dir().join("node-1/audit"),
-        stack.dir().join("node-2/audit"),
-    );
+    let one = stack.dir().join("node-1/audit");
+    let two = stack.dir().join("node-2/audit");
     let backup = stack.dir().join("kept");
     copy_folder(&two, &backup);
     let path = files(stack, "node-2").remove(0);
@@ -288,7 +286,8 @@ fn a_copy_in_a_backup_target_is_verified_alone_and_may_lack_what_has_expired() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     verified_logs(&stack);
     stack.stop();
-    let (node, copy) = (stack.dir().join("node-1"), stack.dir().join("copy"));
+    let node = stack.dir().join("node-1");
+    let copy = stack.dir().join("copy");
     copy_folder(&node.join("audit"), &copy);
     std::fs::copy(node.join("anchors.json"), copy.join("anchors.json")).unwrap();
     let verify = ["audit", "verify", "--files", copy.to_str().unwrap()];

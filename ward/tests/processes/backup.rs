@@ -85,7 +85,8 @@ fn a_backup_is_saved_verified_and_deleted() {
 #[ignore = "ci: real processes"]
 fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
     let mut nodes = Nodes::of(2);
-    let (file, seal) = (nodes.text("a.wbk"), nodes.text("seal"));
+    let file = nodes.text("a.wbk");
+    let seal = nodes.text("seal");
     let save = ["backup", "save", &file, "--stale"];
     assert_refused(&nodes.ward(&save), "CONFLICT", "without --stale");
     nodes.kill(2);
@@ -106,7 +107,8 @@ fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
     let mut new = Nodes::unfounded();
     new.plan(101);
     std::fs::copy(&seal, new.text("seal")).unwrap();
-    let (home, operator) = (new.text("node-101"), new.text("operator"));
+    let home = new.text("node-101");
+    let operator = new.text("operator");
     new.json(&[
         "init",
         "--restore",
@@ -127,12 +129,11 @@ fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
 #[test]
 #[ignore = "ci: real processes"]
 fn cut_changed_newer_and_foreign_backups_are_refused() {
-    let (nodes, other) = (Nodes::of(1), Nodes::of(1));
-    let (file, seal, out) = (
-        nodes.text("a.wbk"),
-        nodes.text("seal"),
-        nodes.text("restored"),
-    );
+    let nodes = Nodes::of(1);
+    let other = Nodes::of(1);
+    let file = nodes.text("a.wbk");
+    let seal = nodes.text("seal");
+    let out = nodes.text("restored");
     nodes.json(&["backup", "save", &file]);
     let whole = std::fs::read(&file).unwrap();
     let changed = |at: usize| {
@@ -212,7 +213,8 @@ fn a_cluster_is_restored_by_shares_and_its_identities_continue() {
     let ([one, two, _], _) = new_shares(&former, &["add"]);
     let ciphertext = with_lines(&former, &["encrypt", "--key", "k"], &["secret"]).stdout;
     std::fs::create_dir(former.text("nas")).unwrap();
-    let (older, newer) = (former.text("nas/a.wbk"), former.text("nas/b.wbk"));
+    let older = former.text("nas/a.wbk");
+    let newer = former.text("nas/b.wbk");
     former.json(&["backup", "save", &older]);
     former.json(&["key", "create", "later"]);
     former.json(&["backup", "save", &newer]);
@@ -220,7 +222,8 @@ fn a_cluster_is_restored_by_shares_and_its_identities_continue() {
 
     let mut nodes = Nodes::unfounded();
     nodes.plan(101);
-    let (home, operator) = (nodes.text("node-101"), nodes.text("operator"));
+    let home = nodes.text("node-101");
+    let operator = nodes.text("operator");
     let out = [
         "--shares",
         "--operator=rescuer",
@@ -270,7 +273,9 @@ fn a_cluster_is_restored_by_shares_and_its_identities_continue() {
 #[ignore = "ci: real processes"]
 fn an_interrupted_restore_is_repeated_as_a_later_generation() {
     let nodes = Nodes::of(1);
-    let (file, seal, out) = (nodes.text("a.wbk"), nodes.text("seal"), nodes.text("out"));
+    let file = nodes.text("a.wbk");
+    let seal = nodes.text("seal");
+    let out = nodes.text("out");
     nodes.json(&["backup", "save", &file]);
     let restore = [
         "backup",
@@ -304,7 +309,8 @@ fn scheduled_backups_are_downloaded_and_restored_with_their_increments() {
 #[test]
 #[ignore = "ci: real processes"]
 fn neither_a_shorter_copy_nor_a_removed_backup_counts_as_verified() {
-    let (mut nodes, target) = (Nodes::of(1), tempfile::tempdir().unwrap());
+    let mut nodes = Nodes::of(1);
+    let target = tempfile::tempdir().unwrap();
     nodes.stop(1);
     let settings = std::fs::read_to_string(nodes.config(1)).unwrap();
     let folder = target.path().display();
@@ -320,8 +326,10 @@ fn neither_a_shorter_copy_nor_a_removed_backup_counts_as_verified() {
     nodes.json(&["key", "create", "in-an-increment"]);
     until_saved();
     let list = || nodes.json(&["backup", "list"]);
-    let (file, copy) = (list()[0]["location"].take(), nodes.text("copy.wbk"));
-    let (file, seal) = (file.as_str().unwrap(), nodes.text("seal"));
+    let file = list()[0]["location"].take();
+    let copy = nodes.text("copy.wbk");
+    let file = file.as_str().unwrap();
+    let seal = nodes.text("seal");
     std::fs::copy(file, &copy).unwrap();
     for (path, is_recorded) in [(&*copy, false), (file, true)] {
         let verified = nodes.json(&["backup", "verify", path, "--seal", &seal]);
@@ -379,7 +387,8 @@ pub(crate) fn save_download_and_restore(target: &str) {
     let mut nodes = Nodes::unfounded();
     nodes.plan(101);
     std::fs::copy(former.text("seal"), nodes.text("seal")).unwrap();
-    let (home, operator) = (nodes.text("node-101"), nodes.text("operator"));
+    let home = nodes.text("node-101");
+    let operator = nodes.text("operator");
     let restore = [
         "init",
         "--restore",
@@ -397,12 +406,14 @@ pub(crate) fn save_download_and_restore(target: &str) {
 #[test]
 #[ignore = "ci: real processes"]
 fn endpoints_are_set_only_to_nodes_of_the_same_cluster() {
-    let (nodes, mut other) = (Nodes::of(1), Nodes::of(1));
+    let nodes = Nodes::of(1);
+    let mut other = Nodes::of(1);
     let address_of = |nodes: &Nodes| {
         let address = nodes.status().unwrap()["nodes"][0]["address"].take();
         address.as_str().unwrap().to_owned()
     };
-    let (own, foreign) = (address_of(&nodes), address_of(&other));
+    let own = address_of(&nodes);
+    let foreign = address_of(&other);
     let set = |addresses: &[&str]| nodes.ward(&[&["endpoints", "set"], addresses].concat());
     assert_refused(
         &set(&[&foreign]),
@@ -457,7 +468,8 @@ fn an_archive_without_a_store_is_named_and_a_gateway_gets_endpoints() {
 }
 
 fn check_download_of_nothing_fails(nodes: &Nodes) {
-    let (empty, no_backups) = (nodes.text("empty"), nodes.text("empty.toml"));
+    let empty = nodes.text("empty");
+    let no_backups = nodes.text("empty.toml");
     std::fs::create_dir(&empty).unwrap();
     let settings = std::fs::read_to_string(nodes.config(1)).unwrap();
     let settings = settings.split_once("[backup]").unwrap().0;

@@ -80,7 +80,8 @@ fn the_team_is_mailed_about_an_alarm_and_a_drill_until_somebody_reacts() {
 }
 
 fn raise_alarm(stack: &Stack, dir: &Path) {
-    let (upstream, listen) = (free_address(), free_address());
+    let upstream = free_address();
+    let listen = free_address();
     json_of(
         stack,
         &format!("service add lab --protocol tcp --upstream {upstream} --wait=60"),
@@ -100,7 +101,9 @@ fn raise_alarm(stack: &Stack, dir: &Path) {
 
 /// Starts the mail server, Alertmanager and Prometheus on loopback, with shorter waits.
 fn start_monitoring(dir: &Path, collector: SocketAddr) -> [Running; 3] {
-    let (smtp, manager, web) = (free_address(), free_address(), free_address());
+    let smtp = free_address();
+    let manager = free_address();
+    let web = free_address();
     copy_with(dir, "ward.rules.yml", &[("for: 15m", "for: 1s")]);
     let sink = smtp.to_string();
     let changes = [

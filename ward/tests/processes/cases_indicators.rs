@@ -86,7 +86,8 @@ fn add(stack: &Stack, folder: &Path, file: &str, feed: &str) -> String {
 
 /// Imports Zeek's entries of the pump, each with its destination and state.
 fn import(stack: &Stack, connections: &[(&str, &str)]) {
-    let (mut log, now_s) = (String::new(), sys::clock::wall_ms() / 1_000 - 1_000);
+    let mut log = String::new();
+    let now_s = sys::clock::wall_ms() / 1_000 - 1_000;
     for (time, (to, state)) in (now_s..).zip(connections) {
         let entry = json!({"ts": time, "id.orig_h": "10.7.0.9", "id.resp_h": to, "id.resp_p": 443,
                            "proto": "tcp", "conn_state": state});
@@ -100,7 +101,8 @@ fn import(stack: &Stack, connections: &[(&str, &str)]) {
 
 /// The open findings of the rule as `subject: why`, sorted.
 fn findings(stack: &Stack) -> Vec<String> {
-    let (list, mut lines) = (json_of(stack, "finding list"), Vec::new());
+    let list = json_of(stack, "finding list");
+    let mut lines = Vec::new();
     for finding in list.as_array().unwrap() {
         let [rule, subject, why] =
             ["rule", "subject", "why"].map(|it| finding[it].as_str().unwrap());
@@ -127,7 +129,8 @@ fn files_of_other_tools_are_read_as_they_read_them_and_a_match_is_a_finding() {
     let expected: Value = serde_json::from_slice(&succeeded(&["python3"], output)).unwrap();
     let mut stack = Stack::up(&["--nodes", "1"]);
     stack.wait_for_collector();
-    let (upstream, listen) = (free_address(), free_address());
+    let upstream = free_address();
+    let listen = free_address();
     json_of(
         &stack,
         &format!("service add lab --protocol tcp --upstream {upstream} --wait=60"),

@@ -88,11 +88,15 @@ fn the_patients_that_were_sent_are_counted_and_named_only_in_the_file() {
         return skip("a count of patients (install dcmtk, python3 and its package hl7)");
     }
     let folder = tempfile::tempdir().unwrap();
-    let (engine, echo, pacs) = (Server::hl7(), Server::echo(), free_address());
+    let engine = Server::hl7();
+    let echo = Server::echo();
+    let pacs = free_address();
     let mut receiver = Command::new(storescp);
     receiver.args(["+xa", "--ignore", &pacs.port().to_string()]);
     let _receiver = Peer::start(&mut receiver, pacs);
-    let (monitor, scanner, pump) = (free_address(), free_address(), free_address());
+    let monitor = free_address();
+    let scanner = free_address();
+    let pump = free_address();
     let routes = [
         format!("--route=mon-1:hl7@{monitor}={}", engine.address),
         format!("--route=ct-1:dicom@{scanner}={pacs}"),
@@ -165,7 +169,8 @@ fn a_denied_reader_gets_no_number(stack: &Stack, both: &str) {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_gap_and_a_destroyed_key_make_the_count_of_a_case_incomplete() {
-    let (engine, monitor) = (Server::hl7(), free_address());
+    let engine = Server::hl7();
+    let monitor = free_address();
     let route = format!("--route=mon-1:hl7@{monitor}={}", engine.address);
     let stack = Stack::up(&["--nodes", "1", &route]);
     stack.wait_for_collector();

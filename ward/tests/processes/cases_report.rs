@@ -154,7 +154,8 @@ fn missing_permissions_are_named(stack: &Stack, id: &str) {
     assert!(String::from_utf8_lossy(&output.stderr).contains("the cluster has no record"));
     assert_eq!(stack.reason(&["case", "verify", &file]), "VERIFY_FAILED");
     // The signature is good, and a certificate that is not the authority's did not issue it.
-    let (proof, other) = (format!("{file}.sig.json"), path(stack, "operator/cert.pem"));
+    let proof = format!("{file}.sig.json");
+    let other = path(stack, "operator/cert.pem");
     check_by_python(
         [&file, &proof, &other],
         "FAILED: the certificate is not from",
@@ -163,10 +164,8 @@ fn missing_permissions_are_named(stack: &Stack, id: &str) {
 
 /// Runs a command as a new operator with this role.
 fn as_role(stack: &Stack, role: &str, arguments: &[&str]) -> Output {
-    let (token, home) = (
-        stack.json(&["token", "add", role, "--role", role]),
-        path(stack, role),
-    );
+    let token = stack.json(&["token", "add", role, "--role", role]);
+    let home = path(stack, role);
     let field = |name: &str| token[name].as_str().unwrap();
     let endpoint = field("endpoint");
     let through = [

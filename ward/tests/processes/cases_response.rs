@@ -46,7 +46,8 @@ fn a_case_contains_its_devices_a_drill_cuts_nothing_and_they_return_in_stages() 
         &site,
         "device edit pump-2 --criticality life-support --contact ICU",
     );
-    let (cut, mut neighbour) = (site.flow(), site.flow_of(site.other));
+    let cut = site.flow();
+    let mut neighbour = site.flow_of(site.other);
     let case = open(&site, "");
     let contain = format!("case contain {case} --level isolate");
     let release = format!("case release {case}");

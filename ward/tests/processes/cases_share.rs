@@ -187,7 +187,8 @@ fn a_server_needs_its_own_approval(stack: &Stack, share: &str, bundle: &str) {
     let Some(server) = Medallion::start(dir.path()) else {
         return;
     };
-    let (url, password) = (server.collection_url(), path(stack, "password"));
+    let url = server.collection_url();
+    let password = path(stack, "password");
     let send = format!("{share} --taxii {url} --user {USER} --password-file {password}");
     sys::file::write_atomic(password.as_ref(), b"wrong", 0o600).unwrap();
     let id = request(stack, &send, bundle, "/collections/");
@@ -197,10 +198,8 @@ fn a_server_needs_its_own_approval(stack: &Stack, share: &str, bundle: &str) {
     assert!(server.objects().is_empty());
     std::fs::write(&password, PASSWORD).unwrap();
     succeeded(&[send.as_str()], run(stack, &send));
-    let (stored, bundle) = (
-        server.objects(),
-        serde_json::from_str::<Value>(bundle).unwrap(),
-    );
+    let stored = server.objects();
+    let bundle = serde_json::from_str::<Value>(bundle).unwrap();
     for object in bundle["objects"].as_array().unwrap() {
         assert!(stored.iter().any(|it| it["id"] == object["id"]), "{object}");
     }
@@ -217,10 +216,8 @@ fn a_server_needs_its_own_approval(stack: &Stack, share: &str, bundle: &str) {
 }
 
 fn classes_and_answers_become_proposals(stack: &Stack) {
-    let (question, file) = (
-        finding(stack, "advisory-question"),
-        path(stack, "classes.json"),
-    );
+    let question = finding(stack, "advisory-question");
+    let file = path(stack, "classes.json");
     json_of(
         stack,
         &format!("finding answer {question} not-affected --reason {TEXT}"),

@@ -229,10 +229,8 @@ fn an_expired_identity_is_renewed_or_must_join_again() {
     stack.start();
     stack.json(&["key", "create", "app/portal/notes"]);
     let folders = tempfile::tempdir().unwrap();
-    let (former, present) = (
-        folders.path().join("former"),
-        folders.path().join("present"),
-    );
+    let former = folders.path().join("former");
+    let present = folders.path().join("present");
     enroll(&stack, &former);
     encrypt_as(&stack, &former).unwrap();
     // The same application on another machine, with another key.

@@ -39,10 +39,8 @@ fn up_starts_a_collector_and_does_without_a_broken_one() {
     });
     let created = wait_for("the collector", status)["created_ms"].clone();
 
-    let (backup, store) = (
-        stack.dir().join("copy.db"),
-        stack.dir().join("collector/collector.db"),
-    );
+    let backup = stack.dir().join("copy.db");
+    let store = stack.dir().join("collector/collector.db");
     let save = ["collector", "backup", backup.to_str().unwrap()];
     stack.json(&save);
     assert_eq!(
@@ -81,7 +79,9 @@ fn a_collector_of_its_own_is_ready_once_it_is_registered() {
     assert_eq!(stack.reason(&["collector", "status"]), "UNAVAILABLE");
     let home = stack.dir().join("own");
     enroll(&stack, &home, "inventory-1");
-    let (listen, ops, config) = (free_address(), free_address(), home.join("collector.toml"));
+    let listen = free_address();
+    let ops = free_address();
+    let config = home.join("collector.toml");
     let run = [
         "collector",
         "--config",

@@ -24,7 +24,8 @@ impl Site {
     pub(crate) fn up() -> Self {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         server.set_nonblocking(true).unwrap();
-        let (device, other) = (free_address(), free_address());
+        let device = free_address();
+        let other = free_address();
         let upstream = server.local_addr().unwrap();
         let routes = [("pump-1", device), ("pump-2", other)];
         let routes = routes.map(|(id, listen)| format!("{id}:tcp@{listen}={upstream}"));
@@ -188,7 +189,8 @@ fn no_order_is_complete_without_firewall_rules(site: &Site) {
         true,
         &[],
     );
-    let (server, listen) = (site.server.local_addr().unwrap(), free_address());
+    let server = site.server.local_addr().unwrap();
+    let listen = free_address();
     check(
         &format!("service add lis --protocol tcp --upstream {server}"),
         true,
@@ -297,7 +299,8 @@ fn one_order_contains_several_devices_whatever_is_mistyped_or_noted() {
         let outcomes: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap();
         let reason = |at: usize| outcomes[at]["error"]["reason"].as_str();
         let reasons = [0, 1, 2, 3].map(reason);
-        let (unknown, invalid) = (Some("DEVICE_NOT_FOUND"), Some("INVALID_ARGUMENT"));
+        let unknown = Some("DEVICE_NOT_FOUND");
+        let invalid = Some("INVALID_ARGUMENT");
         assert_eq!(reasons, [None, unknown, invalid, None], "{outcomes:?}");
         let meant = outcomes[1]["error"]["message"].as_str().unwrap();
         assert!(meant.ends_with("did you mean pump-2?"), "{meant}");

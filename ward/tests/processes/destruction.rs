@@ -124,7 +124,8 @@ fn the_key_of_a_held_device_is_destroyed_only_after_its_release() {
     let Some(clock) = WallClock::find() else {
         return;
     };
-    let (hl7, device) = (Server::hl7(), free_address());
+    let hl7 = Server::hl7();
+    let device = free_address();
     let route = format!("mon-9:hl7@{device}={}", hl7.address);
     let mut stack = Stack::new(&["--nodes", "1", "--route", &route]);
     stack.set_clock(clock.fixed_at_start());
@@ -193,7 +194,8 @@ fn a_policy_makes_destruction_and_deletion_wait_for_a_second_operator() {
     let bob = entered(&stack, "operator", "bob");
     let as_bob =
         |verb: &[&str]| stack.ward(&[&["--data-dir", bob.to_str().unwrap()], verb].concat());
-    let (policy, file) = (stack.dir().join("second.cedar"), stack.dir().join("a.wbk"));
+    let policy = stack.dir().join("second.cedar");
+    let file = stack.dir().join("a.wbk");
     std::fs::write(&policy, SECOND_OPERATOR).unwrap();
     assert_prints(as_bob(&["policy", "put", policy.to_str().unwrap()]), &[]);
     stack.json(&["key", "create", "k"]);

@@ -86,7 +86,8 @@ impl Drop for SecondEdge {
 #[ignore = "ci: real processes"]
 fn a_device_is_moved_with_its_route() {
     let (stack, _server) = with_lab();
-    let (before, after) = (connect(&stack, "mon-1"), free_address());
+    let before = connect(&stack, "mon-1");
+    let after = free_address();
     let _edge = SecondEdge::start(&stack);
     wait_for("the move to ask for the address", || {
         let output = run(&stack, "device move mon-1 --gateway edge-2");

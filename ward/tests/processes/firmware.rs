@@ -255,7 +255,8 @@ fn a_wrong_model_is_named_and_replaced(site: &Site) {
         "",
     );
     let add = "firmware add twin.bin --version 2 --signature twin.sig --model";
-    let (check, hint) = ("firmware check twin.bin", "did you mean Acme Medical V1?");
+    let check = "firmware check twin.bin";
+    let hint = "did you mean Acme Medical V1?";
     site.ok(&format!("{add} Acme~V1"), hint);
     site.refused(&format!("{check} --model Acme~V1"), hint);
     site.refused(
@@ -270,7 +271,8 @@ fn a_wrong_model_is_named_and_replaced(site: &Site) {
 }
 
 fn nginx_serves_what_was_copied(site: &Site) {
-    let (server, listen) = (free_address(), free_address());
+    let server = free_address();
+    let listen = free_address();
     site.shell("mkdir -p www/firmware; cp old.bin www/");
     let kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
     let temporary = kinds.map(|kind| format!("{kind}_temp_path tmp;")).concat();

@@ -73,7 +73,8 @@ fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends() {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_device_that_gives_itself_another_name_is_reported_and_served() {
-    let (hl7, monitor) = (Server::hl7(), free_address());
+    let hl7 = Server::hl7();
+    let monitor = free_address();
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route]);
     stack.stop();

@@ -19,7 +19,8 @@ fn alerts_of_suricata_become_findings_through_a_rotation_and_an_outage() {
         return skip("a followed eve.json (install suricata)");
     }
     let mut stack = Stack::up(&["--nodes", "1", "--archive", "off"]);
-    let (upstream, listen) = (free_address(), free_address());
+    let upstream = free_address();
+    let listen = free_address();
     let service = format!("service add lab --protocol tcp --upstream {upstream} --wait=60");
     json_of(&stack, &service);
     let route = format!("--service lab --listen {listen} --from 10.7.0.9 --wait=60");
@@ -28,7 +29,8 @@ fn alerts_of_suricata_become_findings_through_a_rotation_and_an_outage() {
 
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
-    let (eve, talk) = (dir.join("eve.json"), dir.join("talk"));
+    let eve = dir.join("eve.json");
+    let talk = dir.join("talk");
     let output = File::create(&talk).unwrap();
     let mut command = stack.verb(&["discovery", "import", "--follow", eve.to_str().unwrap()]);
     command.stdout(output.try_clone().unwrap()).stderr(output);

@@ -100,7 +100,8 @@ fn a_full_disk_stops_writes_and_no_device() {
     send_messages(monitor, &vec![message.clone(); 10]);
     let sent = 310 * message.len() as u64;
     wait_for("all bytes in objects or in gaps", || {
-        let (archived, lost) = (archived_bytes(&stack), lost(&stack));
+        let archived = archived_bytes(&stack);
+        let lost = lost(&stack);
         (archived + lost == sent).then(|| assert!(archived >= 10 * message.len() as u64))
     });
     stack.stop();

@@ -35,7 +35,8 @@ fn text(path: &Path) -> &str {
 #[test]
 #[ignore = "ci: real processes"]
 fn an_operator_changes_the_routes_of_a_gateway_that_runs() {
-    let (listen, other) = (free_address(), free_address());
+    let listen = free_address();
+    let other = free_address();
     let route = format!("mon-1:tcp@{listen}={}", echo());
     let stack = Stack::up(&["--nodes", "1", "--route", &route]);
     let edge = stack.dir().join("edge/gateway.toml");

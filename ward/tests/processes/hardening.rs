@@ -30,7 +30,8 @@ fn wait_for_states(stack: &Stack, rule: &str, expected: &[&str]) {
 fn imported_answers_and_old_passwords_are_findings_until_there_is_evidence() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.wait_for_collector();
-    let (list, password) = (stack.dir().join("mds2.csv"), stack.dir().join("password"));
+    let list = stack.dir().join("mds2.csv");
+    let password = stack.dir().join("password");
     let rows = "device,STCF-1,Multi-factor authentication,password_max_age\n\
                 ct-1,No,See Notes,1s\nct-10,Yes,nein,\nct-2,N/A,FALSE,1s\n";
     std::fs::write(&list, rows).unwrap();

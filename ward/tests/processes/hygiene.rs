@@ -100,10 +100,8 @@ fn use_services(stack: &Stack, device: &str, password: &str) {
         json_of(stack, &format!("route add {device} {route}"));
         listen.port()
     });
-    let (url, publish) = (
-        format!("http://127.0.0.1:{http}/"),
-        "mosquitto_pub -h 127.0.0.1 -t t -m 1 -q 1",
-    );
+    let url = format!("http://127.0.0.1:{http}/");
+    let publish = "mosquitto_pub -h 127.0.0.1 -t t -m 1 -q 1";
     if password.is_empty() {
         curl(&format!("-H Content-Type:text/plain -d password=1 {url}"));
         client(&format!("{publish} -p {mqtt} -u {USER}"));
@@ -194,7 +192,8 @@ fn passwords_of_four_protocols_are_found_and_only_the_sealed_archive_has_them() 
         );
     }
     let mut stack = Stack::up(&["--nodes", "1"]);
-    let (broker, pacs) = (free_address(), free_address());
+    let broker = free_address();
+    let pacs = free_address();
     let _broker = Peer::start(
         Command::new(MOSQUITTO).args(["-p", &broker.port().to_string()]),
         broker,
@@ -313,7 +312,8 @@ fn a_server_sends_a_password_without_an_archive_and_other_tools_add_findings() {
     if !is_installed("nmap", "-V") || !is_installed("curl", "--version") {
         return skip("findings of a scan (install nmap and curl)");
     }
-    let (listen, device) = (free_address(), http_server());
+    let listen = free_address();
+    let device = http_server();
     let reverse = format!("ct-1:http@{listen}={device}");
     let mut stack = Stack::up(&[
         "--nodes",
@@ -429,7 +429,8 @@ fn import_several(stack: &Stack, notice: &str) {
 
 /// Scans one port of this test, while it listens there and afterwards.
 fn import_scans(stack: &Stack) {
-    let (address, script) = (free_address(), stack.dir().with_file_name("test-vuln.nse"));
+    let address = free_address();
+    let script = stack.dir().with_file_name("test-vuln.nse");
     std::fs::write(
         &script,
         NSE_SCRIPT.replace("PLANTED", &format!("{PASSWORD:?}")),
@@ -471,7 +472,8 @@ fn import_scans(stack: &Stack) {
         "nmap: 1 host, 1 new; 2 findings on 1 device\n\
          Assumed: character set UTF-8.\n1 row read: 1 taken, 0 skipped, 0 refused\n"
     );
-    let (port, rules) = (address.port(), ["risky-port", "scan-vulnerability"]);
+    let port = address.port();
+    let rules = ["risky-port", "scan-vulnerability"];
     let expected = [
         format!("1 CVE-2017-0143 (test-vuln): nmap reports tcp/{port} as vulnerable"),
         format!("1 FTP is open: nmap found tcp/{port} open"),

@@ -96,7 +96,8 @@ fn what_another_implementation_seals_is_imported() {
     let stack = Stack::up(&["--nodes", "1"]);
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-    let (material, wrapped) = (path("material"), path("wrapped"));
+    let material = path("material");
+    let wrapped = path("wrapped");
     // RFC 8032, section 7.1, test 1, as PKCS#8 without a public key: what `openssl genpkey` writes.
     let pkcs8 = "302e020100300506032b6570042204209d61b19deffd5a60ba844af492ec2cc44449c5697b326919\
                  703bac031cae7f60";

@@ -40,7 +40,8 @@ impl Site {
         let settings = std::fs::read_to_string(self.stack.dir().join("core/gateway.toml")).unwrap();
         let (_, tunnel) = settings.split_once("[tunnel]\nlisten = \"").unwrap();
         let address: SocketAddr = tunnel.split_once('"').unwrap().0.parse().unwrap();
-        let (host, port) = (address.ip().to_string(), address.port().to_string());
+        let host = address.ip().to_string();
+        let port = address.port().to_string();
         let folder = folder.to_str().unwrap();
         let arguments = ["-c", KNOCK, &host, &port, folder];
         let output = Command::new("python3").args(arguments).output().unwrap();

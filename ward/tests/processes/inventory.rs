@@ -161,7 +161,8 @@ fn only_an_export_to_a_file_has_a_byte_order_mark(stack: &Stack) {
 
 #[test]
 fn an_export_is_imported_unchanged_and_has_no_formula() {
-    let (stack, other) = (without_collector(), without_collector());
+    let stack = without_collector();
+    let other = without_collector();
     let values = [
         ("vendor", "=1+1"),
         ("model", "+M3; \"b\", c"),

@@ -65,7 +65,8 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
     if !has_python || !is_installed(&format!("{DCMTK}/storescp"), "--version") {
         return skip("fingerprints of real programs (install dcmtk; pip install hl7 pynetdicom)");
     }
-    let ((stack, _lab), pacs) = (with_lab(), free_address());
+    let (stack, _lab) = with_lab();
+    let pacs = free_address();
     let mut storescp = Command::new(format!("{DCMTK}/storescp"));
     let _pacs = Peer::start(storescp.args(["--ignore", &pacs.port().to_string()]), pacs);
     json_of(
@@ -146,7 +147,9 @@ fn assert_images_separate_models(stack: &Stack, scanner: impl Fn(&str) -> Socket
              (0008,1090) LO [{model}]\n(0010,0010) PN [{CANARY}]\n(0018,1000) LO [4711]\n"
         );
         std::fs::write(&dump, elements).unwrap();
-        let (dump, image, port) = (dump.display(), image.display(), listen.port());
+        let dump = dump.display();
+        let image = image.display();
+        let port = listen.port();
         run_program(&format!("{DCMTK}/dump2dcm +te {dump} {image}"));
         run_program(&format!("{DCMTK}/storescu 127.0.0.1 {port} {image}"));
     };
@@ -211,7 +214,8 @@ fn check_shared_listener(stack: &Stack) {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_device_that_does_not_get_through_is_diagnosed_until_it_does() {
-    let ((stack, _lab), listen) = (with_lab(), free_address());
+    let (stack, _lab) = with_lab();
+    let listen = free_address();
     json_of(&stack, "device enroll ct-2 --contact 4711");
     diagnosis(&stack, "ct-2", "it has no route");
     let route = format!("--service lab --listen {listen} --from 127.0.0.80/29 --wait=60");
@@ -362,10 +366,8 @@ fn a_collector_that_lost_its_store_says_so_and_gets_the_names_again() {
             device["comparison"][2]["observed"] == version
         });
     }
-    let (before, collector) = (
-        fingerprint(&stack, "mon-1"),
-        stack.pid("collector").unwrap(),
-    );
+    let before = fingerprint(&stack, "mon-1");
+    let collector = stack.pid("collector").unwrap();
     let warning = "store was lost or restored";
     assert!(!assert_prints(run(&stack, "collector status"), &[]).contains(warning));
     kill_process(collector, Signal::STOP).unwrap();

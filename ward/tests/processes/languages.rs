@@ -72,10 +72,8 @@ impl Reader {
 
     /// The operator's folder, which knows of no node but this one.
     fn operator_knowing(&self, node: u64) -> PathBuf {
-        let (from, to) = (
-            self.stack.dir().join("operator"),
-            self.folder.path().join("operator"),
-        );
+        let from = self.stack.dir().join("operator");
+        let to = self.folder.path().join("operator");
         std::fs::create_dir_all(&to).unwrap();
         for name in ["key.pem", "cert.pem", "ca.pem"] {
             std::fs::copy(from.join(name), to.join(name)).unwrap();

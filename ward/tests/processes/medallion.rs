@@ -36,7 +36,8 @@ impl Medallion {
             "/discovery": {"title": "Test", "api_roots": ["/api/"]},
             "api": {"information": root, "status": [], "collections": [collection]},
         });
-        let (data, config) = (dir.join("medallion-data.json"), dir.join("medallion.json"));
+        let data = dir.join("medallion-data.json");
+        let config = dir.join("medallion.json");
         let module = "medallion.backends.memory_backend";
         let settings = json!({
             "backend": {"module": module, "module_class": "MemoryBackend", "filename": data},
@@ -45,7 +46,8 @@ impl Medallion {
         });
         std::fs::write(&data, content.to_string()).unwrap();
         std::fs::write(&config, settings.to_string()).unwrap();
-        let (address, mut python) = (free_address(), Command::new("python3"));
+        let address = free_address();
+        let mut python = Command::new("python3");
         python.args(["-m", "medallion.scripts.run", "--port"]);
         python.arg(address.port().to_string()).arg(config);
         let _process = Peer::start(&mut python, address);

@@ -67,7 +67,8 @@ fn anchors_of_today(stack: &Stack) -> PathBuf {
 
 /// Its log is not in the export, and the earlier anchors do not record its removal.
 fn an_auditor_with_older_anchors_understands(stack: &Stack, known: &Path) {
-    let (out, known) = (stack.dir().join("audit.ward"), known.to_str().unwrap());
+    let out = stack.dir().join("audit.ward");
+    let known = known.to_str().unwrap();
     let out = out.to_str().unwrap();
     let verdict = wait_for("a signed record of the removal", || {
         let export = ["audit", "export", "--out", out];

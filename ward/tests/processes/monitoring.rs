@@ -40,7 +40,8 @@ fn assert_accepted(arguments: &[&str], input: &str) {
 #[test]
 #[ignore = "ci: real processes"]
 fn every_page_of_a_running_stack_has_help_texts_and_passes_promtool() {
-    let (server, device) = (Server::echo(), free_address());
+    let server = Server::echo();
+    let device = free_address();
     let route = format!("pump-1:tcp@{device}={}", server.address);
     let stack = Stack::up(&["--nodes", "1", "--route", &route]);
     let mut device = TcpStream::connect(device).unwrap();

@@ -77,7 +77,8 @@ impl Nodes {
         let [api, peer, join, ops] = std::array::from_fn(|_| free_address());
         let home = self.home(number);
         std::fs::create_dir_all(&home).unwrap();
-        let (home, seal) = (text(&home), self.text("seal"));
+        let home = text(&home);
+        let seal = self.text("seal");
         let settings = format!(
             "data_dir = \"{home}\"\n[listen]\napi = \"{api}\"\npeer = \"{peer}\"\n\
              join = \"{join}\"\nops = \"{ops}\"\n[seal.file]\npath = \"{seal}\"\n"
@@ -91,15 +92,19 @@ impl Nodes {
     pub(crate) fn enroll(&mut self) -> u64 {
         let number = self.nodes.keys().next_back().map_or(1, |last| last + 1);
         self.plan(number);
-        let (home, seal) = (text(&self.home(number)), self.text("seal"));
+        let home = text(&self.home(number));
+        let seal = self.text("seal");
         if number == 1 {
-            let (out, operator) = (["--out", &home, "--seal", &seal], self.text("operator"));
+            let out = ["--out", &home, "--seal", &seal];
+            let operator = self.text("operator");
             let init = [&["init"], &out[..], &["--operator-out", &operator]].concat();
             tool(&self.program, &init);
         } else {
             let token = self.json(&["token", "create", "--role", "node"]);
             let field = |name: &str| token[name].as_str().unwrap().to_owned();
-            let (endpoint, ca, token) = (field("endpoint"), field("ca_sha256"), field("token"));
+            let endpoint = field("endpoint");
+            let ca = field("ca_sha256");
+            let token = field("token");
             let through = [
                 "--endpoint",
                 &endpoint,
@@ -215,9 +220,11 @@ impl Nodes {
     /// Enrols an application through this node, with this build of the tool; returns its folder.
     pub(crate) fn enroll_app(&self, id: &str, through: u64, program: &Path) -> PathBuf {
         let token = self.json(&["token", "create", "--role", "app", "--id", id]);
-        let (endpoint, out) = (self.nodes[&through].join.to_string(), self.text(id));
+        let endpoint = self.nodes[&through].join.to_string();
+        let out = self.text(id);
         let field = |name: &str| token[name].as_str().unwrap();
-        let (ca, token) = (field("ca_sha256"), field("token"));
+        let ca = field("ca_sha256");
+        let token = field("token");
         let through = ["--endpoint", &endpoint, "--ca-sha256", ca, "--token", token];
         tool(
             program,
@@ -310,7 +317,8 @@ impl Writer {
     /// Starts writing, with names that have this prefix.
     pub(crate) fn start(nodes: &Nodes, prefix: &'static str) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let (operator, stopped) = (nodes.operator(), stop.clone());
+        let operator = nodes.operator();
+        let stopped = stop.clone();
         let thread = std::thread::spawn(move || {
             let runtime = tokio::runtime::Runtime::new().unwrap();
             runtime.block_on(write(&operator, prefix, &stopped))
@@ -348,7 +356,8 @@ async fn write(operator: &Path, prefix: &str, stop: &AtomicBool) -> Written {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let (name, begun) = (format!("{prefix}-{number}"), sys::clock::monotonic());
+        let name = format!("{prefix}-{number}");
+        let begun = sys::clock::monotonic();
         match client.create_key(&name).await {
             Ok(_) => written.keys.push(name),
             Err(error) => written.failed.push(format!("{name}: {error}")),

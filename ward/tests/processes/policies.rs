@@ -79,7 +79,8 @@ fn an_application_may_do_what_a_policy_permits() {
         all.extend(arguments);
         stack.ward_with(&all, input)
     };
-    let (encrypt, get) = (["encrypt", "--key", "lab"], ["archive", "get", &object]);
+    let encrypt = ["encrypt", "--key", "lab"];
+    let get = ["archive", "get", &object];
     for denied in [&encrypt[..], &get, &["policy", "list"]] {
         assert_eq!(refused(&as_portal(denied, b"note")), "DENIED", "{denied:?}");
     }

@@ -28,7 +28,8 @@ forbid (principal, action == Ward::Action::"ReadArchive", resource) when { conte
 #[ignore = "ci: real processes"]
 fn each_reading_is_one_line_with_its_purpose_count_and_reason() {
     let hl7 = Server::hl7();
-    let (first, second) = (free_address(), free_address());
+    let first = free_address();
+    let second = free_address();
     let routes = [("mon-1", first), ("mon-10", second)]
         .map(|(device, listen)| format!("{device}:hl7@{listen}={}", hl7.address));
     let mut stack = Stack::up(&["--route", &routes[0], "--route", &routes[1]]);
@@ -48,10 +49,8 @@ fn each_reading_is_one_line_with_its_purpose_count_and_reason() {
         is_rotated.then_some(objects)
     });
     let object = objects.iter().find(|it| it["device"] == "mon-1").unwrap();
-    let (id, dir) = (
-        field(object, "object_id"),
-        stack.dir().display().to_string(),
-    );
+    let id = field(object, "object_id");
+    let dir = stack.dir().display().to_string();
 
     let sealed = stack.ward_with(&["encrypt", "--key", "device/mon-1"], b"note");
     assert!(

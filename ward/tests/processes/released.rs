@@ -81,7 +81,8 @@ fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
     nodes.json(&["key", "create", "k"]);
     nodes.json(&["device", "enroll", "pump-1", "--model", "Infusor 4"]);
     let ciphertext = with_lines(&nodes, &["encrypt", "--key", "k"], &["secret"]).stdout;
-    let (seal, sealed) = (nodes.text("seal"), nodes.text("sealed"));
+    let seal = nodes.text("seal");
+    let sealed = nodes.text("sealed");
     std::fs::write(&sealed, ciphertext).unwrap();
     nodes.stop(1);
     nodes.start(1, Path::new(WARD));
@@ -114,7 +115,8 @@ fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
     for file in [first, rotated] {
         let mut new = Nodes::unfounded();
         new.plan(101);
-        let (out, operator) = (new.config(101), new.operator());
+        let out = new.config(101);
+        let operator = new.operator();
         let out = out.parent().unwrap().to_str().unwrap();
         std::fs::copy(&seal, new.text("seal")).unwrap();
         let folders = ["--out", out, "--operator-out", operator.to_str().unwrap()];
@@ -226,7 +228,8 @@ fn upgrade_gateways(release: &str) {
 }
 
 fn hand_over(released: &Path, archive: &str, order: [&str; 2]) {
-    let (server, device) = (Server::echo(), free_address());
+    let server = Server::echo();
+    let device = free_address();
     let route = format!("mon-1:tcp@{device}={}", server.address);
     let mut stack = Stack::new(&["--nodes", "1", "--archive", archive, "--route", &route]);
     stack.run_by(released);
@@ -264,7 +267,9 @@ fn a_released_edge_is_counted_and_then_refused_until_it_is_upgraded() {
     let Some(released) = builds::find(builds::SECOND) else {
         return;
     };
-    let (server, device, this) = (Server::echo(), free_address(), Path::new(WARD));
+    let server = Server::echo();
+    let device = free_address();
+    let this = Path::new(WARD);
     let route = format!("mon-1:tcp@{device}={}", server.address);
     let mut stack = Stack::new(&["--nodes", "1", "--archive", "off", "--route", &route]);
     stack.run_by(&released);

@@ -37,7 +37,8 @@ fn enroll(stack: &Stack, token: &Value, out: &Path, options: &[&str]) -> Output 
 
 /// Runs the edge with bounds until it has stored its settings.
 fn run_with_bounds(dir: &Path, listen: &str) {
-    let (config, log) = (dir.join("gateway.toml"), dir.join("log"));
+    let config = dir.join("gateway.toml");
+    let log = dir.join("log");
     let written = fs::read_to_string(&config).unwrap();
     let written = written.replace("127.0.0.1:7203", &free_address().to_string());
     let bounds = format!("[bounds]\nlisten = ['{listen}']\nports = ['2575'] # hunter2\n");
@@ -56,7 +57,8 @@ fn run_with_bounds(dir: &Path, listen: &str) {
 fn stored_settings_are_used_only_after_they_were_seen() {
     let stack = Stack::up(&["--nodes", "1"]);
     let new_token = || stack.json(&["token", "create", "--id", "edge-9", "--role", "edge"]);
-    let (former, new) = (stack.dir().join("former"), stack.dir().join("new"));
+    let former = stack.dir().join("former");
+    let new = stack.dir().join("new");
     assert!(enroll(&stack, &new_token(), &former, &[]).status.success());
     assert!(!former.join("gateway.toml.stored").exists());
     run_with_bounds(&former, "192.0.2.4");

@@ -49,7 +49,8 @@ impl ScriptedReceiver {
     /// once the peer sends or closes. `slow` delays the next answer.
     fn start(answers: fn(&str) -> String) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (address, received) = (listener.local_addr().unwrap(), Arc::default());
+        let address = listener.local_addr().unwrap();
+        let received = Arc::default();
         let log: Arc<Mutex<String>> = Arc::clone(&received);
         let serve = move |mut stream: TcpStream| {
             log.lock().unwrap().push('+');
@@ -387,7 +388,8 @@ fn python_hl7_receives_over_tls_what_it_received_first() {
     }
     let receivers = [("first", "tcp"), ("second", "tls")];
     let [(first, _first), (second, _second)] = receivers.map(|(name, transport)| {
-        let (address, mut python) = (free_address(), Command::new("python3"));
+        let address = free_address();
+        let mut python = Command::new("python3");
         python.args([
             "-c",
             PYTHON_HL7,
@@ -408,7 +410,9 @@ fn python_hl7_receives_over_tls_what_it_received_first() {
     wait_for_objects(&stack, 10);
 
     let file = |name| dir.join(name).display().to_string();
-    let (cert, key, ca) = (file("client.pem"), file("client.key"), file("server.pem"));
+    let cert = file("client.pem");
+    let key = file("client.key");
+    let ca = file("server.pem");
     let replay = format!("{REPLAY} --yes --to {second} --cert {cert} --key {key}");
     for untrusted in [
         format!("--ca {cert}"),
@@ -450,7 +454,8 @@ fn storescp_receives_the_images_that_it_received_first() {
     let dir = folder.path();
     let storescp = |name: &str, options: &str| {
         std::fs::create_dir(dir.join(name)).unwrap();
-        let (address, mut command) = (free_address(), Command::new(format!("{DCMTK}/storescp")));
+        let address = free_address();
+        let mut command = Command::new(format!("{DCMTK}/storescp"));
         command.args(format!("{options} -od {name} {}", address.port()).split(' '));
         (address, Peer::start(command.current_dir(dir), address))
     };

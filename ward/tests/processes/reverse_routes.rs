@@ -15,7 +15,8 @@ fn a_server_moves_an_image_to_a_device_through_a_reverse_route() {
     if !is_installed(&format!("{DCMTK}/movescu"), "--version") {
         return skip("C-MOVE through a reverse route (install dcmtk)");
     }
-    let (stack, folder) = (Stack::up(&["--nodes", "1"]), tempfile::tempdir().unwrap());
+    let stack = Stack::up(&["--nodes", "1"]);
+    let folder = tempfile::tempdir().unwrap();
     let [pacs, query, listen, first, second] = [(); 5].map(|()| free_address());
     let _pacs = start_pacs(folder.path(), pacs, listen);
     for line in [
@@ -83,7 +84,8 @@ fn start_pacs(dir: &Path, address: SocketAddr, device: SocketAddr) -> Peer {
     );
     std::fs::write(dir.join("pacs.cfg"), settings).unwrap();
     std::fs::write(dir.join("image.txt"), IMAGE).unwrap();
-    let (ip, port) = (address.ip(), address.port());
+    let ip = address.ip();
+    let port = address.port();
     let pacs = Peer::start(
         &mut dcmtk(dir, &format!("dcmqrscp -c pacs.cfg {port}")),
         address,

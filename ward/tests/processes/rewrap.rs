@@ -60,7 +60,8 @@ fn archive(stack: &Stack, monitor: std::net::SocketAddr, sent: &mut Vec<Vec<u8>>
 // reported again.
 #[test]
 fn what_was_archived_still_opens_after_the_old_version_is_disabled() {
-    let (server, monitor) = (Server::hl7(), free_address());
+    let server = Server::hl7();
+    let monitor = free_address();
     let mut stack = with_route(monitor, &server, "3");
     let mut sent = Vec::new();
     archive(&stack, monitor, &mut sent, 1);
@@ -128,7 +129,8 @@ fn what_was_archived_still_opens_after_the_old_version_is_disabled() {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_rewrap_is_blocked_while_its_key_is_disabled_and_can_be_cancelled() {
-    let (server, monitor) = (Server::hl7(), free_address());
+    let server = Server::hl7();
+    let monitor = free_address();
     let mut stack = with_route(monitor, &server, "1");
     let mut sent = Vec::new();
     archive(&stack, monitor, &mut sent, 1);

@@ -176,7 +176,8 @@ fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
     let mut nodes = Nodes::of(1);
     nodes.json(&["key", "create", "by-period", "--rotate-every", "1h"]);
     nodes.json(&["key", "create", "by-hand"]);
-    let (config, [target, away]) = (nodes.config(1), ["nas", "away"].map(|it| nodes.text(it)));
+    let config = nodes.config(1);
+    let [target, away] = ["nas", "away"].map(|it| nodes.text(it));
     std::fs::create_dir(&target).unwrap();
     let backup = format!("\n[backup]\nfolder = \"{target}\"\n");
     std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + &backup).unwrap();

@@ -32,7 +32,8 @@ pub(crate) fn column(stack: &Stack, line: &str, field: &str) -> Vec<String> {
 
 /// A stack with the HL7 service `lab`.
 pub(crate) fn with_lab() -> (Stack, Server) {
-    let (stack, server) = (Stack::up(&["--nodes", "1"]), Server::hl7());
+    let stack = Stack::up(&["--nodes", "1"]);
+    let server = Server::hl7();
     let add = format!(
         "service add lab --protocol hl7 --upstream {}",
         server.address
@@ -57,7 +58,8 @@ fn add(device: &str, listen: SocketAddr) -> String {
 #[test]
 fn a_route_is_added_changed_and_removed() {
     let (stack, _server) = with_lab();
-    let (first, second) = (connect(&stack, "mon-1"), free_address());
+    let first = connect(&stack, "mon-1");
+    let second = free_address();
     send_messages(first, &[message(1)]);
     port_checks_are_logged_once(&stack, first);
     let revision = json_of(&stack, "route show mon-1")[0]["revision"].clone();
@@ -149,8 +151,10 @@ fn a_service_has_the_connections_of_its_removed_routes() {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
-    let ((stack, _server), other) = (with_lab(), Server::hl7());
-    let (listen, upstream) = (connect(&stack, "mon-1"), other.address);
+    let (stack, _server) = with_lab();
+    let other = Server::hl7();
+    let listen = connect(&stack, "mon-1");
+    let upstream = other.address;
     json_of(
         &stack,
         &format!("service add adt --protocol hl7 --upstream {upstream}"),
@@ -175,7 +179,8 @@ fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
     }
 
     // First the edge cannot apply the change, and then the core cannot.
-    let (listen, taken) = (connect(&stack, "mon-3"), free_address());
+    let listen = connect(&stack, "mon-3");
+    let taken = free_address();
     let _other_program = TcpListener::bind(taken).unwrap();
     let unmoved = connect(&stack, "mon-4");
     let edit = format!("route edit mon-4 --listen {taken} --from 127.0.0.21 --wait=60");
@@ -260,7 +265,8 @@ fn a_dry_run_names_the_contained_device(stack: &Stack) {
 #[ignore = "ci: real processes"]
 fn a_gateway_that_cannot_apply_a_route_or_is_offline_is_named() {
     let (stack, _server) = with_lab();
-    let (taken, later) = (free_address(), free_address());
+    let taken = free_address();
+    let later = free_address();
     let _other_program = TcpListener::bind(taken).unwrap();
     let output = run(&stack, &add("mon-1", taken));
     assert_refused(&output, "NOT_APPLIED", "edge cannot apply it");
@@ -288,7 +294,8 @@ fn a_gateway_that_cannot_apply_a_route_or_is_offline_is_named() {
 #[ignore = "ci: real processes"]
 fn a_change_that_takes_two_operators_is_repeated_after_its_approval() {
     let (stack, _server) = with_lab();
-    let (listen, other) = (connect(&stack, "mon-1"), Server::hl7());
+    let listen = connect(&stack, "mon-1");
+    let other = Server::hl7();
     let bob = entered(&stack, "operator", "bob");
     let as_bob = |line: &str| run(&stack, &format!("--data-dir {} {line}", bob.display()));
     // Under `ward up` only a policy asks for the second operator.
@@ -314,7 +321,8 @@ fn a_change_that_takes_two_operators_is_repeated_after_its_approval() {
 #[ignore = "ci: real processes"]
 fn an_import_stores_all_rows_or_none() {
     let (stack, server) = with_lab();
-    let (first, shared) = (connect(&stack, "mon-1"), free_address());
+    let first = connect(&stack, "mon-1");
+    let shared = free_address();
     let import = |rows: &str, options: &[&str]| {
         let head = b"Ger\xe4te;;\r\n\r\nDevice; Listen;From;Service;Protocol;Upstream;Raum\r\n";
         let arguments = [&["route", "import", "-"], options].concat();

@@ -34,7 +34,8 @@ fn import(stack: &Stack, file: &str, options: &[&str]) -> Output {
 #[ignore = "ci: real processes"]
 fn rules_are_learned_audited_and_enforced() {
     let (stack, _lab) = with_lab();
-    let (first, second) = (connect(&stack, "mon-1"), connect(&stack, "mon-2"));
+    let first = connect(&stack, "mon-1");
+    let second = connect(&stack, "mon-2");
     json_of(
         &stack,
         "device edit mon-1 --model M3 --criticality diagnostic",

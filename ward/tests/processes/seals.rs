@@ -235,7 +235,8 @@ fn the_file_seal_is_replaced_by_the_new_file() {
     let before = active_seals(&nodes);
     let last = nodes.ward(&["seal", "remove", &before[0], "--force"]);
     assert_refused(&last, "INVALID_ARGUMENT", "last");
-    let (path, new) = (nodes.text("seal"), nodes.text("seal.new"));
+    let path = nodes.text("seal");
+    let new = nodes.text("seal.new");
     std::fs::write(&new, (100..132).collect::<Vec<u8>>()).unwrap();
     std::fs::set_permissions(&new, PermissionsExt::from_mode(0o600)).unwrap();
     let rotated = nodes.json(&["seal", "rotate", "file"]);
@@ -309,7 +310,8 @@ fn a_node_with_a_token_alone_starts_and_opens_backups() {
         return skip("SoftHSM (install softhsm2)");
     }
     let mut nodes = Nodes::of(1);
-    let (tokens, pin) = (nodes.text("tokens"), nodes.text("pin"));
+    let tokens = nodes.text("tokens");
+    let pin = nodes.text("pin");
     std::fs::create_dir(&tokens).unwrap();
     let directories = format!("directories.tokendir = {tokens}\n");
     std::fs::write(nodes.text("softhsm2.conf"), directories).unwrap();
@@ -347,7 +349,8 @@ fn a_node_with_a_token_alone_starts_and_opens_backups() {
 
     let manual = include_str!("../../../docs/operate/cluster.md");
     let (_, example) = manual.rsplit_once("```toml").unwrap();
-    let (example, out) = (example.split("```").next().unwrap(), nodes.text("restored"));
+    let example = example.split("```").next().unwrap();
+    let out = nodes.text("restored");
     let example = example
         .replace("/var/lib/ward/node", &out)
         .replace("/etc/ward/pin", &pin);

@@ -18,8 +18,10 @@ fn an_exported_archive_opens_in_python() {
     if python().is_none() {
         return;
     }
-    let (echo, hl7) = (Server::echo(), Server::hl7());
-    let (pump, monitor) = (free_address(), free_address());
+    let echo = Server::echo();
+    let hl7 = Server::hl7();
+    let pump = free_address();
+    let monitor = free_address();
     let routes = [
         format!("pump-1:tcp@{pump}={}", echo.address),
         format!("mon-1:hl7@{monitor}={}", hl7.address),
@@ -41,7 +43,8 @@ fn an_exported_archive_opens_in_python() {
     });
 
     let dir = tempfile::tempdir().unwrap();
-    let (export, data_keys) = (dir.path().join("export"), dir.path().join("keys.json"));
+    let export = dir.path().join("export");
+    let data_keys = dir.path().join("keys.json");
     let [out, keys] = [&export, &data_keys].map(|path| path.to_str().unwrap());
     stack.json(&["archive", "export", "--out", out, "--data-keys", keys]);
     let mode = std::fs::metadata(&data_keys).unwrap().permissions().mode();
@@ -96,7 +99,8 @@ fn whole(stack: &Stack, object: &Value) -> (String, Vec<u8>) {
 
 /// Whether all objects were decrypted, and the report on each.
 fn read_by_python(export: &Path, keys: &Value) -> (bool, Vec<Value>) {
-    let (file, out) = (export.join("keys.json"), export.join("out"));
+    let file = export.join("keys.json");
+    let out = export.join("out");
     std::fs::write(&file, keys.to_string()).unwrap();
     let script =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../libs/envelope/python/ward_formats.py");

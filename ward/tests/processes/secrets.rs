@@ -47,7 +47,8 @@ fn files_with(nodes: &Nodes, text: &[u8]) -> usize {
 #[ignore = "ci: real processes"]
 fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
     let mut nodes = granted();
-    let (input, backup) = (nodes.text("input"), nodes.text("a.wbk"));
+    let input = nodes.text("input");
+    let backup = nodes.text("a.wbk");
     let value = format!("{CANARY}\r\n\0\u{1b}[2J\0\n").into_bytes();
     std::fs::write(&input, &value).unwrap();
     std::fs::set_permissions(&input, std::fs::Permissions::from_mode(0o644)).unwrap();
@@ -76,7 +77,8 @@ fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
     let mut new = Nodes::unfounded();
     new.plan(101);
     std::fs::copy(nodes.text("seal"), new.text("seal")).unwrap();
-    let (home, operator) = (new.text("node-101"), new.text("operator"));
+    let home = new.text("node-101");
+    let operator = new.text("operator");
     let folders = ["--out", &home, "--operator-out", &operator];
     new.json(&[&["init", "--restore", &backup], &folders[..]].concat());
     new.start(101, Path::new(WARD));
@@ -208,7 +210,8 @@ fn an_application_changes_its_keys_and_secrets_once_it_is_granted_that() {
         arguments.extend(line.split(' '));
         nodes.ward(&arguments)
     };
-    let (add_key, add_secret) = ("key add app/db/1", "secret add app/db/1 --generate");
+    let add_key = "key add app/db/1";
+    let add_secret = "secret add app/db/1 --generate";
     assert_refused(&as_application(add_key), "DENIED", "ward key grant app:db");
     nodes.json(&["key", "grant", "app:db", "--for", "1h"]);
     assert_prints(as_application(add_key), &["app/db/1"]);

@@ -19,7 +19,8 @@ fn ids(objects: &[Value]) -> Vec<&str> {
 #[test]
 #[ignore = "ci: real processes"]
 fn parts_and_copies_of_an_archive_are_read_as_one() {
-    let (hl7, monitor) = (Server::hl7(), free_address());
+    let hl7 = Server::hl7();
+    let monitor = free_address();
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);
     let stack = Stack::up(&["--nodes", "1", "--route", &route]);
     for number in 1..=3 {
@@ -34,7 +35,9 @@ fn parts_and_copies_of_an_archive_are_read_as_one() {
     }
     let all = listed(&stack);
     let path = |name: &str| stack.dir().join(name).display().to_string();
-    let (early, late, whole) = (path("early"), path("late"), path("core/archive"));
+    let early = path("early");
+    let late = path("late");
+    let whole = path("core/archive");
     let cut = field(&all[2], "time");
     text(&stack, &format!("archive export --to {cut} --out {early}"));
     text(&stack, &format!("archive export --from {cut} --out {late}"));

@@ -33,7 +33,8 @@ fn an_archive_in_a_store_does_not_open_after_its_key_is_destroyed() {
     let (Some(server), Some(clock)) = (S3Server::start(dir.path()), WallClock::find()) else {
         return;
     };
-    let (hl7, device) = (Server::hl7(), free_address());
+    let hl7 = Server::hl7();
+    let device = free_address();
     let route = format!("mon-9:hl7@{device}={}", hl7.address);
     let mut stack = Stack::new(&["--nodes", "1", "--route", &route]);
     stack.set_clock(clock.fixed_at_start());
@@ -49,10 +50,8 @@ fn an_archive_in_a_store_does_not_open_after_its_key_is_destroyed() {
         upload.finish().unwrap();
     }
     stack.start();
-    let (settings, id) = (
-        server.settings("core"),
-        object["object_id"].as_str().unwrap(),
-    );
+    let settings = server.settings("core");
+    let id = object["object_id"].as_str().unwrap();
     assert_prints(get(&stack, &settings, id), &["MSH|"]);
 
     stack.json(&["key", "destroy", "device/mon-9", "--in", "7d", "--force"]);

@@ -112,7 +112,8 @@ impl PseudoTerminal {
         ]);
         let mut script = spawn(nodes, command.env("SHELL", "/bin/sh"));
         let screen = Arc::new(Mutex::new(Vec::new()));
-        let (mut stdout, received) = (script.stdout.take().unwrap(), Arc::clone(&screen));
+        let mut stdout = script.stdout.take().unwrap();
+        let received = Arc::clone(&screen);
         std::thread::spawn(move || {
             let mut buffer = [0; 4096];
             while let Ok(count @ 1..) = stdout.read(&mut buffer) {

@@ -39,13 +39,16 @@ fn syslog_and_snmp_pass_the_gateways() {
     if !programs.iter().all(|path| path.exists()) {
         return testkit::skip("UDP with snmpd, snmpget and rsyslogd");
     }
-    let (stack, dir) = (Stack::up(&["--nodes", "1"]), tempfile::tempdir().unwrap());
+    let stack = Stack::up(&["--nodes", "1"]);
+    let dir = tempfile::tempdir().unwrap();
     send_syslog(&stack, dir.path());
     poll_snmp(&stack, dir.path());
 }
 
 fn send_syslog(stack: &Stack, dir: &Path) {
-    let (listen, server, messages) = (free_address(), free_address(), dir.join("messages"));
+    let listen = free_address();
+    let server = free_address();
+    let messages = dir.join("messages");
     let settings = format!(
         "module(load=\"imudp\")\ninput(type=\"imudp\" address=\"127.0.0.1\" port=\"{}\")\n\
          *.* action(type=\"omfile\" file=\"{}\")\n",
@@ -86,7 +89,8 @@ fn send_syslog(stack: &Stack, dir: &Path) {
 }
 
 fn poll_snmp(stack: &Stack, dir: &Path) {
-    let (listen, agent) = (free_address(), free_address());
+    let listen = free_address();
+    let agent = free_address();
     let settings =
         format!("agentaddress udp:{agent}\nrocommunity public 127.0.0.1\nsysLocation bed-17\n");
     std::fs::write(dir.join("snmpd.conf"), settings).unwrap();

@@ -42,7 +42,9 @@ fn not_applied(stack: &Stack, command: &str, why: &str) {
 #[ignore = "ci: real processes"]
 fn routes_are_added_while_it_runs_and_a_start_without_any_goes_on_with_all() {
     let server = Server::echo();
-    let (given, added, upstream) = (free_address(), free_address(), server.address);
+    let given = free_address();
+    let added = free_address();
+    let upstream = server.address;
     let mut stack = Stack::up(&[
         "--nodes",
         "1",
@@ -90,7 +92,9 @@ fn routes_are_added_while_it_runs_and_a_start_without_any_goes_on_with_all() {
 #[ignore = "ci: real processes"]
 fn a_change_that_cannot_be_applied_leaves_the_device_connected() {
     let server = Server::echo();
-    let (first, second, upstream) = (free_address(), free_address(), server.address);
+    let first = free_address();
+    let second = free_address();
+    let upstream = server.address;
     let stack = Stack::up(&["--nodes", "1"]);
     run(
         &stack,

@@ -45,7 +45,8 @@ pub(super) async fn table(
     request: &Request,
 ) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (current, listed) = (state.cache.get()?, state.cache.findings.get());
+    let current = state.cache.get()?;
+    let listed = state.cache.findings.get();
     let search = request.parameter("search").trim().to_lowercase();
     // Only the collector knows the vulnerabilities of an advisory without findings.
     let (id, text) = if search.starts_with("cve-") {
@@ -64,7 +65,8 @@ pub(super) async fn table(
     let mut shown: Vec<_> = stored.advisories.iter().filter(is_shown).collect();
     let position = |it: &StoredAdvisory| by_id.get(&key(it)).map_or(usize::MAX, |it| it.0);
     shown.sort_by_key(|it| (position(it), Reverse(it.updated_ms)));
-    let (offset, limit) = (request.number("offset"), request.number("limit"));
+    let offset = request.number("offset");
+    let limit = request.number("limit");
     let table = Table {
         rows: Rows::of(&shown, offset, limit, |&stored| {
             let findings = by_id.get(&key(stored)).map_or(&[][..], |it| &it.1);

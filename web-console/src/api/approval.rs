@@ -88,7 +88,8 @@ pub(super) async fn describe(
     session: &Session,
     request: &Request,
 ) -> Result<Response, Error> {
-    let (client, id) = (state.actor(session)?.client, request.parameter("id"));
+    let client = state.actor(session)?.client;
+    let id = request.parameter("id");
     exchange::json(&Shown::read(&client, &parse_id(&id)?).await?)
 }
 
@@ -98,7 +99,8 @@ pub(super) async fn apply(
     request: &Request,
 ) -> Result<Response, Error> {
     let ActionRequest { id, change } = request.json()?;
-    let (client, id) = (state.actor(session)?.client, parse_id(&id)?);
+    let client = state.actor(session)?.client;
+    let id = parse_id(&id)?;
     match change {
         Action::Reject {} => client.reject_request(&id).await?,
         Action::Approve(seen) => {

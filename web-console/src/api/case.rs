@@ -126,7 +126,8 @@ pub(super) async fn apply(
 ) -> Result<Response, Error> {
     let actor = state.actor(session)?;
     require_more_than_viewer(&actor)?;
-    let (CaseRequest { id, change }, state) = (request.json()?, Arc::clone(state));
+    let CaseRequest { id, change } = request.json()?;
+    let state = Arc::clone(state);
     let task = sys::task::spawn("case change", async move {
         let is_read = matches!(&change, Operation::Contain(order) if order.is_dry_run);
         let answer = Box::pin(run(&state, &actor, &id, change)).await;
@@ -149,7 +150,8 @@ async fn run(state: &State, actor: &Actor, id: &str, operation: Operation) -> Re
 }
 
 async fn contain(state: &State, actor: &Actor, id: &str, requested: Order) -> Result<Value, Error> {
-    let (client, declared) = (&actor.client, state.cache.get()?.declared);
+    let client = &actor.client;
+    let declared = state.cache.get()?.declared;
     let mut order = ContainOrder::of(requested.level.parse()?);
     order.services = requested.services;
     if order.level == ContainLevel::Revoke {

@@ -61,7 +61,8 @@ pub(super) async fn prepare(
 ) -> Result<Response, Error> {
     let ChangeRequest { id, change } = request.json()?;
     let actor = state.actor(session)?;
-    let (order, current) = (change.order()?, state.cache.get()?);
+    let order = change.order()?;
+    let current = state.cache.get()?;
     let decision = async { actor.privileges.decision(change.action()?, &id).await };
     let declared = Box::pin(Declared::load_device(&actor.client, &id));
     let both = tokio::time::timeout(PREVIEW_MAX, async { tokio::join!(declared, decision) });

@@ -82,7 +82,8 @@ pub(super) async fn describe(
     let rows: HashMap<_, _> = rows.map(|row| (&*row.id, row)).collect();
     let row_of = |it: &Occurrence| rows.get(&*it.device_id).copied();
     let occurrences: Vec<_> = finding.occurrences.iter().collect();
-    let (offset, limit) = (request.number("offset"), request.number("limit"));
+    let offset = request.number("offset");
+    let limit = request.number("limit");
     let last = history.changes.last();
     let described = Described {
         finding: Readable::new(finding),
@@ -162,7 +163,8 @@ fn groups(finding: &Finding) -> Vec<Group<'_>> {
 
 /// Joins the changes that one evaluation made with the same sentence; the newest first.
 fn steps(changes: &[FindingChange]) -> Vec<Step<'_>> {
-    let (mut steps, mut positions) = (Vec::new(), HashMap::new());
+    let mut steps = Vec::new();
+    let mut positions = HashMap::new();
     for change in changes {
         let key = (change.time_ms, &change.message);
         let position = *positions.entry(key).or_insert(steps.len());

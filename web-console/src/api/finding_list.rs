@@ -72,10 +72,14 @@ pub(super) async fn table(
     request: &Request,
 ) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (current, listed) = (state.cache.get()?, state.cache.findings.get());
-    let (all, now_ms) = (&listed.response.findings, listed.response.now_ms);
-    let (filter, rule) = (request.parameter("state"), request.parameter("rule"));
-    let (worst, in_area) = (request.parameter("worst"), request.parameter("area"));
+    let current = state.cache.get()?;
+    let listed = state.cache.findings.get();
+    let all = &listed.response.findings;
+    let now_ms = listed.response.now_ms;
+    let filter = request.parameter("state");
+    let rule = request.parameter("rule");
+    let worst = request.parameter("worst");
+    let in_area = request.parameter("area");
     let search = Search::new(&current.snapshot, &request.parameter("search"));
     let areas = areas_by_id(&current.snapshot);
     let is_in_area = |id: &String| areas.get(id.as_str()).is_some_and(|it| *it == in_area);
@@ -89,7 +93,8 @@ pub(super) async fn table(
     let selected: Vec<_> = all.iter().filter(is_selected).collect();
     let mut ending: Vec<_> = all.iter().filter(|it| is_ending(it, now_ms)).collect();
     ending.sort_by_key(|it| it.accepted_until_ms);
-    let (offset, limit) = (request.number("offset"), request.number("limit"));
+    let offset = request.number("offset");
+    let limit = request.number("limit");
     let table = Table {
         rows: Rows::of(&selected, offset, limit, |finding| {
             Located::new(finding, listed.ids_of(finding), &areas)

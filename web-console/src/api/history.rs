@@ -18,7 +18,8 @@ pub(super) async fn respond(
     session: &Session,
     request: &Request,
 ) -> Result<Response, Error> {
-    let (actor, id) = (own_actor(state, session)?, request.parameter("id"));
+    let actor = own_actor(state, session)?;
+    let id = request.parameter("id");
     if state.cache.get()?.snapshot.row(&id).is_none() {
         return Err(Error::new(Reason::DeviceNotFound, "no device has this id"));
     }

@@ -46,7 +46,8 @@ pub(super) async fn list(
     request: &Request,
 ) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (actor, prefix) = (state.actor(session)?, request.parameter("search"));
+    let actor = state.actor(session)?;
+    let prefix = request.parameter("search");
     let keys = Box::pin(actor.client.list_keys(prefix.trim()));
     let mut keys = timeout(CLUSTER_STATUS_WAIT, keys).await.map_err(|_| {
         let message = "the keys were not listed in time; type how the name of a key begins";
@@ -54,7 +55,8 @@ pub(super) async fn list(
     })??;
     keys.sort_by_cached_key(primary_created_ms);
     let now_ms = sys::clock::wall_ms();
-    let (offset, limit) = (request.number("offset"), request.number("limit"));
+    let offset = request.number("offset");
+    let limit = request.number("limit");
     let rows = Rows::of(&keys, offset, limit, |key| ListedKey {
         name: key.name.clone(),
         version: key.primary_version.0,

@@ -17,7 +17,8 @@ pub(super) async fn respond(
     request: &Request,
 ) -> Result<Response, Error> {
     record_download(state, session).await?;
-    let (current, month) = (state.cache.get()?, request.parameter("month"));
+    let current = state.cache.get()?;
+    let month = request.parameter("month");
     let month = (!month.is_empty()).then(|| month.parse()).transpose()?;
     let collector = current.required_collector()?;
     if !current.snapshot.is_observed {

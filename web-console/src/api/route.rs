@@ -101,7 +101,8 @@ pub(super) async fn choices(
 
 /// Another device whose own address this route accepts, as far as the cache knows.
 fn sharer(state: &State, route: &Route) -> Option<String> {
-    let (current, sources) = (state.cache.get().ok()?, route.sources());
+    let current = state.cache.get().ok()?;
+    let sources = route.sources();
     let (other, _) = current.declared.routes.iter().find(|(other, _)| {
         let mut addresses = other.single_sources().into_iter();
         other.device != route.device && addresses.any(|it| sources.contains(it))

@@ -20,8 +20,10 @@ pub(super) async fn respond(
     request: &Request,
 ) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (current, listed) = (state.cache.get()?, state.cache.findings.get());
-    let (snapshot, text) = (&current.snapshot, request.parameter("search"));
+    let current = state.cache.get()?;
+    let listed = state.cache.findings.get();
+    let snapshot = &current.snapshot;
+    let text = request.parameter("search");
     let search = Search::new(snapshot, &text);
     let devices = snapshot.select(&Query {
         search: text,

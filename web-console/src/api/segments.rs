@@ -23,7 +23,8 @@ pub(super) async fn respond(
     request: &Request,
 ) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (current, name) = (state.cache.get()?, request.parameter("name"));
+    let current = state.cache.get()?;
+    let name = request.parameter("name");
     let plan = match &current.controls.plan {
         Ok(plan) => plan,
         Err(error) => return page(state, &current, json!({"failure": error.message()})),
@@ -50,7 +51,8 @@ pub(super) async fn respond(
     let (rules, check) = found.ok_or_else(|| {
         Error::invalid("no segment has this name; if it is new, load the page again")
     })?;
-    let (offset, limit) = (request.number("offset"), request.number("limit"));
+    let offset = request.number("offset");
+    let limit = request.number("limit");
     let mut shown = json!(check);
     shown["blocked"] = json!(Rows::of(&check.blocked, offset, limit, Blocked::clone));
     let segment = json!({
@@ -65,7 +67,8 @@ pub(super) async fn respond(
 
 /// A device's segments, firewall, firmware and rules; null for those that are not known.
 pub(super) fn controls_of(current: &Current, row: &Row) -> Value {
-    let (snapshot, plan) = (&*current.snapshot, current.controls.plan.as_ref().ok());
+    let snapshot = &*current.snapshot;
+    let plan = current.controls.plan.as_ref().ok();
     let segments = plan.map(|plan| {
         let addresses = addresses_of(plan, row).into_iter();
         Value::from_iter(addresses.filter_map(|address| {

@@ -46,7 +46,8 @@ pub(super) struct Item {
 
 pub(super) async fn respond(state: &State, session: &Session) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (current, actor) = (state.cache.get()?, state.actor(session)?);
+    let current = state.cache.get()?;
+    let actor = state.actor(session)?;
     let report = Box::pin(actor.client.cluster_report_with_security());
     let (report, siem) = tokio::join!(
         timeout(CLUSTER_STATUS_WAIT, report),
@@ -124,7 +125,8 @@ fn nodes(report: &ClusterReport) -> Vec<Item> {
         None => {}
     }
     let item = |node: &NodeStatus| {
-        let (name, problems) = (format!("node-{}", node.id.0), report.problems_of(node));
+        let name = format!("node-{}", node.id.0);
+        let problems = report.problems_of(node);
         let status = if !problems.is_empty() {
             Status::bad(problems.join(", "), "")
         } else if health.is_none() {
@@ -189,7 +191,8 @@ fn routes(declared: &Declared) -> Vec<Item> {
     }
     let mut items = not_in_force(declared);
     let failed = items.iter().filter(|it| it.state == "bad").count();
-    let (pending, in_force) = (items.len() - failed, all - items.len());
+    let pending = items.len() - failed;
+    let in_force = all - items.len();
     let whole = Item {
         name: "Routes and services".to_owned(),
         state: items.first().map_or("good", |it| it.state),

@@ -96,7 +96,8 @@ struct History {
 
 pub(super) async fn overview(state: &State, session: &Session) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (current, listed) = (state.cache.get()?, state.cache.findings.get());
+    let current = state.cache.get()?;
+    let listed = state.cache.findings.get();
     let data = OverviewData {
         overview: &current.overview,
         findings: listed.response.totals.as_ref(),
@@ -111,7 +112,8 @@ pub(super) async fn table(
     request: &Request,
 ) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let (current, selection) = (state.cache.get()?, Selection::of(request)?);
+    let current = state.cache.get()?;
+    let selection = Selection::of(request)?;
     let listed = state.cache.findings.get();
     let rows = selection.rows(&current, &listed)?;
     let rated = |row: &&Row| RatedRow {
@@ -145,7 +147,8 @@ pub(super) async fn device(
     session: &Session,
     request: &Request,
 ) -> Result<Response, Error> {
-    let (current, id) = (state.cache.get()?, request.parameter("id"));
+    let current = state.cache.get()?;
+    let id = request.parameter("id");
     let row = current.snapshot.row(&id).ok_or_else(|| {
         let message = "no device or host has this id";
         Error::new(Reason::DeviceNotFound, message)
@@ -281,7 +284,8 @@ impl History {
             limit: GAPS_MAX,
             ..v1::ListEventsRequest::default()
         }));
-        let (hours, days) = (traffic(false, 1, DAY_MS / 24), traffic(true, 365, DAY_MS));
+        let hours = traffic(false, 1, DAY_MS / 24);
+        let days = traffic(true, 365, DAY_MS);
         let all = timeout(COLLECTOR_WAIT, async {
             tokio::try_join!(hours, days, gaps)
         });

@@ -24,7 +24,8 @@ impl CaseCache {
         name: String,
         read: impl Future<Output = Result<Value, Error>>,
     ) -> Result<Value, Error> {
-        let (mut reads, now) = (self.0.lock().await, boottime());
+        let mut reads = self.0.lock().await;
+        let now = boottime();
         let is_full = reads.len() > CASE_READS_MAX;
         reads.retain(|_, (start, _)| !is_full && now.saturating_sub(*start) < CASE_AGE_MAX);
         let answer = Arc::clone(&reads.entry(name).or_insert((now, Arc::default())).1);

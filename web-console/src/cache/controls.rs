@@ -59,7 +59,8 @@ impl Checks {
             _ => None,
         };
         let checks = tokio::task::spawn_blocking(move || {
-            let (plan, seen) = (controls.plan.as_ref(), hosts.as_deref().unwrap_or_default());
+            let plan = controls.plan.as_ref();
+            let seen = hosts.as_deref().unwrap_or_default();
             Self {
                 all: plan
                     .map(|plan| Check::all(plan, &snapshot, seen))

@@ -207,7 +207,8 @@ impl Cache {
                 self.update(Current::mark_outdated).await;
                 self.until_used().await;
             }
-            let (start, before) = (boottime(), Arc::clone(&self.current.borrow().snapshot));
+            let start = boottime();
+            let before = Arc::clone(&self.current.borrow().snapshot);
             self.read_observed().await;
             if schedule::suggests_change(&before, &self.current.borrow().snapshot) {
                 self.invalidate();
@@ -283,7 +284,8 @@ impl Current {
     }
 
     pub(crate) async fn checks(&self) -> Result<&Checks, Error> {
-        let (controls, snapshot) = (Arc::clone(&self.controls), Arc::clone(&self.snapshot));
+        let controls = Arc::clone(&self.controls);
+        let snapshot = Arc::clone(&self.snapshot);
         let collector = self.collector.as_ref().filter(|_| !snapshot.is_outdated);
         let read = || Box::pin(Checks::read(controls, snapshot, collector));
         self.checks.get_or_try_init(read).await

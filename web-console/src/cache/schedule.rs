@@ -126,7 +126,9 @@ mod tests {
 
     /// The reads in an hour in which `wait` says how long each waits.
     fn reads(wait: impl Fn(&mut Schedule, Duration) -> Duration) -> usize {
-        let (mut schedule, mut now, mut reads) = (Schedule::new(Duration::ZERO), Duration::ZERO, 0);
+        let mut schedule = Schedule::new(Duration::ZERO);
+        let mut now = Duration::ZERO;
+        let mut reads = 0;
         while now < Duration::from_secs(3600) {
             now += wait(&mut schedule, now);
             schedule.set_read(now);

@@ -81,7 +81,8 @@ impl Oidc {
             let message = "the provider's authorization endpoint is not an https:// address";
             Error::new(Reason::InvalidArgument, message)
         })?;
-        let (mut scopes, mut personal) = (options.scopes, None);
+        let mut scopes = options.scopes;
+        let mut personal = None;
         if options.allows_changes {
             let logins =
                 PersonalLogins::new(cluster.clone(), provider.issuer(), &options.client_id);
@@ -123,7 +124,8 @@ impl Oidc {
             Some(personal) => personal.new_key().map(|(key, nonce)| (Some(key), nonce))?,
             None => (None, Secret::generate()?.expose().to_owned()),
         };
-        let (verifier, cookie) = (Secret::generate()?, Secret::generate()?);
+        let verifier = Secret::generate()?;
+        let cookie = Secret::generate()?;
         let mut url = self.authorization_url.clone();
         url.query_pairs_mut()
             .append_pair("state", state.expose())
@@ -198,7 +200,8 @@ impl Oidc {
             };
             if user_info["sub"] != claims["sub"] || !has_required(&user_info) {
                 let required: Vec<_> = self.required.iter().map(ToString::to_string).collect();
-                let (required, why) = (required.join(" or "), omitted.unwrap_or_default());
+                let required = required.join(" or ");
+                let why = omitted.unwrap_or_default();
                 let message = format!("this console admits only accounts with {required}{why}");
                 return Err(Error::new(Reason::Denied, message));
             }

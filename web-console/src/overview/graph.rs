@@ -231,10 +231,8 @@ fn hops(row: &Row, is_small: bool) -> Vec<Hop<'_>> {
         && hops.is_empty()
         && !row.gateway.is_empty()
     {
-        let (edge, service) = (
-            (Kind::Edge, &*row.gateway),
-            (Kind::Service, &*route.service),
-        );
+        let edge = (Kind::Edge, &*row.gateway);
+        let service = (Kind::Service, &*route.service);
         hops.extend([[source, edge], [edge, service]].map(|ends| Hop {
             ends,
             security: Security::Refused,
@@ -273,7 +271,8 @@ fn peer_hops<'a>(source: Key<'a>, gateway: &'a str, peer: &'a Peer) -> Vec<Hop<'
     } else {
         &it.edge
     };
-    let (edge, core) = ((Kind::Edge, edge), (Kind::Core, &*it.core));
+    let edge = (Kind::Edge, edge);
+    let core = (Kind::Core, &*it.core);
     let service = (Kind::Service, &*peer.name);
     let first = hop(source, edge, last(&it.device_tls));
     if peer.protection == Protection::Plaintext {

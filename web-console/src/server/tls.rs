@@ -45,10 +45,8 @@ impl Tls {
 }
 
 fn read(certificate: &Path, key: &Path) -> Result<Arc<ServerConfig>, Error> {
-    let (chain, private_key) = (
-        pem_file::certificates(certificate)?,
-        pem_file::private_key(key)?,
-    );
+    let chain = pem_file::certificates(certificate)?;
+    let private_key = pem_file::private_key(key)?;
     let config = ServerConfig::builder_with_provider(net::crypto_provider::provider())
         .with_safe_default_protocol_versions()
         .and_then(|builder| {
@@ -57,7 +55,8 @@ fn read(certificate: &Path, key: &Path) -> Result<Arc<ServerConfig>, Error> {
                 .with_single_cert(chain, private_key)
         });
     let mut config = config.map_err(|error| {
-        let (certificate, key) = (certificate.display(), key.display());
+        let certificate = certificate.display();
+        let key = key.display();
         let message = format!("{certificate} and {key} are not a certificate and its key: {error}");
         Error::new(Reason::InvalidArgument, message)
     })?;

@@ -8,7 +8,8 @@ pub(super) fn run(ward: &Path, dir: &Path, faults: &[String]) {
     let names: Vec<_> = faults.iter().map(String::as_str).collect();
     let mut missed = Vec::new();
     let finished = outages::run(ward, dir, &names, |outcome| {
-        let (name, diagnosis) = (outcome.name, outcome.diagnosis.replace('\n', " "));
+        let name = outcome.name;
+        let diagnosis = outcome.diagnosis.replace('\n', " ");
         if let Some(time) = outcome.noticed_after {
             println!("{name}: {} s: {diagnosis}", time.as_secs());
         } else {

@@ -34,7 +34,8 @@ fn print_captures(ward: &Path, dir: &Path, folder: &Path) {
     let Some(all) = captures::run(ward, dir, folder) else {
         return println!("skipped: {}", captures::TOOLS);
     };
-    let (mut equal, mut different) = (0, 0);
+    let mut equal = 0;
+    let mut different = 0;
     for compared in &all {
         println!("{}", compared.name);
         for fact in compared.expected.union(&compared.reported) {

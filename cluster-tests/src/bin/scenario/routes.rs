@@ -96,7 +96,9 @@ fn print_routes(ward: &Path, dir: &Path, routes: usize) {
             None => println!("{change}: NOT ANSWERED"),
         }
     }
-    let (clients, answers, cut) = (changes.clients, changes.answers, changes.cut);
+    let clients = changes.clients;
+    let answers = changes.answers;
+    let cut = changes.cut;
     println!("{clients} HL7 and DICOM clients got {answers} answers meanwhile; flows cut: {cut}");
     println!("an operator's identity, outside the bounds:");
     for attempt in &report.attempts {

@@ -45,7 +45,8 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
         size.kills, report.received, report.missing, report.duplicates, report.out_of_order
     );
     println!("the collector counts {} as repeated", report.repeated);
-    let (backlog, rate) = (size.backlog, report.events_per_second);
+    let backlog = size.backlog;
+    let rate = report.events_per_second;
     println!("a backlog of {backlog} events arrived at {rate:.0} events/s");
     assert_eq!(report.missing, 0, "records are missing");
 }

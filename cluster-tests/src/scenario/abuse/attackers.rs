@@ -75,7 +75,8 @@ pub(super) fn start(
     let _inside = runtime.enter();
     let made = Arc::new(AtomicUsize::new(0));
     let mut tasks = JoinSet::new();
-    let (device, tunnel) = (targets.device, targets.tunnel);
+    let device = targets.device;
+    let tunnel = targets.tunnel;
     let floods = (clients / 100).max(1);
     match attack {
         Attack::SlowDevices => hold(&mut tasks, &made, device, clients, MESSAGE),

@@ -96,7 +96,8 @@ pub fn run(ward: &Path, dir: &Path, size: Size) -> Vec<Phase> {
 impl Setup {
     fn start(ward: &Path, dir: &Path, size: Size) -> Self {
         let runtime = Runtime::new().expect("a runtime");
-        let (server, echo) = (AckServer::start(), Echo::start(runtime.handle()));
+        let server = AckServer::start();
+        let echo = Echo::start(runtime.handle());
         let mut site = Site::start(runtime.handle(), ward, dir);
         // One for each attack, and for the quiet before and after.
         let newcomers = (0..Attack::ALL.len() + 2).map(|number| format!("new-{number}"));

@@ -122,7 +122,8 @@ fn repeat(
     stop: &Arc<AtomicBool>,
     mut speak: impl FnMut() -> bool + Send + 'static,
 ) -> JoinHandle<()> {
-    let (book, stop) = (Arc::clone(book), Arc::clone(stop));
+    let book = Arc::clone(book);
+    let stop = Arc::clone(stop);
     thread::spawn(move || {
         while !stop.load(Ordering::Relaxed) {
             let begun = sys::clock::monotonic();
@@ -156,7 +157,8 @@ fn send_message(connection: &mut Option<Hl7Client>, address: SocketAddr) -> bool
 impl fmt::Display for ClientStats {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [half, most, all] = self.took.map(|took| took.as_secs_f64() * 1e3);
-        let (failed, sent) = (self.failed, self.sent);
+        let failed = self.failed;
+        let sent = self.sent;
         write!(
             out,
             "{failed:>4}/{sent:<5} {half:>5.1} {most:>5.0} {all:>5.0}"

@@ -33,7 +33,8 @@ impl Traffic {
     pub(super) fn start(ports: &[SocketAddr], flows: usize) -> Self {
         let stopped = Arc::new(AtomicBool::new(false));
         let start = |port: &SocketAddr| {
-            let (port, stopped) = (*port, Arc::clone(&stopped));
+            let port = *port;
+            let stopped = Arc::clone(&stopped);
             let answered = |_| wait::until("a device is answered", || connect(port).ok());
             let open = (0..flows).map(answered).collect();
             std::thread::spawn(move || speak(port, open, &stopped))

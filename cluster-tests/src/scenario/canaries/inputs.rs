@@ -274,7 +274,8 @@ pub(super) fn send_and_wait(address: SocketAddr, bytes: &[u8]) {
 
 /// Reads the archive through the tool: the payloads are in the objects alone.
 pub(super) fn archive(field: &mut Setup, payloads: &[String]) {
-    let (mut known, mut opened) = (BTreeSet::new(), Vec::new());
+    let mut known = BTreeSet::new();
+    let mut opened = Vec::new();
     field.controls.archived = wait::until("the payloads are archived", || {
         for object in field.stack.objects() {
             let id = object["object_id"].as_str().expect("a string");

@@ -26,7 +26,9 @@ impl LogCopier {
     pub fn start(folder: &Path, into: &Path) -> Self {
         fs::create_dir_all(into).expect("a writable folder");
         let stop = Arc::new(AtomicBool::new(false));
-        let (stopped, from, to) = (stop.clone(), folder.to_owned(), into.to_owned());
+        let stopped = stop.clone();
+        let from = folder.to_owned();
+        let to = into.to_owned();
         let thread = thread::spawn(move || {
             let mut read = BTreeMap::new();
             // The flag is read first, so that everything written before it was set is copied.
@@ -99,7 +101,8 @@ mod tests {
     #[test]
     fn a_rotated_log_is_copied_completely() {
         let dir = tempfile::tempdir().unwrap();
-        let (log, old) = (dir.path().join("a.log"), dir.path().join("a.log.old"));
+        let log = dir.path().join("a.log");
+        let old = dir.path().join("a.log.old");
         let into = dir.path().join("copies");
         fs::create_dir(&into).unwrap();
         let mut read = BTreeMap::new();

@@ -198,11 +198,9 @@ impl Setup {
 /// # Panics
 /// When the stack does not start, or a verb fails unexpectedly.
 pub fn run(ward: &Path, dir: &Path) -> Report {
-    let (server, images, sink) = (
-        AckServer::start(),
-        inputs::Sink::start(),
-        inputs::Sink::start(),
-    );
+    let server = AckServer::start();
+    let images = inputs::Sink::start();
+    let sink = inputs::Sink::start();
     let mut plan = Plan::new(ward, dir.join("data")).log("trace");
     let doors = DeviceListeners {
         hl7: plan.route("mon-1", "hl7", server.address),

@@ -20,7 +20,8 @@ pub(super) fn round(setup: &mut Setup, number: usize) -> Round {
     let at = number % setup.devices.len();
     let device = &setup.devices[at];
     device.wait_streaming();
-    let (id, count) = (device.id.clone(), device.flows.len());
+    let id = device.id.clone();
+    let count = device.flows.len();
     let begun = sys::clock::monotonic();
     let mut report = setup.isolate(&id);
     wait::until("the order is complete", || {

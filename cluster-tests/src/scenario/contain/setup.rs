@@ -42,7 +42,8 @@ impl Setup {
         let runtime = Runtime::new().expect("a runtime");
         let server = Arc::new(Server::start(runtime.handle()));
         let mut site = Site::start(runtime.handle(), ward, dir);
-        let (mut devices, mut short) = (Vec::new(), Vec::new());
+        let mut devices = Vec::new();
+        let mut short = Vec::new();
         for pair in [1, 2] {
             let mut ids: Vec<(String, Option<u32>)> = (1..=DEVICES_PER_PAIR)
                 .map(|number| (format!("pump-{pair}{number}"), None))
@@ -147,7 +148,8 @@ impl Setup {
 
     /// Opens so many flows of a device, and retries each until both gateways accept it.
     pub(super) fn open(&self, device: &Device, count: usize) -> Vec<Flow> {
-        let (address, pace) = (device.entry.address, device.pace);
+        let address = device.entry.address;
+        let pace = device.pace;
         self.runtime.block_on(async {
             let mut opening = JoinSet::new();
             for _ in 0..count {

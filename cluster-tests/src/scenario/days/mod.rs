@@ -233,7 +233,8 @@ impl Report {
     /// during a fault.
     pub fn check(&self) {
         assert_eq!(self.lost_needlessly(), 0, "lost needlessly: {self}");
-        let (renewed, due) = (self.renewals_min(), self.size.renewals());
+        let renewed = self.renewals_min();
+        let due = self.size.renewals();
         assert!(renewed >= due, "not renewed: {self}");
         let mut tunnels = self.faults.values().map(|(_, tunnels)| *tunnels);
         assert!(
@@ -259,7 +260,8 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (size, links) = (self.size, self.size.connections);
+        let size = self.size;
+        let links = self.size.connections;
         writeln!(
             out,
             "seed {}: {} hours by the clocks of all processes; {links} connections each of hl7, \

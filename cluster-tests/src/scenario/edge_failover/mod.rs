@@ -44,7 +44,8 @@ pub const PROTOCOLS: [&str; 2] = ["hl7", "dicom"];
 pub fn run(group: &mut EdgeGroup, cuts: usize) -> Report {
     group.start_keepalived();
     group.start_peers("devices", "devices", "10.20.0.4");
-    let (mut outages, mut reverse) = (Vec::new(), Vec::new());
+    let mut outages = Vec::new();
+    let mut reverse = Vec::new();
     for _ in 0..cuts {
         let active = group.wait_for_active();
         wait_for_traffic(group);

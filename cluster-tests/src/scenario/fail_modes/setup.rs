@@ -82,7 +82,8 @@ impl Setup {
     }
 
     fn start_gateways(&mut self) {
-        let (tunnel, environment) = (free_address(), self.clock.environment());
+        let tunnel = free_address();
+        let environment = self.clock.environment();
         let strange = NEW_DEVICES.iter().flatten();
         let ids: Vec<&str> = DEVICES.iter().chain(strange).copied().collect();
         let mut core = [
@@ -112,7 +113,8 @@ impl Setup {
     /// Allows plain text for the devices whose names say so. One operator requests it, the other
     /// approves.
     fn allow_plaintext(&mut self, bob: &Path) {
-        let (bob, tool) = (path_text(bob), &self.site.cluster.tool);
+        let bob = path_text(bob);
+        let tool = &self.site.cluster.tool;
         let invited = ["--role", "operator", "--id", "bob"];
         tool.enroll(&invited, &["--role", "operator", "--out", &bob]);
         for device in DEVICES.into_iter().filter(|it| may_go_plaintext(it)) {
@@ -186,7 +188,8 @@ impl Setup {
             Cause::KmsKilled => nodes.for_each(|node| self.site.cluster.restart(node)),
             Cause::CoreKilled => self.site.restart("core-1"),
             Cause::ServerDown => {
-                let (runtime, server) = (self.runtime.handle(), self.server.address);
+                let runtime = self.runtime.handle();
+                let server = self.server.address;
                 self.relay = Some(Relay::start_at(runtime, self.relay_address, server));
             }
             Cause::DiskFull => self.disk.empty(),

@@ -42,7 +42,8 @@ impl SubjectClient<'_> {
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "the others are for devices")]
     async fn use_key(&self, op: Op, context: EncryptionContext) -> Result<u64, Error> {
-        let (key, client) = (name(self.subject), self.client);
+        let key = name(self.subject);
+        let client = self.client;
         let primary = |key: kms_client::model::Key| u64::from(key.primary_version.0);
         match op {
             Op::Create => client
@@ -82,7 +83,8 @@ impl SubjectClient<'_> {
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "the others are for keys")]
     async fn use_device(&self, op: Op, context: EncryptionContext) -> Result<u64, Error> {
-        let (device, client) = (name(self.subject), self.client);
+        let device = name(self.subject);
+        let client = self.client;
         match op {
             Op::Create => {
                 let device = NewDevice {
@@ -148,7 +150,8 @@ impl SubjectClient<'_> {
             bytes: what,
             ..
         } = sealed;
-        let (key, version) = (name(self.subject), KeyVersion(sealed.version));
+        let key = name(self.subject);
+        let version = KeyVersion(sealed.version);
         match what {
             SealedBytes::Blob(blob) => {
                 let opened = self.client.decrypt(&blob, &context).await?;

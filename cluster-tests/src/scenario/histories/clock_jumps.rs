@@ -95,7 +95,8 @@ impl Jump<'_> {
     }
 
     fn nodes(&self) -> Vec<usize> {
-        let (leader, all) = (self.cluster.leader(), self.cluster.numbers());
+        let leader = self.cluster.leader();
+        let all = self.cluster.numbers();
         match self.clocks {
             Clocks::Follower => all.filter(|node| *node != leader).take(1).collect(),
             Clocks::Leader => vec![leader],

@@ -47,7 +47,8 @@ impl Rhythm {
     /// Whether it sends in an hour since 1970.
     pub(super) fn is_active(self, hour: u64) -> bool {
         // 1970-01-01 was a Thursday.
-        let (of_day, since_monday) = (hour % 24, (hour / 24 + 3) % 7);
+        let of_day = hour % 24;
+        let since_monday = (hour / 24 + 3) % 7;
         match self {
             Self::Always => true,
             Self::Daily => of_day >= 4,

@@ -128,7 +128,8 @@ impl Device {
             | Case::Plaintext
             | Case::Updated
             | Case::Duplicate => {
-                let (subnet, host) = (self.index / 200, 10 + self.index % 200);
+                let subnet = self.index / 200;
+                let host = 10 + self.index % 200;
                 format!("10.{}.{}.{host}", 4 + subnet / 256, subnet % 256)
             }
         }
@@ -145,7 +146,8 @@ impl Device {
 
     /// What people have typed of it: no model for a third of them, and nothing for new ones.
     pub(super) fn declared(&self) -> NewDevice {
-        let (model, index) = (self.model, self.index);
+        let model = self.model;
+        let index = self.index;
         let unit = model.units[index / 7 % model.units.len()];
         let mut inventory = Inventory {
             location: format!("{unit}, room {}", 1 + index % 24),
@@ -203,10 +205,8 @@ impl Device {
         } else {
             model.mac_prefix << 40 | self.index as u64
         };
-        let (eui64, title) = (
-            format!("{:016X}", hardware | 0x9B << 24),
-            self.id.to_uppercase(),
-        );
+        let eui64 = format!("{:016X}", hardware | 0x9B << 24);
+        let title = self.id.to_uppercase();
         let stated = match SERVICES[model.services[0]].protocol {
             "hl7" => vec![
                 (fact::HL7_APPLICATION, model.stated),
@@ -226,7 +226,8 @@ impl Device {
             ],
             _ => vec![(fact::MQTT_VERSION, "3.1.1")],
         };
-        let (address, mac) = (self.address(), self.mac());
+        let address = self.address();
+        let mac = self.mac();
         let all = stated
             .into_iter()
             .chain([(fact::ADDRESS, &*address), (fact::MAC, &*mac)]);

@@ -166,7 +166,8 @@ pub async fn connect(operator: &Client, client: &Client) -> CollectorClient {
         .collector_endpoint()
         .await
         .expect("the cluster serves");
-    let (endpoint, client) = (endpoint.expect("a collector is registered"), client.clone());
+    let endpoint = endpoint.expect("a collector is registered");
+    let client = client.clone();
     CollectorClient::new(&endpoint.address, &endpoint.id, move || client.identity())
         .expect("the address was checked")
 }

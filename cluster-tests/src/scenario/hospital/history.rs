@@ -79,7 +79,8 @@ pub(super) async fn of_core(
                 Event::Conversation(seen),
             ));
             if device.index % 2003 == 1 && service.name == "pacs" {
-                let (reason, bytes) = ("queue-full".to_owned(), 48_000_000);
+                let reason = "queue-full".to_owned();
+                let bytes = 48_000_000;
                 let gap = Event::ArchiveGap(v1::ArchiveGap { reason, bytes });
                 scheduled.push((period_ms.end - 30 * HOUR_MS, device.id.clone(), gap));
             }
@@ -134,7 +135,8 @@ fn started(time_ms: u64) -> Scheduled {
 }
 
 fn edge_events(device: &Device, now_ms: u64) -> Vec<Scheduled> {
-    let (first_ms, model) = (device.period_ms.start, device.model);
+    let first_ms = device.period_ms.start;
+    let model = device.model;
     let facts = |version| {
         Event::Facts(v1::FactsSeen {
             facts: device.facts(version),
@@ -227,7 +229,8 @@ fn unknown_sources(devices: &[Device], now_ms: u64) -> impl Iterator<Item = Sche
     let siblings = devices.iter().filter(|device| device.index % 401 == 8);
     siblings.filter_map(move |device| {
         let number = 9 + device.index / 401;
-        let (high, low) = (number / 256, number % 256);
+        let high = number / 256;
+        let low = number % 256;
         let refused = v1::Refused {
             reason: RefusalReason::SourceNotPermitted.to_string(),
             count: 14,
@@ -250,7 +253,8 @@ fn log_counters(gateway: &mut SimulatedGateway, devices: &[Device], period_ms: R
     let hours = period_ms.start / HOUR_MS..period_ms.end.div_ceil(HOUR_MS);
     let mut counters = Vec::new();
     for device in devices {
-        let (mut active_ms, mut last_ms) = (0, 0);
+        let mut active_ms = 0;
+        let mut last_ms = 0;
         for hour in hours
             .clone()
             .filter(|hour| device.model.rhythm.is_active(*hour))

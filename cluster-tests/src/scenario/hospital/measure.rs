@@ -63,7 +63,8 @@ pub async fn run(hospital: &Hospital, data_dir: &Path) -> Result<Figures, Error>
     }
     let first_table = times.remove(0);
     times.sort();
-    let (mut device_times, mut points) = (Vec::new(), 0);
+    let mut device_times = Vec::new();
+    let mut points = 0;
     for _ in 0..51 {
         // Spread over more than one round of the gateways' reports.
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -101,8 +102,11 @@ pub async fn run(hospital: &Hospital, data_dir: &Path) -> Result<Figures, Error>
 /// When `ward up` has no collector.
 pub async fn load(hospital: &Hospital, data_dir: &Path, seconds: u64) -> Result<Load, Error> {
     let pids = [collector_pid(data_dir).expect("the collector's pid file")];
-    let (begun, used) = (sys::clock::monotonic(), usage::cpu_time(&pids));
-    let (mut age_ms, mut first_records, mut records) = (0, None, 0);
+    let begun = sys::clock::monotonic();
+    let used = usage::cpu_time(&pids);
+    let mut age_ms = 0;
+    let mut first_records = None;
+    let mut records = 0;
     for _ in 0..seconds {
         let request = v1::GetCollectorStatusRequest::default();
         let status = hospital.collector.get_collector_status(request).await?;
@@ -140,7 +144,8 @@ pub async fn minimal_device_list(data_dir: &Path) -> Result<Duration, Error> {
 }
 
 async fn one_device(hospital: &Hospital, id: &str) -> Result<usize, Error> {
-    let (collector, device_id) = (&hospital.collector, || id.to_owned());
+    let collector = &hospital.collector;
+    let device_id = || id.to_owned();
     let request = v1::DescribeObservedDeviceRequest {
         device_id: device_id(),
     };

@@ -88,7 +88,8 @@ impl Hospital {
         }
         let (start_live, is_live) = watch::channel(!size.is_history_first);
         let tasks = gateways.into_iter().zip(by_edge).map(|(mut gateway, own)| {
-            let (period_ms, mut is_live) = (period_ms.clone(), is_live.clone());
+            let period_ms = period_ms.clone();
+            let mut is_live = is_live.clone();
             sys::task::spawn("edge", async move {
                 history::of_edge(&mut gateway, &own, period_ms).await;
                 AbortOnDrop(sys::task::spawn("live", async move {

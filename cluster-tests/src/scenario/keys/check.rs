@@ -49,7 +49,8 @@ pub(super) fn count_and_decrypt(
 ) -> (Vec<usize>, (usize, usize)) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(async {
-        let (mut counted, mut opened) = (Vec::new(), 0);
+        let mut counted = Vec::new();
+        let mut opened = 0;
         for node in nodes {
             let client = client(stack, *node);
             let listed = retry("a list", || client.list_keys(PREFIX)).await;

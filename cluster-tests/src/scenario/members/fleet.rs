@@ -52,7 +52,8 @@ impl Fleet {
         core.wait_ready();
         let cores = format!("[[core]]\nid = 'core'\naddress = '{tunnel}'\n");
         for number in 0..REAL_MEMBERS {
-            let (id, group) = (id(number), group(number));
+            let id = id(number);
+            let group = group(number);
             enroll(&cluster, &id, "edge", &["--group", &group], &cores);
         }
         let service = ClusterService::new("lab", "hl7", &free_address().to_string());
@@ -64,7 +65,8 @@ impl Fleet {
             } else {
                 SocketAddr::from((source, unused.port()))
             };
-            let (device, from) = (format!("mon-{number}"), vec![source.to_string()]);
+            let device = format!("mon-{number}");
+            let from = vec![source.to_string()];
             Route::new(&device, &service, &group(number), listen, from)
         };
         let mut fleet = Self {
@@ -154,7 +156,8 @@ impl Fleet {
 
     /// Enrols a simulated member, as `ward token create` and `ward enroll` do.
     async fn join(&self, number: usize) {
-        let (id, group) = (id(number), group(number));
+        let id = id(number);
+        let group = group(number);
         let created = self.operator.create_member_token(&id, &group, WAIT_MAX);
         let token = created.await.expect("a token").token;
         files::create_private_folder(&self.home(number));
@@ -179,7 +182,8 @@ impl Fleet {
 fn enroll(cluster: &Cluster, id: &str, role: &str, token_options: &[&str], rest: &str) {
     let home = cluster.root().join(id);
     files::create_private_folder(&home);
-    let (config, home) = (home.join("gateway.toml"), path_text(&home));
+    let config = home.join("gateway.toml");
+    let home = path_text(&home);
     let settings = settings::gateway(&home, id, role, free_address(), rest);
     fs::write(config, settings).expect("a file");
     let invited = [&["--role", role, "--id", id][..], token_options].concat();

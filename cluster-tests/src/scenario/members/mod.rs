@@ -61,7 +61,8 @@ pub fn run(ward: &Path, dir: &Path, size: Size) -> Report {
     let members_start = fleet.switch_on(running);
 
     let node = fleet.cluster.pid(1).expect("it runs");
-    let (before, begun) = (usage::cpu_time(&[node]), sys::clock::monotonic());
+    let before = usage::cpu_time(&[node]);
+    let begun = sys::clock::monotonic();
     std::thread::sleep(size.idle);
     let used = usage::cpu_time(&[node]).saturating_sub(before);
     let idle_cores = used.div_duration_f64(begun.elapsed());
@@ -120,7 +121,8 @@ fn edit(fleet: &Fleet, route: &Route) {
 }
 
 fn contain(fleet: &Fleet, route: &Route) {
-    let (operator, device) = (&fleet.operator, route.device.as_str());
+    let operator = &fleet.operator;
+    let device = route.device.as_str();
     let order = ContainOrder::of(ContainLevel::Isolate);
     let report = fleet
         .runtime

@@ -95,7 +95,8 @@ impl State {
     async fn follow_orders(self: Arc<Self>) {
         self.lease_requested.notified().await;
         let client = &self.client;
-        let (mut watch, mut acknowledged) = (client.watch(), HashMap::new());
+        let mut watch = client.watch();
+        let mut acknowledged = HashMap::new();
         loop {
             let orders: Vec<(String, Containment)> = match watch.next().await.kind {
                 WatchEventKind::DeviceChanged(change) => {
@@ -122,7 +123,8 @@ impl State {
     async fn follow_routes(self: Arc<Self>) {
         let client = &self.client;
         retry(|| client.announce_gateway(GatewayRole::Edge, None)).await;
-        let (mut known, mut is_changing) = (None, false);
+        let mut known = None;
+        let mut is_changing = false;
         let mut backoff = Backoff::new(2 * ROUTE_CHECK_INTERVAL, Duration::MAX);
         let progress = RouteProgress::default();
         loop {

@@ -34,7 +34,8 @@ impl Bedside {
         let [listen, free, down, tunnel, reports] = free_addresses();
         let authority = Authority::new("hospital");
         write_files(dir, &authority);
-        let (mut site, folder) = (Site::start(runtime, ward, dir), path_text(dir));
+        let mut site = Site::start(runtime, ward, dir);
+        let folder = path_text(dir);
         // As under `ward up`, routes of the cluster may use loopback.
         site.gateway_options = &["--one-machine"];
         let collector = start_collector(&site, reports, &clocks["collector"]);
@@ -176,7 +177,8 @@ fn write_files(dir: &Path, authority: &Authority) {
 }
 
 fn start_collector(site: &Site, listen: SocketAddr, clock: &Clock) -> Running {
-    let (tool, home) = (&site.cluster.tool, path_text(&site.home("collector")));
+    let tool = &site.cluster.tool;
+    let home = path_text(&site.home("collector"));
     tool.enroll(
         &["--role", "app", "--id", "collector"],
         &["--role", "app", "--out", &home],

@@ -61,7 +61,8 @@ pub fn run(ward: &Path, dir: &Path, names: &[&str], mut report: impl FnMut(Outco
 fn observe(bedside: &mut Bedside, views: &Views, fault: &Fault) -> Outcome {
     fault.steps.iter().for_each(|step| bedside.apply(step));
     let began = sys::clock::monotonic();
-    let (mut diagnosis, mut well) = (String::new(), Vec::new());
+    let mut diagnosis = String::new();
+    let mut well = Vec::new();
     let noticed_after = wait::within(MINUTE, || {
         let (text, mut opinions) = views.read();
         opinions.push(("device", bedside.peers.is_accepted()));

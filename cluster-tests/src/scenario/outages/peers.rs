@@ -48,18 +48,21 @@ impl Peers {
     pub(super) fn start(listen: SocketAddr, expired: &Issued) -> Self {
         let state = Arc::<Mutex<PeerState>>::default();
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let (server, tls) = (listener.local_addr().expect("it is bound"), tls(expired));
+        let server = listener.local_addr().expect("it is bound");
+        let tls = tls(expired);
         let shared = Arc::downgrade(&state);
         thread::spawn(move || {
             while let (Ok((stream, _)), Some(state)) = (listener.accept(), shared.upgrade()) {
-                let (fault, tls) = (lock(&state).server, Arc::clone(&tls));
+                let fault = lock(&state).server;
+                let tls = Arc::clone(&tls);
                 thread::spawn(move || answer(stream, fault, tls));
             }
         });
         let shared = Arc::downgrade(&state);
         thread::spawn(move || {
             while let Some(state) = shared.upgrade() {
-                let (began, fault) = (sys::clock::monotonic(), lock(&state).monitor);
+                let began = sys::clock::monotonic();
+                let fault = lock(&state).monitor;
                 let is_accepted = send(listen, fault).unwrap_or(false);
                 lock(&state).is_accepted = is_accepted;
                 lock(&state).accepted += u64::from(is_accepted);

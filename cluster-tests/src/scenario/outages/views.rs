@@ -22,7 +22,8 @@ pub(super) struct Views {
 
 impl Views {
     pub(super) fn open(tool: &Tool, dir: &Path) -> Self {
-        let (program, operator) = (tool.program.clone(), tool.operator.clone());
+        let program = tool.program.clone();
+        let operator = tool.operator.clone();
         let arguments = format!(
             "exec \"$0\" --data-dir {} console --no-browser >&2",
             path_text(&operator)
@@ -71,7 +72,8 @@ impl Views {
         });
         let listed_json: Value = serde_json::from_str(&listed_json).unwrap_or_default();
         let page = |path: &str| self.request(&format!("GET /api/{path}"), "").1;
-        let (device, overview) = (page("device?id=mon-1"), page("overview"));
+        let device = page("device?id=mon-1");
+        let overview = page("overview");
         let is_good = |state: &str| ["active", "new"].contains(&state);
         let is_flagged = overview["attention"]
             .as_array()
@@ -123,7 +125,9 @@ impl Views {
     }
 
     fn request(&self, line: &str, body: &str) -> (String, Value) {
-        let (address, session, length) = (self.address, &self.session, body.len());
+        let address = self.address;
+        let session = &self.session;
+        let length = body.len();
         let request = format!(
             "{line} HTTP/1.1\r\nHost: {address}\r\nOrigin: http://{address}\r\n{session}\
              Connection: close\r\nContent-Type: application/json\r\n\

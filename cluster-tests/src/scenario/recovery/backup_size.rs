@@ -51,7 +51,8 @@ pub fn run(ward: &Path, dir: &Path, keys: usize, progress: Progress<'_>) {
     progress(&format!("a writer before the save: {before}"));
     progress(&format!("a writer during the save: {during}"));
 
-    let (begun, seal) = (monotonic(), nodes.hosts[0].seal_file());
+    let begun = monotonic();
+    let seal = nodes.hosts[0].seal_file();
     let verify = ["backup", "verify", &path_text(&file), "--seal"];
     nodes
         .operator
@@ -137,8 +138,11 @@ struct Writes {
 impl std::fmt::Display for Writes {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let at = |percent| percentile(&self.latencies, percent).unwrap_or_default();
-        let (count, time) = (self.latencies.len(), self.time);
-        let (median, p99, longest) = (at(50), at(99), at(100));
+        let count = self.latencies.len();
+        let time = self.time;
+        let median = at(50);
+        let p99 = at(99);
+        let longest = at(100);
         write!(
             f,
             "{count} writes in {time:.1?}, median {median:.1?}, p99 {p99:.1?}, longest {longest:.1?}"
@@ -161,7 +165,8 @@ fn write_during(
         });
         let mut latencies = Vec::new();
         while !working.is_finished() {
-            let (name, begun) = (format!("{prefix}/{}", latencies.len()), monotonic());
+            let name = format!("{prefix}/{}", latencies.len());
+            let begun = monotonic();
             let created = runtime.block_on(client.create_key(name.as_str()));
             created.expect("a backup fails no write");
             latencies.push(begun.elapsed());

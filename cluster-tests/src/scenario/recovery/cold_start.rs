@@ -102,7 +102,8 @@ impl Site {
         self.remove_seals("file");
         progress(&format!("PKCS#11: all serve after {:.2?}", self.restart()));
 
-        let (present, away) = (token.dir.join("tokens"), token.dir.join("away"));
+        let present = token.dir.join("tokens");
+        let away = token.dir.join("away");
         fs::rename(&present, &away).expect("the token's folder");
         files::create_private_folder(&present);
         progress(&format!("PKCS#11, token away: {}", self.restart_sealed()));
@@ -175,7 +176,8 @@ impl Site {
     }
 
     fn accept_every_order(&mut self, shares: &[String], size: ShareCount, progress: Progress<'_>) {
-        let (mut from_start, mut from_share) = (Vec::new(), Vec::new());
+        let mut from_start = Vec::new();
+        let mut from_share = Vec::new();
         for (round, order) in orders(size.count, size.threshold).iter().enumerate() {
             let begun = monotonic();
             self.restart_sealed();
@@ -192,7 +194,8 @@ impl Site {
             from_start.push(begun.elapsed());
             from_share.push(entered.elapsed());
         }
-        let (ShareCount { threshold, count }, rounds) = (size, from_start.len());
+        let ShareCount { threshold, count } = size;
+        let rounds = from_start.len();
         progress(&format!(
             "{threshold} of {count} shares: all {rounds} orders unseal, and none with a share less"
         ));
@@ -222,7 +225,8 @@ impl Token {
         }
         let dir = root.join("softhsm");
         files::create_private_folder(&dir.join("tokens"));
-        let (conf, tokens) = (dir.join("conf"), dir.join("tokens"));
+        let conf = dir.join("conf");
+        let tokens = dir.join("tokens");
         fs::write(
             &conf,
             format!("directories.tokendir = {}\n", tokens.display()),

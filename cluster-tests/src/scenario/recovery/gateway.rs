@@ -36,7 +36,8 @@ impl Gateway {
         let (role, _) = plan.id.split_once('-').expect("a role and a number");
         let home = plan.root.join(plan.id);
         files::create_private_folder(&home);
-        let (out, config) = (path_text(&home), path_text(&home.join(CONFIG)));
+        let out = path_text(&home);
+        let config = path_text(&home.join(CONFIG));
         let settings = settings::gateway(&out, plan.id, role, plan.ops, &plan.sections);
         fs::write(&config, settings).expect("a file");
         let tool = Tool {
@@ -72,7 +73,8 @@ impl Gateway {
 
     /// Points it at another node.
     pub(super) fn set_endpoint(&self, api: SocketAddr) {
-        let (config, api) = (path_text(&self.config()), api.to_string());
+        let config = path_text(&self.config());
+        let api = api.to_string();
         self.tool
             .run(&["endpoints", "set", "--config", &config, &api]);
     }

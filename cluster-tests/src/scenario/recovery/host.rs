@@ -107,7 +107,8 @@ impl Host {
             join,
             ops,
         } = self.listen;
-        let (home, seal) = (path_text(&self.home()), path_text(&self.seal_file()));
+        let home = path_text(&self.home());
+        let seal = path_text(&self.seal_file());
         let mut text = format!(
             "data_dir = \"{home}\"\n\
              [listen]\napi = \"{api}\"\npeer = \"{peer}\"\njoin = \"{join}\"\nops = \"{ops}\"\n\
@@ -115,7 +116,8 @@ impl Host {
             self.sections
         );
         if let Some(member) = member {
-            let (id, address) = (member.node_id(), member.listen.peer);
+            let id = member.node_id();
+            let address = member.listen.peer;
             text += &format!("[[peers]]\nnode_id = {id}\naddress = \"{address}\"\n");
         }
         sys::file::create_dirs(&self.home(), 0o700).expect("a folder");

@@ -70,7 +70,8 @@ impl Nodes {
     /// Waits until each node decrypts.
     pub(super) fn wait_serving(&mut self, sample: &Sample) {
         for at in 0..self.hosts.len() {
-            let (node, mut last) = (self.hosts[at].node_id(), Ok(()));
+            let node = self.hosts[at].node_id();
+            let mut last = Ok(());
             wait::within(wait::DEADLINE, || {
                 self.hosts.iter_mut().for_each(Host::assert_running);
                 last = self.operator.decrypt(sample, Some(node));

@@ -143,7 +143,8 @@ impl Tool {
         verb: &str,
         size: ShareCount,
     ) -> (Child, JoinHandle<Vec<String>>) {
-        let (count, threshold) = (size.count.to_string(), size.threshold.to_string());
+        let count = size.count.to_string();
+        let threshold = size.threshold.to_string();
         let size_arguments = ["--count", &count, "--threshold", &threshold];
         let mut command = self.spawn(&[&["seal", verb, "shares"], &size_arguments[..]].concat());
         let mut input = command.stdin.take().expect("a pipe");

@@ -55,7 +55,8 @@ pub fn run(ward: &Path, dir: &Path, days: usize) -> Report {
         sent: [0; 3],
     };
     signal(stack.pid("collector"), Signal::STOP);
-    let (mut copy, mut damaged) = (Vec::new(), 0);
+    let mut copy = Vec::new();
+    let mut damaged = 0;
     for day in 0..days {
         device.send(&format!("DAY-{day}"));
         wait::until("its counters are logged", || {
@@ -171,7 +172,8 @@ fn records(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8], v1::Record)> {
     let mut at = 0;
     std::iter::from_fn(move || {
         let length = u32::from_le_bytes(*bytes.get(at..)?.strip_prefix(b"WEVT")?.first_chunk()?);
-        let (begin, end) = (at + 16, at + 16 + length as usize);
+        let begin = at + 16;
+        let end = at + 16 + length as usize;
         at = end;
         let encoded = bytes.get(begin..end)?;
         Some((begin, encoded, v1::Record::decode(encoded).ok()?))

@@ -78,7 +78,8 @@ pub fn run(ward: &Path, dir: &Path) -> Option<Report> {
         dicom::Server::storescp(pacs, &dir.join("images")),
         mosquitto(dir, broker),
     );
-    let (lab, (sink, _)) = (AckServer::start(), sink_server().expect("a free port"));
+    let lab = AckServer::start();
+    let (sink, _) = sink_server().expect("a free port");
     let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
     plan.archive = false;
     let recorders = DEVICES.map(|(device, protocol, ..)| {
@@ -94,7 +95,8 @@ pub fn run(ward: &Path, dir: &Path) -> Option<Report> {
             Recorder::start(plan.route(device, protocol, server)),
         )
     });
-    let (recorders, stack) = (BTreeMap::from(recorders), plan.start());
+    let recorders = BTreeMap::from(recorders);
+    let stack = plan.start();
     let route = |device: &str| recorders[device].address;
     send_dicom(dir, &python, route);
     send_others(dir, &python, route);
@@ -237,7 +239,8 @@ fn search(stack: Stack, observed: &Observed) -> Vec<Searched> {
 }
 
 fn mosquitto(dir: &Path, address: SocketAddr) -> KillOnDrop {
-    let (config, port) = (dir.join("mosquitto.conf"), address.port());
+    let config = dir.join("mosquitto.conf");
+    let port = address.port();
     let text = format!("listener {port} 127.0.0.1\nallow_anonymous true\npersistence false\n");
     fs::write(&config, text).expect("a writable folder");
     let broker = KillOnDrop::start(Command::new("mosquitto").arg("-c").arg(&config));

@@ -108,9 +108,11 @@ impl<'a> Field<'a> {
 
 /// What the fields of one packet should become.
 fn facts(fields: &[Field<'_>], is_client: bool) -> Vec<String> {
-    let (mut found, mut segment) = (Vec::new(), "");
+    let mut found = Vec::new();
+    let mut segment = "";
     for field in fields {
-        let (text, parts) = (&*field.text, field.text.split('^').collect::<Vec<_>>());
+        let text = &*field.text;
+        let parts = field.text.split('^').collect::<Vec<_>>();
         if field.name == "hl7.segment" {
             segment = field.label.split(' ').next().unwrap_or_default();
         }

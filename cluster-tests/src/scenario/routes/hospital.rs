@@ -179,7 +179,8 @@ impl<'a> Hospital<'a> {
     fn add_gateway(&mut self, id: &'static str, role: &str, rest: &str) {
         let home = self.root.join(id);
         files::create_private_folder(&home);
-        let (config, home) = (home.join("gateway.toml"), path_text(&home));
+        let config = home.join("gateway.toml");
+        let home = path_text(&home);
         let ops = (Ipv4Addr::LOCALHOST, 7203).into();
         fs::write(config, settings::gateway(&home, id, role, ops, rest)).expect("a file");
         self.tool.enroll(

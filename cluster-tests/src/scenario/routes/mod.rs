@@ -134,7 +134,10 @@ fn change_while_speaking(
 fn import(hospital: &Hospital<'_>, routes: &[Route]) -> Duration {
     let mut csv = "device,protocol,edge,listen,from,service\n".to_owned();
     for it in routes {
-        let (device, edge, listen, from) = (&it.device, &it.edge, it.listen, &it.from[0]);
+        let device = &it.device;
+        let edge = &it.edge;
+        let listen = it.listen;
+        let from = &it.from[0];
         writeln!(csv, "{device},hl7,{edge},{listen},{from},lab").expect("a string");
     }
     let file = hospital.root.join("devices.csv");

@@ -56,7 +56,8 @@ pub struct Report {
 /// When records stop arriving.
 pub async fn run(ward: &Path, dir: &Path, program: Program, size: Size) -> Option<Report> {
     let mut receiver = Receiver::prepare(&dir.join("receiver"), program)?;
-    let (table, confirm) = (receiver.table("soc"), size.confirm_seconds);
+    let table = receiver.table("soc");
+    let confirm = size.confirm_seconds;
     let settings = format!("listen = \"127.0.0.1:1\"\n{table}confirm_seconds = {confirm}\n");
     let home = dir.join("data/collector");
     std::fs::create_dir_all(&home).expect("a folder of ours");
@@ -142,8 +143,10 @@ pub async fn report_refusals(edge: &mut SimulatedGateway, count: usize) {
 async fn measure_rate(receiver: &mut Receiver, backlog: usize) -> f64 {
     receiver.start();
     let output = std::fs::File::open(receiver.output()).expect("a file of ours");
-    let (mut output, mut line) = (BufReader::new(output), Vec::new());
-    let (mut events, mut begun) = (0, None);
+    let mut output = BufReader::new(output);
+    let mut line = Vec::new();
+    let mut events = 0;
+    let mut begun = None;
     until("the backlog", async || {
         while output.read_until(b'\n', &mut line).is_ok() && line.ends_with(b"\n") {
             begun.get_or_insert_with(sys::clock::monotonic);

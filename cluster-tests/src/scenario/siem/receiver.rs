@@ -36,7 +36,8 @@ impl Receiver {
     /// # Panics
     /// When `dir` cannot be written.
     pub fn prepare(dir: &Path, program: Program) -> Option<Self> {
-        let (authority, address) = (Authority::new("SOC"), free_address());
+        let authority = Authority::new("SOC");
+        let address = free_address();
         let settings = match program {
             Program::Rsyslog => rsyslog_settings(dir, "gtls", address)?,
             Program::RsyslogOpenssl => rsyslog_settings(dir, "ossl", address)?,
@@ -66,7 +67,8 @@ impl Receiver {
 
     /// The beginning of a table of `collector.toml` that sends to it.
     pub fn table(&self, name: &str) -> String {
-        let (address, dir) = (self.address, self.dir.display());
+        let address = self.address;
+        let dir = self.dir.display();
         let framing = match self.program {
             Program::Rsyslog | Program::RsyslogOpenssl => "",
             Program::SyslogNg => "framing = \"lines\"\n",
@@ -118,10 +120,8 @@ impl Receiver {
 /// Debian's package conflicts with rsyslog, so `.ci/run` unpacks it into `target`.
 fn syslog_ng() -> Option<Command> {
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/syslog-ng");
-    let (own, triple) = (
-        format!("{root}/usr/lib/syslog-ng"),
-        format!("{ARCH}-linux-gnu"),
-    );
+    let own = format!("{root}/usr/lib/syslog-ng");
+    let triple = format!("{ARCH}-linux-gnu");
     let mut entries = fs::read_dir(&own).ok()?.flatten().map(|it| it.path());
     let modules = entries.find(|it| it.join("libafsocket.so").exists())?;
     let libraries = format!("{own}:{root}/usr/lib/{triple}:{root}/lib/{triple}");
@@ -132,7 +132,9 @@ fn syslog_ng() -> Option<Command> {
 }
 
 fn syslog_ng_settings(dir: &Path, address: SocketAddr) -> String {
-    let (dir, ip, port) = (dir.display(), address.ip(), address.port());
+    let dir = dir.display();
+    let ip = address.ip();
+    let port = address.port();
     format!(
         r#"@version: 3.38
 options {{ use-dns(no); dns-cache(no); }};
@@ -152,7 +154,9 @@ fn rsyslog_settings(dir: &Path, driver: &str, address: SocketAddr) -> Option<Str
         "/usr/lib/{ARCH}-linux-gnu/rsyslog/lmnsd_{driver}.so"
     ))
     .ok()?;
-    let (dir, ip, port) = (dir.display(), address.ip(), address.port());
+    let dir = dir.display();
+    let ip = address.ip();
+    let port = address.port();
     Some(format!(
         r#"global(workDirectory="{dir}" processInternalMessages="on"
   DefaultNetstreamDriverCAFile="{dir}/ca.pem"

@@ -131,7 +131,8 @@ fn encrypt_and_decrypt<'a>(stack: &Stack) -> Load<'a> {
     let client = runtime.block_on(async { Client::open(stack.dir().join("operator")) });
     let client = client.expect("the operator's identity");
     Load::new("encrypt-decrypt", CALL_PERIOD, move |number| {
-        let (plaintext, context) = (number.to_be_bytes(), EncryptionContext::new());
+        let plaintext = number.to_be_bytes();
+        let context = EncryptionContext::new();
         let encrypted = runtime.block_on(client.encrypt(KEY, &plaintext, &context))?;
         let decrypted = runtime.block_on(client.decrypt(&encrypted.blob, &context))?;
         if decrypted.plaintext.expose() != plaintext.as_slice() {

@@ -78,7 +78,8 @@ impl fmt::Display for Report {
         for problem in &self.problems {
             writeln!(out, "problem: {problem}")?;
         }
-        let (messages, problems) = (self.messages, self.problems.len());
+        let messages = self.messages;
+        let problems = self.problems.len();
         writeln!(out, "{messages} messages answered, {problems} problems")?;
         write!(out, "growth of memory and descriptors: {}", self.growth())
     }

@@ -46,7 +46,8 @@ fn panel(row: usize, series: &Series, end: f64) -> String {
     };
     let measured = points.iter().filter(|(_, value)| !value.is_nan());
     let line = measured.map(position).collect::<Vec<_>>().join(" ");
-    let (y, minutes) = (row * ROW_HEIGHT + 26, end / 60.0);
+    let y = row * ROW_HEIGHT + 26;
+    let minutes = end / 60.0;
     format!(
         "<g transform='translate(80 {y})'><text y='-8'>{subject}: {measure}</text>\n\
          <rect width='720' height='80' fill='none' stroke='#ccc'/>\n\

@@ -195,7 +195,8 @@ mod tests {
 
     #[test]
     fn growth_is_judged_after_the_warm_up_of_a_run_that_is_long_enough() {
-        let (within, beyond) = (Some(Growth::WithinBound), Some(Growth::BeyondBound));
+        let within = Some(Growth::WithinBound);
+        let beyond = Some(Growth::BeyondBound);
         assert_eq!(growth(MEMORY, 120, |minute| minute * 7.0 / 60.0), within);
         assert_eq!(growth(MEMORY, 120, |minute| minute * 9.0 / 60.0), beyond);
         assert_eq!(growth(MEMORY, 30, |minute| minute.min(10.0) * 50.0), within);

@@ -247,7 +247,8 @@ async fn call(tls: TlsStream<TcpStream>, path: &str) -> Result<(), String> {
 
 /// The alert that was received, or how else the connection ended.
 fn refusal(error: &(dyn Error + 'static)) -> String {
-    let (mut message, mut next) = (String::new(), Some(error));
+    let mut message = String::new();
+    let mut next = Some(error);
     while let Some(error) = next {
         message = error.to_string();
         if let Some((_, alert)) = message.split_once("fatal alert: ") {

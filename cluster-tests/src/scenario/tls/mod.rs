@@ -188,7 +188,8 @@ impl fmt::Display for Report {
         for refused_client in &self.wrongly_refused {
             writeln!(out, "WRONGLY REFUSED {refused_client}")?;
         }
-        let (refused, served) = (self.refusals(), self.wrongly_served.len());
+        let refused = self.refusals();
+        let served = self.wrongly_served.len();
         write!(
             out,
             "{} tries: {refused} refused, {served} served",

@@ -208,7 +208,8 @@ fn testssl(port: Port) -> Scan {
     let mut scan = Scan::new("testssl", port);
     for one in &found {
         let field = |name: &str| one[name].as_str().unwrap_or_default();
-        let (id, severity) = (field("id"), field("severity"));
+        let id = field("id");
+        let severity = field("severity");
         let text = format!("{id}: {severity}, {}", field("finding"));
         // What follows a space names one of several certificates.
         let id = id.split_whitespace().next().unwrap_or_default();
@@ -240,7 +241,8 @@ impl Scan {
 
 impl fmt::Display for Scan {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (findings, accepted) = (self.findings.len(), self.accepted.len());
+        let findings = self.findings.len();
+        let accepted = self.accepted.len();
         write!(
             out,
             "{:<8} {:<8} {:>3} in order, {accepted} accepted, {findings} findings",

@@ -303,7 +303,8 @@ mod tests {
 
     #[test]
     fn missing_data_is_unaccounted_for_unless_it_was_reported() {
-        let (archived, nobody) = (Archived::default(), HashSet::new());
+        let archived = Archived::default();
+        let nobody = HashSet::new();
         let somebody = HashSet::from([&b"nowhere"[..]]);
         for (result, arrived, expected) in [
             (SendOutcome::Answer, &nobody, MessageOutcome::Unaccounted),

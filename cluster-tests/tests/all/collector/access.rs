@@ -18,11 +18,11 @@ use crate::collector::site::{Site, conversation, facts, folder, log_traffic, see
 async fn an_edge_reports_only_about_what_it_serves_or_served() {
     let dir = folder();
     let site = Site::start(&dir).await;
-    let (mut edge, mut other) = (site.gateway("edge-1").await, site.gateway("edge-2").await);
+    let mut edge = site.gateway("edge-1").await;
+    let mut other = site.gateway("edge-2").await;
     site.enroll("edge-1", &["mon-1"]).await;
-    let (then_ms, name) = (site.now_ms - HOUR_MS, |name| {
-        facts(&[(fact::HL7_APPLICATION, name)])
-    });
+    let then_ms = site.now_ms - HOUR_MS;
+    let name = |name| facts(&[(fact::HL7_APPLICATION, name)]);
     log_traffic(&mut edge, &["mon-1", "not-enrolled"], then_ms, 1);
     edge.send_all().await;
     log_traffic(&mut other, &["mon-1"], then_ms, 100);
@@ -67,10 +67,10 @@ async fn a_core_reports_only_its_side_of_its_services() {
     let site = Site::start(&dir).await;
     site.gateway("edge-1").await;
     site.enroll("edge-1", &["mon-1"]).await;
-    let (then_ms, name) = (site.now_ms - HOUR_MS, |name| {
-        facts(&[(fact::HL7_APPLICATION, name)])
-    });
-    let (mut core, mut foreign) = (site.gateway("core-1").await, site.gateway("core-2").await);
+    let then_ms = site.now_ms - HOUR_MS;
+    let name = |name| facts(&[(fact::HL7_APPLICATION, name)]);
+    let mut core = site.gateway("core-1").await;
+    let mut foreign = site.gateway("core-2").await;
     let lab = Service {
         name: "lab".to_owned(),
         protocol: "hl7".to_owned(),
@@ -110,7 +110,8 @@ async fn a_core_reports_only_its_side_of_its_services() {
 async fn the_cluster_decides_on_callers_and_only_gateways_go_on_without_it() {
     let dir = folder();
     let site = Site::start(&dir).await;
-    let (mut edge, mut revoked) = (site.gateway("edge-1").await, site.gateway("edge-2").await);
+    let mut edge = site.gateway("edge-1").await;
+    let mut revoked = site.gateway("edge-2").await;
     site.enroll("edge-1", &["mon-1"]).await;
     let app = enroll(&site.operator, &site.path("app"), Role::App, "edge-1").await;
     let app = connect(&site.operator, &app).await;
@@ -194,7 +195,8 @@ async fn nothing_is_dropped_while_the_list_of_devices_cannot_be_read() {
 async fn a_gateway_changes_no_host_of_a_device_that_it_does_not_serve() {
     let dir = folder();
     let site = Site::start(&dir).await;
-    let (mut edge, mac) = (site.gateway("edge-1").await, "02:00:00:00:00:09");
+    let mut edge = site.gateway("edge-1").await;
+    let mac = "02:00:00:00:00:09";
     site.enroll("edge-1", &["ct-1", "ct-2"]).await;
     site.stack.json(&["device", "update", "ct-2", "--mac", mac]);
     edge.log(site.now_ms, "ct-1", facts(&[(fact::ADDRESS, "10.7.0.1")]));

@@ -115,7 +115,8 @@ async fn one_hardware_number_is_no_merge_and_a_refusal_ends_with_the_next_flow()
     let settings = "listen = \"127.0.0.1:1\"\noui_file = \"../../oui.csv\"\n";
     std::fs::write(dir.path().join("data/collector/collector.toml"), settings).unwrap();
     let site = Site::start(&dir).await;
-    let (mut edge, mut core) = (site.gateway("edge-1").await, site.gateway("core-1").await);
+    let mut edge = site.gateway("edge-1").await;
+    let mut core = site.gateway("core-1").await;
     site.enroll("edge-1", &["mon-1", "mon-2"]).await;
     let then_ms = site.now_ms - HOUR_MS;
     for (id, address) in [("mon-1", "10.0.0.1"), ("mon-2", "10.0.0.2")] {
@@ -179,10 +180,8 @@ async fn malformed_records_are_bounded_or_ignored_and_hold_up_nothing() {
         facts(&[(fact::MAC, "=1+1"), ("Name'); --", "x")]),
     );
     for number in 0..100 {
-        let (name, service) = (
-            format!("<b>\x1b[2J{number}{}", "é".repeat(2048)),
-            format!("s{number}"),
-        );
+        let name = format!("<b>\x1b[2J{number}{}", "é".repeat(2048));
+        let service = format!("s{number}");
         edge.log(
             now_ms,
             "mon-1",

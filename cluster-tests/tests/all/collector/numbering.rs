@@ -79,7 +79,8 @@ async fn wrong_clocks_are_corrected() {
     let mut edge = site.gateway("edge-1").await;
     site.enroll("edge-1", &["reset", "ahead", "set-since", "before-reset"])
         .await;
-    let (now_ms, then_ms) = (site.now_ms, site.now_ms - 5 * HOUR_MS);
+    let now_ms = site.now_ms;
+    let then_ms = site.now_ms - 5 * HOUR_MS;
     let in_1970_ms = (9 * HOUR_MS).cast_signed() - now_ms.cast_signed();
     for (id, offset_ms) in [
         ("reset", in_1970_ms),

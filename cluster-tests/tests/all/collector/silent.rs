@@ -38,7 +38,8 @@ const DEVICES: [(&str, Habit); 12] = [
 async fn only_a_device_that_breaks_its_habit_without_a_known_cause_is_silent() {
     let dir = folder();
     let site = Site::start(&dir).await;
-    let (mut edge, mut behind) = (site.gateway("edge-1").await, site.gateway("edge-2").await);
+    let mut edge = site.gateway("edge-1").await;
+    let mut behind = site.gateway("edge-2").await;
     site.enroll("edge-1", &DEVICES.map(|(id, _)| id)).await;
     site.enroll("edge-2", &["in-the-backlog"]).await;
     let now_ms = site.now_ms;

@@ -79,7 +79,8 @@ async fn the_time_without_reports_does_not_count_as_a_pause() {
     }
     let dir = folder();
     let site = Site::start(&dir).await;
-    let (mut away, mut other) = (site.gateway("edge-1").await, site.gateway("edge-2").await);
+    let mut away = site.gateway("edge-1").await;
+    let mut other = site.gateway("edge-2").await;
     site.enroll("edge-1", &["mon-1"]).await;
     site.enroll("edge-2", &["mon-2"]).await;
     for ago in (5..60).rev() {

@@ -74,10 +74,8 @@ async fn disabled_meanwhile([leader, slow]: &[Client; 2], key: &str) -> Vec<Resu
         batch.decrypt(&blob, &context);
         batch.decrypt(&blob, &context);
         let both = tokio::join!(at_slow.decrypt(&blob, &context), at_slow.batch(batch));
-        let (alone, batch) = (
-            both.0.map(drop),
-            both.1.expect("only its items are refused"),
-        );
+        let alone = both.0.map(drop);
+        let batch = both.1.expect("only its items are refused");
         let batch = batch.into_iter().map(|opened| opened.map(drop));
         iter::once(alone).chain(batch).collect::<Vec<_>>()
     });

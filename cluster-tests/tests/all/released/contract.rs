@@ -24,8 +24,10 @@ fn contract(descriptors: &[u8]) -> String {
             let stream = |is: bool| if is { "stream " } else { "" };
             let client_stream = stream(method.is_client_streaming());
             let server_stream = stream(method.is_server_streaming());
-            let (input, output) = (method.input(), method.output());
-            let (input, output) = (input.full_name(), output.full_name());
+            let input = method.input();
+            let output = method.output();
+            let input = input.full_name();
+            let output = output.full_name();
             let line = format!(
                 "{}({client_stream}{input}) {server_stream}{output}",
                 method.full_name()
@@ -41,7 +43,8 @@ fn contract(descriptors: &[u8]) -> String {
     }
     for of in pool.all_enums() {
         for value in of.values() {
-            let (name, number) = (value.name(), value.number());
+            let name = value.name();
+            let number = value.number();
             writeln!(lines, "{}.{name} = {number}", of.full_name()).expect("memory");
         }
     }
@@ -55,6 +58,8 @@ fn described(field: &FieldDescriptor) -> String {
         (Cardinality::Optional, Some(of)) => format!("{} ", of.name()),
         (Cardinality::Optional, None) => String::new(),
     };
-    let (name, number, kind) = (field.full_name(), field.number(), field.kind());
+    let name = field.full_name();
+    let number = field.number();
+    let kind = field.kind();
     format!("{name} = {number}, {begin}{kind:?}")
 }

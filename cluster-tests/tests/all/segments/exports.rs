@@ -22,7 +22,8 @@ fn nftables_decides_ten_thousand_connections_as_the_check_does() {
     if !super::is_possible() {
         return;
     }
-    let (mut rng, now_ms) = (testkit::random::generator(), sys::clock::wall_ms());
+    let mut rng = testkit::random::generator();
+    let now_ms = sys::clock::wall_ms();
     let plan = random_plan(&mut rng, now_ms);
     let network = router();
     network.shell(
@@ -68,7 +69,8 @@ fn aerleon_writes_rules_for_each_vendor_that_decide_as_the_check_does() {
     let Some(python) = python_with("aerleon") else {
         return testkit::skip("Aerleon (pip install aerleon)");
     };
-    let (mut rng, dir) = (testkit::random::generator(), tempfile::tempdir().unwrap());
+    let mut rng = testkit::random::generator();
+    let dir = tempfile::tempdir().unwrap();
     let plan = random_plan(&mut rng, 0);
     for (name, content) in aerleon::files(&plan) {
         let path = dir.path().join(name);
@@ -111,7 +113,8 @@ fn aerleon_writes_rules_for_each_vendor_that_decide_as_the_check_does() {
 
 /// What the segment of the member decides.
 fn passes(plan: &Plan, connection: &Connection, time_ms: u64) -> bool {
-    let (member, rules) = (connection.member, plan.segment_of(connection.member));
+    let member = connection.member;
+    let rules = plan.segment_of(connection.member);
     !plan.isolated.contains(&member)
         && rules.is_none_or(|it| !it.filters(member) || it.permits(connection, time_ms))
 }
@@ -166,7 +169,8 @@ fn random_plan(rng: &mut Rng, now_ms: u64) -> Plan {
 }
 
 fn random_entry(rng: &mut Rng, own: u8, number: u32, now_ms: u64) -> SegmentEntry {
-    let (is_ipv6, subnet) = (rng.bool(), rng.u8(1..=5));
+    let is_ipv6 = rng.bool();
+    let subnet = rng.u8(1..=5);
     let peers = [
         subnet_of(is_ipv6, subnet),
         address(is_ipv6, subnet, rng.u8(1..=8)).to_string(),

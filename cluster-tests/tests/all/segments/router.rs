@@ -228,7 +228,8 @@ impl Ward<'_> {
         let mut cut = self.connect("pump-1", LIBRARY).unwrap();
         std::thread::scope(|scope| {
             for address in [LIBRARY, GATEWAY] {
-                let (mut neighbour, is_done) = (self.connect("pump-2", address).unwrap(), &is_done);
+                let mut neighbour = self.connect("pump-2", address).unwrap();
+                let is_done = &is_done;
                 scope.spawn(move || {
                     while !is_done.load(Ordering::Relaxed) {
                         assert!(exchanges(&mut neighbour, ANSWER_WAIT), "a message is lost");

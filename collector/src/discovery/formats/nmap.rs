@@ -61,7 +61,9 @@ pub(super) fn read(text: &str, sink: &mut Sink<'_>) -> usize {
     let length = length_until(text, |rest| {
         RUN_LIMITS.iter().any(|limit| rest.starts_with(limit))
     });
-    let (mut rest, mut run, mut is_cut_in_host) = (&text[..length], Run::default(), false);
+    let mut rest = &text[..length];
+    let mut run = Run::default();
+    let mut is_cut_in_host = false;
     while !rest.is_empty() {
         let (element, after) = rest.split_at(length_until(rest, is_host));
         if is_host(element) {
@@ -119,7 +121,8 @@ fn length_until(text: &str, is_end: impl Fn(&str) -> bool) -> usize {
 
 impl Run {
     fn parse(xml: &str) -> Self {
-        let (mut reader, mut run) = (Reader::from_str(xml), Self::default());
+        let mut reader = Reader::from_str(xml);
+        let mut run = Self::default();
         let options = Arc::make_mut(&mut run.options);
         loop {
             match reader.read_event() {
@@ -141,10 +144,8 @@ impl Run {
 
 /// Adds the ports that are tested, such as `21-23,80`.
 fn add_ports(options: &mut ScanOptions, tag: &BytesStart<'_>) {
-    let (transport, services) = (
-        Transport::parse(&text(tag, "protocol")),
-        text(tag, "services"),
-    );
+    let transport = Transport::parse(&text(tag, "protocol"));
+    let services = text(tag, "services");
     // Other scans, such as ACK, FIN and window scans, can report an open port as closed.
     if !["syn", "connect", "udp", ""].contains(&&*text(tag, "type")) {
         return;
@@ -159,7 +160,8 @@ fn add_ports(options: &mut ScanOptions, tag: &BytesStart<'_>) {
 
 impl Host {
     fn parse(xml: &str, run: &Run) -> Option<Self> {
-        let (mut reader, mut host) = (Reader::from_str(xml), Self::default());
+        let mut reader = Reader::from_str(xml);
+        let mut host = Self::default();
         host.scan.options = Arc::clone(&run.options);
         // Syslog's priority, such as `<13>`, looks like a tag that is never closed.
         reader.config_mut().check_end_names = !xml.lines().any(has_priority);

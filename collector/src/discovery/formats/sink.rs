@@ -95,7 +95,8 @@ impl<'a> Sink<'a> {
     }
 
     pub(super) fn mark_watched(&mut self, source: Source, address: IpAddr, time_ms: u64) {
-        let (watched, address) = (&mut self.summary.watched, address.to_canonical());
+        let watched = &mut self.summary.watched;
+        let address = address.to_canonical();
         if (self.is_stored)(address)
             && (watched.len() < HOSTS_MAX || watched.contains_key(&address))
         {

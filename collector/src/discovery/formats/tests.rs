@@ -10,7 +10,8 @@ const NOW_MS: u64 = 2_000_000_000_000;
 
 /// A line for each sighting, with its age in seconds, and the account.
 fn imported(content: &[u8]) -> Result<(Vec<String>, ImportSightingsResponse), Error> {
-    let (mut lines, mut taken) = (Vec::new(), 0);
+    let mut lines = Vec::new();
+    let mut taken = 0;
     let mut store = |_, entry: Vec<Sighting>| {
         assert!(!format!("{entry:?}").contains("CANARY"), "{entry:?}");
         lines.extend(entry.into_iter().filter(|it| !it.is_only_target).map(line));
@@ -287,7 +288,8 @@ fn a_file_that_is_cut_anywhere_is_named_and_costs_no_row_of_the_file_joined_to_i
         .iter()
         .flat_map(|first| samples().map(|second| (first, second)))
     {
-        let (own, expected) = (lines(first).remove(0), lines(&second).remove(0));
+        let own = lines(first).remove(0);
+        let expected = lines(&second).remove(0);
         for (start, end) in (1..first.len()).map(|at| first.split_at(at)) {
             for part in [start, end] {
                 let mut read = lines(&format!("{part}\n{second}"));
@@ -306,11 +308,13 @@ fn a_file_that_is_cut_anywhere_is_named_and_costs_no_row_of_the_file_joined_to_i
 fn half_a_line_costs_no_alert_that_is_appended_to_it_and_its_payload_gives_none() {
     let alert = |source: &str, payload: &str| {
         let start = r#"{"timestamp":"2033-05-18T03:33:10+0000","event_type":"alert""#;
-        let (payload, end) = (json!(payload), r#""alert":{"signature_id":7}}"#);
+        let payload = json!(payload);
+        let end = r#""alert":{"signature_id":7}}"#;
         format!(r#"{start},"src_ip":"{source}","payload_printable":{payload},{end}"#)
     };
     let first = alert("10.7.0.1", &alert("10.7.0.66", ""));
-    let (second, third) = (alert("10.7.0.2", ""), alert("10.7.0.3", ""));
+    let second = alert("10.7.0.2", "");
+    let third = alert("10.7.0.3", "");
     let intact = lines(&format!("{second}\n{third}"));
     for half in (1..first.len()).map(|end| &first[..end]) {
         let read = lines(&format!("{half}{second}\n{third}"));

@@ -100,7 +100,8 @@ impl Http {
         headers: &[(HeaderName, &str)],
         body: Option<&[u8]>,
     ) -> Result<Response, FetchError> {
-        let (mut url, mut is_own) = (url.clone(), true);
+        let mut url = url.clone();
+        let mut is_own = true;
         let mut problem = "links without https are not followed";
         for _ in 0..=REDIRECTS_MAX {
             if !may_request(&self.root, &url) {

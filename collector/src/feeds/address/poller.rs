@@ -85,7 +85,8 @@ impl Poller {
         address: &FeedAddress,
         bounds: &FeedBounds,
     ) -> Result<Listing, FetchError> {
-        let (address, bounds) = (address.clone(), bounds.clone());
+        let address = address.clone();
+        let bounds = bounds.clone();
         let http = blocking(move || Http::new(&address, bounds)).await??;
         let root = self.http.insert(http).root.clone();
         if let Some(url) = taxii_objects(&root) {
@@ -173,7 +174,8 @@ impl Poller {
         if urls.len() > INDEXES_MAX {
             return Err(too_many(INDEXES_MAX, "feeds"));
         }
-        let (mut all, mut problems) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut problems = Vec::new();
         for url in urls {
             match self.resolve(url, current).await {
                 Ok(Fetched::Index(Index::Documents(links))) => all.extend(links),

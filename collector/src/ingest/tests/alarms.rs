@@ -115,7 +115,8 @@ fn audited_messages_are_counted_for_their_rules_and_are_no_refusals() {
 #[test]
 fn while_rules_are_learned_only_queries_and_new_kinds_are_alarms() {
     // The digest of an empty `sop_classes`.
-    let (mut site, empty) = (Site::new(), "b61d9c1827724d27");
+    let mut site = Site::new();
+    let empty = "b61d9c1827724d27";
     let store = "sop_classes: C-STORE-RQ 1.2.840.10008.5.1.4.1.1.2";
     assert_eq!(site.send("pump-1", audited(store, empty)), NONE);
     assert_eq!(site.send_kind("pump-1", "C-STORE", empty), NONE);
@@ -174,7 +175,8 @@ fn a_kind_is_unexpected_after_the_first_week_unless_the_model_has_it() {
 
 #[test]
 fn a_new_address_or_model_is_a_changed_identity_and_a_former_one_is_not() {
-    let (mut site, [one, other]) = (Site::new(), ["02:00:00:00:00:01", "02:00:00:00:00:02"]);
+    let mut site = Site::new();
+    let [one, other] = ["02:00:00:00:00:01", "02:00:00:00:00:02"];
     for (name, value, alarms) in [
         (MAC, one, 0),
         (MAC, other, 1),

@@ -123,10 +123,8 @@ impl Site {
     /// The stored flows of the pump, by the start of their hour.
     fn flows(&self) -> Vec<(u64, u64)> {
         let period_ms = START_MS - DAY_MS..=START_MS + DAY_MS;
-        let (mut reader, number) = (
-            self.store.reader().unwrap(),
-            self.pump().conversations[0].number,
-        );
+        let mut reader = self.store.reader().unwrap();
+        let number = self.pump().conversations[0].number;
         let points = reader.traffic(number, false, &period_ms).unwrap();
         points.iter().map(|it| (it.start_ms, it.flows)).collect()
     }

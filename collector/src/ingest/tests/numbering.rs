@@ -7,7 +7,8 @@ use super::*;
 #[test]
 fn a_repeated_record_counts_once_also_after_a_restart() {
     let mut site = Site::new();
-    let (first, second) = (counted(1, START_MS, 3), counted(2, START_MS, 4));
+    let first = counted(1, START_MS, 3);
+    let second = counted(2, START_MS, 4);
     let tally = site.report("edge-1", &[first.clone(), first.clone()]);
     assert_eq!((tally.stored, tally.repeated), (1, 1));
     let mut site = site.restart();

@@ -17,7 +17,8 @@ pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> Str
     let mut xml = r#"<?xml version="1.0" encoding="UTF-8"?><AuditMessage>"#.to_owned();
     xml += &identification(record, summary, (id, kind), budget);
 
-    let (reporter, device) = (text(&summary.reporter), text(&summary.device_id));
+    let reporter = text(&summary.reporter);
+    let device = text(&summary.device_id);
     let caller = summary.call.as_ref().map(|call| text(&call.principal));
     let address = summary
         .source
@@ -53,10 +54,8 @@ pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> Str
         details += &detail(name, &budget.text(&plain(value)));
     }
     xml += &if id == Some(AUDIT_LOG_USED) {
-        let (uri, id_type) = (
-            format!("ward:{}", record.stream),
-            coded("12", "RFC-3881", "URI"),
-        );
+        let uri = format!("ward:{}", record.stream);
+        let id_type = coded("12", "RFC-3881", "URI");
         participant_object(
             &uri,
             SECURITY_RESOURCE,

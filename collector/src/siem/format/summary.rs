@@ -54,7 +54,8 @@ pub(super) enum Access {
 
 impl Summary {
     pub(super) fn of(record: &Record) -> Self {
-        let (stream, number) = (record.stream, record.number);
+        let stream = record.stream;
+        let number = record.number;
         let mut summary = match &record.body {
             Body::Event(event) => Self::event(event),
             Body::Change(change) => Self::change(change),
@@ -140,7 +141,8 @@ impl Summary {
         let (no_finding, no_occurrence) = Default::default();
         let finding = change.finding.as_ref().unwrap_or(&no_finding);
         let occurrence = change.occurrence.as_ref().unwrap_or(&no_occurrence);
-        let (decision, patch) = (occurrence.decision.as_ref(), occurrence.patch.as_ref());
+        let decision = occurrence.decision.as_ref();
+        let patch = occurrence.patch.as_ref();
         let vulnerabilities = vulnerabilities(finding, occurrence);
         let details = json!({
             "finding": finding.id(),
@@ -175,7 +177,8 @@ impl Summary {
 
     fn audit(stream: Stream, fields: &Map<String, Value>) -> Self {
         let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
-        let (kind, action) = (text("kind"), text("action"));
+        let kind = text("kind");
+        let action = text("action");
         let mut summary = Self {
             code: format!("audit_{}", kind.replace('-', "_")),
             message: format!("A line of the kind {kind} in the audit log."),

@@ -45,7 +45,8 @@ impl FileSink {
         let lines = records
             .iter()
             .map(|it| self.format.render_within(it, self.record_bytes_max) + "\n");
-        let (lines, config): (String, _) = (lines.collect(), self.config.clone());
+        let lines: String = lines.collect();
+        let config: _ = self.config.clone();
         let write = move || append(&config, &lines).map_err(|it| failed(&config.path, &it));
         blocking(write).await?;
         self.synced.extend([after]);
@@ -154,7 +155,8 @@ mod tests {
     #[test]
     fn a_record_does_not_continue_the_part_of_a_line_that_a_crash_has_left() {
         let dir = tempfile::tempdir().unwrap();
-        let (path, bytes_max) = (dir.path().join("siem"), 100);
+        let path = dir.path().join("siem");
+        let bytes_max = 100;
         std::fs::write(&path, "one\ntw").unwrap();
         let config = FileConfig { path, bytes_max };
         append(&config, "two\n").unwrap();
@@ -164,7 +166,8 @@ mod tests {
     #[test]
     fn full_files_are_rotated_and_the_oldest_is_replaced() {
         let dir = tempfile::tempdir().unwrap();
-        let (path, bytes_max) = (dir.path().join("siem"), 1);
+        let path = dir.path().join("siem");
+        let bytes_max = 1;
         let config = FileConfig { path, bytes_max };
         for number in 1..=6 {
             append(&config, &format!("{number}\n")).unwrap();

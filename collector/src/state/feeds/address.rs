@@ -65,10 +65,8 @@ impl Follower {
                 if problems.is_empty() {
                     return Ok(names);
                 }
-                let (problems, others) = (
-                    problems.join("; "),
-                    counted_ungrouped(names.len(), "document"),
-                );
+                let problems = problems.join("; ");
+                let others = counted_ungrouped(names.len(), "document");
                 let error = FetchError::new(format!("{problems}; the rest was read ({others})"));
                 return Err(FetchError {
                     is_partial: true,
@@ -87,8 +85,10 @@ impl Follower {
 
     /// One document that fails does not hold up the others, and what was received is stored.
     async fn fetch_all(&mut self, links: &[Link]) -> Outcome {
-        let (mut batch, mut bytes) = (Vec::new(), 0);
-        let (mut failure, mut failed_in_a_row) = (None, 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
+        let mut failure = None;
+        let mut failed_in_a_row = 0;
         for link in links {
             match self.poller.fetch(link).await {
                 Ok(None) => failed_in_a_row = 0,
@@ -121,7 +121,8 @@ impl Follower {
             names,
             position,
         } = objects;
-        let (feed, current) = (Arc::clone(&self.feed), names.clone());
+        let feed = Arc::clone(&self.feed);
+        let current = names.clone();
         let stored = (self.collector).blocking(move |it| it.replace_files(&feed, files, &current));
         stored.await?;
         self.poller.position = position;
@@ -158,7 +159,8 @@ impl Follower {
                 metrics::counter!("ward_collector_feed_failures_total").increment(1);
             }
         }
-        let (feed, failures) = (Arc::clone(&self.feed), self.failures);
+        let feed = Arc::clone(&self.feed);
+        let failures = self.failures;
         let stored = self.collector.blocking(move |collector| {
             collector.change_followed(&feed, |draft| {
                 let now_ms = draft.now_ms;

@@ -33,8 +33,10 @@ impl Collector {
             );
             return Err(Error::new(Reason::InvalidArgument, message));
         }
-        let (name, origin) = (&request.feed, visible_value(&request.origin));
-        let (count, files) = (request.files.len(), request.files.into_iter());
+        let name = &request.feed;
+        let origin = visible_value(&request.origin);
+        let count = request.files.len();
+        let files = request.files.into_iter();
         let files = files.map(|it| NewFile::local(it.name, Ok(it.content)));
         let files = self.feeds.parse(name, files.collect());
         self.change_feed(name, |draft| {
@@ -95,7 +97,8 @@ impl Collector {
         caller: &str,
         request: &v1::RemoveFeedRequest,
     ) -> Result<v1::RemoveFeedResponse, Error> {
-        let (name, advisory) = (&request.feed, &*request.advisory);
+        let name = &request.feed;
+        let advisory = &*request.advisory;
         let advisory = Some(advisory).filter(|it| !it.is_empty());
         self.change_feed(name, |draft| {
             let mut content = draft.remove(advisory)?;

@@ -24,7 +24,8 @@ type Scanned = HashMap<String, (FileVersion, bool)>;
 pub(super) async fn follow(collector: Arc<Collector>, feed: Arc<Feed>) -> Infallible {
     let mut scanned = Arc::new(Scanned::new());
     loop {
-        let (own, former) = (Arc::clone(&feed), Arc::clone(&scanned));
+        let own = Arc::clone(&feed);
+        let former = Arc::clone(&scanned);
         let mut scanning = Box::pin(collector.blocking(move |it| scan(it, &own, &former)));
         let outcome = match timeout(SCAN_TIMEOUT, &mut scanning).await {
             Ok(outcome) => outcome,
@@ -53,7 +54,9 @@ fn scan(collector: &Collector, feed: &Feed, former: &Scanned) -> Result<Scanned,
     if files.is_empty() {
         return Err(failed(format!("{origin} has no files; is it mounted?")));
     }
-    let (mut scanned, mut batch, mut bytes) = (Scanned::new(), Vec::new(), 0);
+    let mut scanned = Scanned::new();
+    let mut batch = Vec::new();
+    let mut bytes = 0;
     for file in files {
         let stable = former.get(&file.name).filter(|it| it.0 == file.version);
         if stable.is_some_and(|(_, was_read)| !was_read) {
@@ -109,7 +112,8 @@ async fn report(collector: &Arc<Collector>, feed: &Arc<Feed>, problem: String) {
         collector.change_followed(&feed, |draft| {
             let now_ms = draft.now_ms;
             let entry = draft.entry()?;
-            let (status, scanned_ms) = (&mut entry.feed.status, &entry.scanned_ms);
+            let status = &mut entry.feed.status;
+            let scanned_ms = &entry.scanned_ms;
             status.last_success_ms = status
                 .last_success_ms
                 .max(scanned_ms.load(Ordering::Relaxed));

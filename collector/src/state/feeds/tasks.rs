@@ -35,7 +35,8 @@ impl Collector {
 type Task = AbortOnDrop<Infallible>;
 
 fn start(collector: &Arc<Collector>, entry: &Entry) -> Option<Task> {
-    let (collector, feed) = (Arc::clone(collector), Arc::new(entry.feed.clone()));
+    let collector = Arc::clone(collector);
+    let feed = Arc::new(entry.feed.clone());
     let task = match &entry.feed.source {
         FeedSource::Copy => return None,
         FeedSource::Folder => spawn("feed", folder::follow(collector, feed)),

@@ -119,10 +119,8 @@ fn each_containment_level_admits_the_flows_that_it_permits() {
 #[test]
 fn an_order_wakes_the_flow_it_cuts_and_no_other() {
     let device_table = device_table();
-    let (lab, pacs) = (
-        enter(&device_table, "lab").unwrap(),
-        enter(&device_table, "pacs").unwrap(),
-    );
+    let lab = enter(&device_table, "lab").unwrap();
+    let pacs = enter(&device_table, "pacs").unwrap();
     let mut cut = Box::pin(pacs.stopped());
     let mut spared = Box::pin(lab.stopped());
     assert_eq!((&mut cut).now_or_never(), None);

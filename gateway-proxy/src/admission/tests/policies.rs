@@ -40,7 +40,8 @@ fn enter(
     device: &str,
     protocol: Protocol,
 ) -> Result<FlowGuard, DenyReason> {
-    let (device, service) = (device.parse().unwrap(), "pacs".parse().unwrap());
+    let device = device.parse().unwrap();
+    let service = "pacs".parse().unwrap();
     device_table.admit(&device, &service, protocol)
 }
 

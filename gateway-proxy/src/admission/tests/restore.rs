@@ -73,7 +73,8 @@ fn a_device_that_the_backup_lacks_is_served_once_it_is_enrolled_again() {
 #[test]
 fn the_file_names_its_generation_unless_that_is_the_first() {
     let dir = tempfile::tempdir().unwrap();
-    let (store, device_table) = (SavedStateFile::new(dir.path()), released());
+    let store = SavedStateFile::new(dir.path());
+    let device_table = released();
     let names_generation = || {
         let (saved, _) = SavedState::of(&device_table, &HashSet::from([device()]));
         store.save(&saved).unwrap();

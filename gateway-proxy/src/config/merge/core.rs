@@ -74,7 +74,8 @@ impl<'a> CoreMerge<'a> {
             return Err(refusal);
         };
         if service.protocol.as_str() != route.protocol {
-            let (name, protocol) = (&service.name, service.protocol);
+            let name = &service.name;
+            let protocol = service.protocol;
             return Err(Refusal::new(format!(
                 "service {name} speaks {protocol} here; correct it first"
             )));

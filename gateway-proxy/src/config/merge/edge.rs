@@ -100,7 +100,8 @@ impl<'a> EdgeMerge<'a> {
 
     fn check_conflicts(&self, route: &Route) -> Result<(), Refusal> {
         if self.file_names.contains(&name(route)) {
-            let (device, service) = (&route.device, &route.service);
+            let device = &route.device;
+            let service = &route.service;
             return Err(Refusal::new(format!(
                 "both the cluster and a `[[route]]` of gateway.toml lead {device} to {service}; \
                  remove one of them"

@@ -40,7 +40,8 @@ pub(super) fn add(
 
 fn permit(bounds: &Bounds, setting: &str, address: SocketAddr) -> Result<(), Refusal> {
     let Some(bounds) = bounds.reverse() else {
-        let (ip, port) = (address.ip(), address.port());
+        let ip = address.ip();
+        let port = address.port();
         return Err(Refusal::out_of_bounds(format!(
             "this gateway takes no reverse routes from the cluster; add `[reverse_bounds]` with \
              the lines `{setting} = ['{ip}']` and `ports = ['{port}']` to its gateway.toml, and \

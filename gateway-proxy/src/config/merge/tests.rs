@@ -87,7 +87,8 @@ impl Host for TestHost {
 }
 
 fn route(device: &str, port: u16, from: &str) -> RouteEntry {
-    let (lab, listen) = (service("lab", "", None), ([10, 20, 0, 4], port).into());
+    let lab = service("lab", "", None);
+    let listen = ([10, 20, 0, 4], port).into();
     let route = routes::Route::new(device, &lab, "edge-1", listen, vec![from.into()]);
     RouteEntry {
         route,
@@ -344,7 +345,8 @@ fn the_file_wins_a_name_and_a_server_that_trusts_addresses_needs_them() {
         "both the cluster and a `[[service]]` of gateway.toml",
     );
     refused(&merged, &routes[1].name(), "`send_proxy`");
-    let (lab, a) = (lab_of(&merged), "a".parse().unwrap());
+    let lab = lab_of(&merged);
+    let a = "a".parse().unwrap();
     assert!(lab.devices.iter().eq([&a]));
     assert!(!lab.sources_of(&a).contains([10, 20, 0, 65].into()));
 }
@@ -361,7 +363,8 @@ fn a_route_to_another_service_leaves_the_former_one_until_it_can_be_applied() {
         let new = with(route("a", port, "any"), |entry| {
             entry.route.service = "adt".into()
         });
-        let (route, former) = (new.name(), before.routes[0].name());
+        let route = new.name();
+        let former = before.routes[0].name();
         let requested = Entries {
             handovers: vec![Handover {
                 route,

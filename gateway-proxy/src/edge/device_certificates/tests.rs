@@ -11,7 +11,8 @@ const OFTEN: Duration = Duration::from_millis(1);
 
 #[tokio::test]
 async fn a_certificate_that_is_not_renewed_delays_no_other() {
-    let (refused, renewed) = (Cell::new(0_u32), Cell::new(0_u32));
+    let refused = Cell::new(0_u32);
+    let renewed = Cell::new(0_u32);
     let due = Cell::new(true);
     let unanswered = renew_when_due(OFTEN, || true, std::future::pending::<()>);
     let refuse = || {
@@ -42,7 +43,8 @@ async fn a_certificate_that_is_not_renewed_delays_no_other() {
 
 /// A device with one core, and a certificate for it.
 fn device_in(dir: &Path) -> (DeviceCertificate, Credentials, IssuedCertificate) {
-    let (device, core) = ("ct-1".parse().unwrap(), "core".parse().unwrap());
+    let device = "ct-1".parse().unwrap();
+    let core = "core".parse().unwrap();
     let authority = Authority::new("ward.test");
     let cores = ExpectedPeer::of(authority.trust_domain(), &[Role::Gateway]);
     let mut store = DeviceCertificate::new(dir, &cores, &device);
@@ -101,7 +103,8 @@ async fn a_certificate_is_renewed_although_the_wall_clock_is_behind() {
 async fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
     let temporary = tempfile::tempdir().unwrap();
     let (store, credentials, issued) = device_in(temporary.path());
-    let (device, cores) = (store.device.clone(), store.cores.clone());
+    let device = store.device.clone();
+    let cores = store.cores.clone();
     // Nothing can be renamed to the name of a folder that is not empty.
     let file = store.dir.path().join("cert.pem");
     std::fs::create_dir_all(file.join("in-the-way")).unwrap();
@@ -133,7 +136,8 @@ async fn a_device_follows_the_authorities_of_a_newer_certificate_of_its_gateway(
         };
         next.identity_for(Role::Gateway, "edge", validity)
     };
-    let (newer, older) = (gateway(Duration::ZERO), gateway(Duration::from_hours(2)));
+    let newer = gateway(Duration::ZERO);
+    let older = gateway(Duration::from_hours(2));
     assert!(store.has_former_authorities(&newer));
     assert!(!store.has_former_authorities(&older));
     assert!(!store.has_former_authorities(&newer.with_ca(issued.ca)));

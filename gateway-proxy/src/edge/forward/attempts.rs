@@ -34,7 +34,8 @@ impl ForwardToCore {
         open: &mut Open,
         guard: &FlowGuard,
     ) -> Result<FlowResult, RejectReason> {
-        let (mut refused, mut reason) = (None, RejectReason::CoreUnreachable);
+        let mut refused = None;
+        let mut reason = RejectReason::CoreUnreachable;
         // What a core is sent that does not take the flow could not go in plain text any more.
         let has_resort = self.route.plain.is_some() && guard.for_plaintext().is_ok();
         for mut core in self.cores.untried() {
@@ -82,7 +83,8 @@ impl ForwardToCore {
                     ));
                 }
                 Err(NoTunnel::Dial(error)) => {
-                    let (device, id) = (&record.info().device, &core.pool.core().id);
+                    let device = &record.info().device;
+                    let id = &core.pool.core().id;
                     let why = common::error::with_causes(&error);
                     if let Some(Line { left_out }) = NO_TUNNEL.next((device.clone(), id.clone())) {
                         tracing::warn!(%device, core = %id, error = why, left_out, "no tunnel");
@@ -131,7 +133,8 @@ impl ForwardToCore {
             made,
             reused,
         } = *taken;
-        let (pool, opened) = (core.pool, sys::clock::monotonic());
+        let pool = core.pool;
+        let opened = sys::clock::monotonic();
         telemetry::tunnel_used(reused);
         let measured = crate::flow::access_log::OpenFlowGauge::new();
         let mut resume = ResumeClient::new(pool, open).with_alternatives(&self.cores);

@@ -49,7 +49,8 @@ impl Side {
             self.inbox.begin();
             put(&mut self.inbox, ControlFrame::OpenOk);
         } else {
-            let (flow, key) = (FlowId::random(), frame::ResumeKey::random());
+            let flow = FlowId::random();
+            let key = frame::ResumeKey::random();
             let resume = frame::Resume {
                 flow,
                 key,

@@ -37,7 +37,9 @@ pub(in crate::process) async fn follow_loop(
     state_dir: PathBuf,
     events: mpsc::Sender<impl From<RouteEvent>>,
 ) {
-    let (mut known, mut assigned, mut is_kms_older) = (None, HashSet::new(), false);
+    let mut known = None;
+    let mut assigned = HashSet::new();
+    let mut is_kms_older = false;
     let mut changing = Vec::new();
     let mut backoff = Backoff::new(2 * ROUTE_CHECK_INTERVAL, Duration::MAX);
     loop {

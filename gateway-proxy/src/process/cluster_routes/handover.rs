@@ -168,7 +168,8 @@ impl Handovers {
     fn formers(&self, current: &SavedRoutes) -> BTreeMap<EntryName, EntryName> {
         let in_force = current.in_force.routes.iter();
         let mut unlisted: BTreeMap<_, _> = in_force.map(|it| (it.route.name(), it)).collect();
-        let (mut formers, mut new) = (BTreeMap::new(), Vec::new());
+        let mut formers = BTreeMap::new();
+        let mut new = Vec::new();
         for RouteEntry { route, cores, .. } in &self.table.routes {
             match unlisted.remove(&route.name()) {
                 Some(former) if former.cores == *cores => {}
@@ -200,7 +201,8 @@ fn sources_of_both(one: &Route, other: &Route) -> Vec<String> {
     if one.is_from_any() || other.is_from_any() {
         return vec![FROM_ANY.to_owned()];
     }
-    let (one, other) = (one.sources(), other.sources());
+    let one = one.sources();
+    let other = other.sources();
     let both = IpNet::aggregate(&one.iter().chain(other.iter()).copied().collect());
     both.iter().map(ToString::to_string).collect()
 }

@@ -213,7 +213,8 @@ impl ClusterRoutes {
     /// Records that a plan could not be applied: all stays as it was.
     pub(super) fn abandon(&mut self, plan: RoutePlan, why: &str) {
         let mut refusals = plan.merged.refusals;
-        let (planned, in_force) = (&plan.merged.in_force, &self.current.in_force);
+        let planned = &plan.merged.in_force;
+        let in_force = &self.current.in_force;
         let added = planned.differing_from(in_force);
         for name in added.into_iter().chain(in_force.differing_from(planned)) {
             refusals.insert(

@@ -23,7 +23,8 @@ pub(super) fn end_and_count(
     let listed: BTreeSet<_> = table.services.iter().map(|it| &*it.name).collect();
     let mut counts = BTreeMap::<_, u32>::new();
     devices.retain_routed_flows(|device, service, version| {
-        let (device, service) = (device.as_str(), service.as_str());
+        let device = device.as_str();
+        let service = service.as_str();
         let (is_current, is_of_service) =
             match (routes.get(&(device, service)), services.get(service)) {
                 (None, _) => (false, false),

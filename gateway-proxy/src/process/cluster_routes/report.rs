@@ -70,7 +70,8 @@ impl Outcome {
     /// With an error for each entry that lacks its firewall rules now. Those of the settings file
     /// are among them, so that the cluster knows which containment orders cannot be enforced.
     pub(super) fn with_firewall_errors(&self) -> Self {
-        let (mut checked, rules) = (self.clone(), self.required_rules.check());
+        let mut checked = self.clone();
+        let rules = self.required_rules.check();
         let missing = rules.not_loaded();
         let is_pending = rules.is_followed
             && sys::clock::boottime() < self.required_since + FIREWALL_PENDING_MAX;
@@ -152,8 +153,10 @@ pub(in crate::process) async fn report_loop(
     health: Health,
     mut outcomes: watch::Receiver<Arc<Outcome>>,
 ) {
-    let (mut accepted, mut given_up) = (None, Waiting::new());
-    let (mut last, mut since) = (Waiting::new(), sys::clock::monotonic());
+    let mut accepted = None;
+    let mut given_up = Waiting::new();
+    let mut last = Waiting::new();
+    let mut since = sys::clock::monotonic();
     loop {
         let outcome = Arc::clone(&outcomes.borrow_and_update());
         let mut waiting = waiting_of(&health, &outcome.applied);

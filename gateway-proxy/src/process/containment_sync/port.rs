@@ -109,7 +109,8 @@ impl PortSync {
     }
 
     async fn report_loop(&self) {
-        let (mut reported, mut reported_at) = (None, sys::clock::monotonic());
+        let mut reported = None;
+        let mut reported_at = sys::clock::monotonic();
         loop {
             sleep(REPORT_CHECK_INTERVAL).await;
             let Some(cabled_devices) = self.cabled_devices.load_full() else {

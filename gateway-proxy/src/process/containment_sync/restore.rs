@@ -63,7 +63,8 @@ impl SyncTasks {
     /// Applies a saved state, where nothing newer is known.
     pub(super) fn apply_saved(&self, saved: SavedState) {
         let _replacing = self.lock_replacing();
-        let (device_table, generation) = (&self.device_table, saved.generation);
+        let device_table = &self.device_table;
+        let generation = saved.generation;
         if generation < device_table.generation() {
             return;
         }

@@ -8,10 +8,13 @@ use crate::process::kms_fault;
 impl ControlPlane {
     /// Announces this gateway to each generation of the cluster, as soon as that can be reached.
     pub(super) fn announce(&mut self) {
-        let (client, announcement) = (self.client.clone(), self.announcement.clone());
-        let (announced, progress) = (self.announced.clone(), self.health().progress().clone());
+        let client = self.client.clone();
+        let announcement = self.announcement.clone();
+        let announced = self.announced.clone();
+        let progress = self.health().progress().clone();
         self.spawn_task("announce", async move {
-            let (role, address) = (announcement.role, announcement.address.as_deref());
+            let role = announcement.role;
+            let address = announcement.address.as_deref();
             loop {
                 let generation = client.generation();
                 while let Err(error) = client.announce_gateway(role, address).await {

@@ -43,7 +43,8 @@ impl PreparedConfig {
                 Ok(Self { role, core: None })
             }
             (DataPlane::Core { shared, .. }, RoleConfig::Core(core)) => {
-                let (core, reverse) = (Some(shared.open(core)), core.reverse.clone());
+                let reverse = core.reverse.clone();
+                let core = Some(shared.open(core));
                 let role = DataPlane::Core { shared, reverse };
                 Ok(Self { role, core })
             }
@@ -84,8 +85,10 @@ impl DataPlane {
 impl ControlPlane {
     /// What it would do by another configuration. Nothing changes yet.
     pub(in crate::process) async fn open(&self, config: &Config) -> Result<PreparedConfig, Error> {
-        let (config, identity) = (config.clone(), self.client.identity());
-        let (now, client) = (self.role.clone(), self.client.clone());
+        let config = config.clone();
+        let identity = self.client.identity();
+        let now = self.role.clone();
+        let client = self.client.clone();
         let open =
             move || PreparedConfig::open(&config, &identity, client.former_incarnations(), now);
         tokio::task::spawn_blocking(open).await.map_err(|error| {

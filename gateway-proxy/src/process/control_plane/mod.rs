@@ -157,9 +157,11 @@ impl ControlPlane {
             self.certified.send_replace(true);
             return;
         };
-        let (devices, client) = (edge_routes.devices.clone(), self.client.clone());
+        let devices = edge_routes.devices.clone();
+        let client = self.client.clone();
         let device_table = self.device_table();
-        let (mut announced, certified) = (self.announced.subscribe(), self.certified.clone());
+        let mut announced = self.announced.subscribe();
+        let certified = self.certified.clone();
         let certify = async move {
             let obtain = async {
                 if !devices.are_all_certified() {
@@ -195,7 +197,8 @@ impl ControlPlane {
 
     /// Returns when every device has a certificate, and it is known which may communicate.
     pub(super) fn prepared(&self) -> impl Future<Output = ()> + use<> {
-        let (mut certified, known) = (self.certified.subscribe(), self.containment.synced());
+        let mut certified = self.certified.subscribe();
+        let known = self.containment.synced();
         async move {
             drop(certified.wait_for(|certified| *certified).await);
             known.await;
@@ -271,7 +274,8 @@ impl ControlPlane {
             self.health()
                 .archive_to(segments.clone(), self.upload.is_some());
             self.health().set_data_keys(self.leases.clone());
-            let (clock, key) = (self.clock_check(), self.sign_with.clone());
+            let clock = self.clock_check();
+            let key = self.sign_with.clone();
             let kms = |stopped| self.blocking_kms(stopped);
             let retention = retention::start(segments.clone(), time, clock, key, kms)?;
             let anchor = anchor::start(segments, kms)?;
@@ -299,10 +303,8 @@ impl ControlPlane {
             });
         }
         let dir = self.archive.as_ref().map(|it| it.segments().dir().into());
-        let (archive, announced) = (
-            dir.zip(self.retention_clock.clone()),
-            self.announced.subscribe(),
-        );
+        let archive = dir.zip(self.retention_clock.clone());
+        let announced = self.announced.subscribe();
         let reports = retention_reports::report_loop(self.client.clone(), archive, announced);
         self.spawn_task("legal holds", reports);
     }
@@ -343,7 +345,8 @@ impl ControlPlane {
 
     /// Ends all tasks, the archive last: it still leases data keys while it writes.
     pub(super) async fn close(mut self) {
-        let (jobs, archive) = (self.jobs, self.archive);
+        let jobs = self.jobs;
+        let archive = self.archive;
         if !jobs.is_empty() || archive.is_some() {
             let stop = move || {
                 // Before the writer: they work in the folder that it has locked.
@@ -397,10 +400,8 @@ fn prepare_core(
         None => Arc::new(NullTap),
     };
     let containment = ContainmentSync::load(config, &client);
-    let (device_table, own) = (
-        containment.device_table(),
-        Lineage::read(identity.certificate())?,
-    );
+    let device_table = containment.device_table();
+    let own = Lineage::read(identity.certificate())?;
     let shared = CoreContext::new(
         core,
         Arc::clone(&tls),

@@ -21,7 +21,8 @@ impl ControlPlane {
         if !matches!(file.load().meant.role, RoleConfig::Edge(_)) {
             return;
         }
-        let (client, mut announced) = (self.client.clone(), self.announced.subscribe());
+        let client = self.client.clone();
+        let mut announced = self.announced.subscribe();
         self.answers.push(spawn_owned("settings copy", async move {
             // When the sender is dropped, so is this gateway.
             drop(announced.wait_for(|announced| *announced).await);
@@ -33,7 +34,8 @@ impl ControlPlane {
 async fn copy_loop(client: &Client, file: &ArcSwap<LoadedConfig>) {
     let mut backoff = Backoff::new(CHECK_INTERVAL, RETRY_PAUSE_MAX);
     loop {
-        let (settings, generation) = (file.load_full(), client.generation());
+        let settings = file.load_full();
+        let generation = client.generation();
         if let Err(error) = Box::pin(store(client, &settings)).await {
             kms_fault("the cluster has no current copy of the settings", &error);
             tokio::time::sleep(backoff.next_pause().mul_f64(1.0 + jitter())).await;
@@ -59,7 +61,8 @@ async fn store(client: &Client, settings: &LoadedConfig) -> Result<(), Error> {
         );
         return Ok(());
     }
-    let (kind, id) = (DocumentKind::Gateway, settings.meant.id.as_str());
+    let kind = DocumentKind::Gateway;
+    let id = settings.meant.id.as_str();
     let stored = client.document(kind, id).await?;
     if stored.as_ref().is_some_and(|it| it.body == text.as_bytes()) {
         return Ok(());

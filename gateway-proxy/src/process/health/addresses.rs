@@ -134,7 +134,8 @@ impl ListenAddresses {
     fn add_route(&mut self, device: &DeviceId, service: &str, mut address: SocketAddr) {
         address.set_port(0);
         self.add(device, Some(address));
-        let (device, service) = (device.to_string(), service.to_owned());
+        let device = device.to_string();
+        let service = service.to_owned();
         self.routes
             .push((EntryName::Route { device, service }, address));
     }

@@ -117,7 +117,9 @@ impl EventLog {
             let open = open.filter(|segment| segment.bytes < segment_bytes_max);
             let first = self.head.sequence + 1;
             let mut segment = open.unwrap_or(Segment { first, bytes: 0 });
-            let (mut head, mut bytes, mut count) = (self.head, Vec::new(), 0);
+            let mut head = self.head;
+            let mut bytes = Vec::new();
+            let mut count = 0;
             while count < events.len() && segment.bytes + (bytes.len() as u64) < segment_bytes_max {
                 head.write(&mut events[count], &mut bytes);
                 count += 1;
@@ -151,7 +153,8 @@ impl EventLog {
         batch.skip_to(segment.first, "log-full");
         let (first, offset) = self.position;
         let offset = if first == segment.first { offset } else { 0 };
-        let (bytes, mut report_bytes) = (self.folder.read(segment, offset)?, 0);
+        let bytes = self.folder.read(segment, offset)?;
+        let mut report_bytes = 0;
         for frame in frames(&bytes).filter(|frame| frame.head.log_id == self.head.log_id) {
             let sequence = frame.head.sequence;
             if !(batch.last + 1..=self.last_of(index)).contains(&sequence) {
@@ -222,7 +225,8 @@ impl EventLog {
     }
 
     fn save_acknowledged(&self, is_synced: bool) {
-        let (log_id, sequence) = (self.head.log_id, self.acknowledged);
+        let log_id = self.head.log_id;
+        let sequence = self.acknowledged;
         self.folder.save_acknowledged(log_id, sequence, is_synced);
     }
 }

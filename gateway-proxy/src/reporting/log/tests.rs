@@ -19,7 +19,8 @@ fn append(log: &mut EventLog, count: u64) -> io::Result<()> {
 
 /// Sends everything. Returns the records, and what is named as lost.
 fn send(log: &mut EventLog) -> (Vec<Vec<u8>>, Vec<v1::EventsLost>) {
-    let (mut records, mut lost) = (Vec::new(), Vec::new());
+    let mut records = Vec::new();
+    let mut lost = Vec::new();
     while log.backlog() > 0 {
         let batch = log.next_batch().unwrap();
         log.acknowledge(&batch);

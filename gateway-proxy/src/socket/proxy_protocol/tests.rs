@@ -112,7 +112,8 @@ async fn nothing_after_the_header_is_consumed() {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap();
             let (sender, accepted) = tokio::join!(TcpStream::connect(address), listener.accept());
-            let (mut sender, tcp) = (sender.unwrap(), accepted.unwrap().0);
+            let mut sender = sender.unwrap();
+            let tcp = accepted.unwrap().0;
             let (begin, rest) = header.split_at(first);
             sender.write_all(begin).await.unwrap();
             let more = [rest, b"first words"].concat();

@@ -130,7 +130,8 @@ fn offer(hello: &[u8]) -> Option<OfferedVersion> {
         _ => hello.long()?,
     });
     while !extensions.0.is_empty() {
-        let (kind, body) = (extensions.u16()?, extensions.long()?);
+        let kind = extensions.u16()?;
+        let body = extensions.long()?;
         if kind == SUPPORTED_VERSIONS {
             let versions = Reader(body).short()?;
             if versions.chunks_exact(2).any(|version| version == [3, 4]) {

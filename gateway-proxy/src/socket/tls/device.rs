@@ -161,7 +161,8 @@ fn suits(own: &CertifiedKey, hello: &ClientHello<'_>) -> bool {
 /// of a client that sends nothing more for so long.
 async fn begin(tcp: &TcpStream, limit: Duration) -> Result<(FirstRecord, Vec<u8>), DeviceTlsError> {
     use io::ErrorKind::{ConnectionReset, UnexpectedEof};
-    let (mut buffer, mut seen) = (vec![0; HELLO_BYTES_MAX], 0);
+    let mut buffer = vec![0; HELLO_BYTES_MAX];
+    let mut seen = 0;
     loop {
         let Ok(more) = timeout(limit, more(tcp, &mut buffer, seen)).await else {
             return Ok((FirstRecord::Unfinished, Vec::new()));

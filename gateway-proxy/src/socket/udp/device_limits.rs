@@ -54,7 +54,8 @@ impl DeviceLimits {
     /// The queue of a new session at a port. Where the device has too many, the one that has been
     /// idle longest ends.
     pub(super) fn open_session(&self, now_ms: u64) -> Result<Arc<Queue>, DropReason> {
-        let (rate, burst) = (UDP_SESSIONS_PER_SECOND_MAX, UDP_SESSION_BURST_MAX);
+        let rate = UDP_SESSIONS_PER_SECOND_MAX;
+        let burst = UDP_SESSION_BURST_MAX;
         if !self.openings.permits(now_ms, rate, burst) {
             return Err(DropReason::SessionLimit);
         }
@@ -88,7 +89,8 @@ impl DeviceLimits {
 impl Rate {
     /// Two threads at the same moment may count as one event.
     fn permits(&self, now_ms: u64, per_second: u64, burst: u64) -> bool {
-        let (now_us, interval_us) = (now_ms * 1000, 1_000_000 / per_second);
+        let now_us = now_ms * 1000;
+        let interval_us = 1_000_000 / per_second;
         let due_us = self.0.load(Ordering::Relaxed).max(now_us) + interval_us;
         let is_permitted = due_us <= now_us + burst * interval_us;
         if is_permitted {

@@ -13,7 +13,8 @@ use crate::limits::UDP_LOOKUP_INTERVAL;
 pub(super) fn watch(host: &str, address: IpAddr) -> (DropGuard, Drain) {
     let (guard, moved) = Drain::default().part();
     if host.parse::<IpAddr>().is_err() {
-        let (host, moved) = (host.to_owned(), moved.clone());
+        let host = host.to_owned();
+        let moved = moved.clone();
         // Owned by the runtime; ends with the guard.
         sys::task::spawn_connection("host name", async move {
             tokio::select! {

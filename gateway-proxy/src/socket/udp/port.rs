@@ -94,7 +94,8 @@ impl Port {
 
     /// Gives a datagram to its session, or to a new one.
     fn accept(&self, sessions: &mut Sessions, router: &impl Router, datagram: &Datagram<'_>) {
-        let (source, now_ms) = (datagram.source, now_ms());
+        let source = datagram.source;
+        let now_ms = now_ms();
         let arrived_ms = now_ms.saturating_sub(datagram.waited_ms);
         if let Some(entry) = sessions.get(&source) {
             match entry.limits.push(&entry.queue, datagram.bytes, arrived_ms) {
@@ -186,7 +187,8 @@ impl PortReader {
 
     /// Ready when so much was read that the flows have to empty their queues first.
     fn poll_read(&self, context: &mut Context<'_>, router: &impl Router) -> Poll<()> {
-        let (mut sessions, mut bytes) = (self.port.sessions(), 0);
+        let mut sessions = self.port.sessions();
+        let mut bytes = 0;
         for _ in 0..2 * POLL_STEPS_MAX {
             let received = ready!(poll_batch(&self.socket, context, |datagram| {
                 bytes += datagram.bytes.len();

@@ -40,7 +40,8 @@ fn dcmtk_receives_which_title_is_refused_and_an_abort_for_a_class() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let (text, file) = (folder.path().join("text"), folder.path().join("image.dcm"));
+    let text = folder.path().join("text");
+    let file = folder.path().join("image.dcm");
     std::fs::write(&text, IMAGE).unwrap();
     let made = dcmtk("dump2dcm").args([&text, &file]).output();
     assert!(made.unwrap().status.success());

@@ -103,7 +103,8 @@ fn a_device_gets_the_certificate_that_it_requests() {
 /// Mutation: a segment whose `client_ca` is forgotten.
 #[test]
 fn where_certificates_are_required_no_device_connects_without_one() {
-    let (hospital, untrusted) = (Hospital::new(), Hospital::new());
+    let hospital = Hospital::new();
+    let untrusted = Hospital::new();
     let mut segment = hospital.segment(&["edge.hospital"]);
     segment.client_ca = Some(hospital.ca());
     let setup = Setup {

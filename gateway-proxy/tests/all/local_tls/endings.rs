@@ -58,15 +58,14 @@ fn a_truncated_stream_is_never_a_clean_end() {
 fn a_reset_is_a_reset_on_either_side() {
     let (hospital, pair) = tls_device_pair();
     for version in 0..2 {
-        let (mut device, mut server) = (device(&hospital, &pair, version), accept(&pair.server));
+        let mut device = device(&hospital, &pair, version);
+        let mut server = accept(&pair.server);
         pass(&mut device, &mut server, b"question");
         reset_when_dropped(&device.sock);
         drop(device);
         assert_eq!(end_of(&mut server).1, Some(ErrorKind::ConnectionReset));
-        let (mut device, mut server) = (
-            self::device(&hospital, &pair, version),
-            accept(&pair.server),
-        );
+        let mut device = self::device(&hospital, &pair, version);
+        let mut server = accept(&pair.server);
         pass(&mut server, &mut device, b"answer");
         reset(server);
         assert_eq!(end_of(&mut device).1, Some(ErrorKind::ConnectionReset));
@@ -187,7 +186,8 @@ fn an_empty_tls_session_leaves_nothing_to_deliver() {
 #[test]
 #[ignore = "ci: real processes"]
 fn an_end_without_close_notify_is_reported_once() {
-    let (site, hospital) = (Site::new(), Hospital::new());
+    let site = Site::new();
+    let hospital = Hospital::new();
     end_tls(&site, &hospital.issue("edge.hospital"));
     let _both = site.start_both();
     for _ in 0..5 {

@@ -109,11 +109,10 @@ fn dcmtk_stores_a_file_with_tls_at_both_ends() {
         return;
     }
     let hospital = Hospital::new();
-    let (ca, own) = (hospital.ca(), hospital.issue("pacs.hospital"));
-    let (text, file) = (
-        hospital.path().join("image.txt"),
-        hospital.path().join("image.dcm"),
-    );
+    let ca = hospital.ca();
+    let own = hospital.issue("pacs.hospital");
+    let text = hospital.path().join("image.txt");
+    let file = hospital.path().join("image.dcm");
     std::fs::write(&text, IMAGE).unwrap();
     let made = dcmtk("dump2dcm").args([&text, &file]).output();
     assert!(made.unwrap().status.success());
@@ -233,7 +232,8 @@ fn version_1(hospital: &Hospital, bits: &str) -> CertificateFiles {
         let done = Command::new("openssl").args(arguments).output().unwrap();
         assert!(done.status.success(), "{done:?}");
     };
-    let (new, subject) = (format!("rsa:{bits}"), "/CN=lis");
+    let new = format!("rsa:{bits}");
+    let subject = "/CN=lis";
     run(&[
         "req",
         "-newkey",

@@ -15,7 +15,8 @@ use crate::site::Site;
 
 /// Has the edge end the device's TLS with this certificate.
 pub(super) fn end_tls(site: &Site, own: &CertificateFiles) {
-    let (chain, key) = (own.chain.display(), own.key.display());
+    let chain = own.chain.display();
+    let key = own.key.display();
     let files = format!("{{ chain = \"{chain}\", key = \"{key}\" }}");
     let segment = format!("tls = \"imaging\"\n[tls.imaging]\ncertificates = [{files}]\n");
     let route = site.route_at(site.route, &segment);
@@ -48,7 +49,8 @@ fn shown(site: &Site, gateway: &str) -> Vec<Option<String>> {
 #[test]
 #[ignore = "ci: real processes"]
 fn new_connections_after_a_reload_use_tls_and_existing_ones_continue() {
-    let (site, hospital) = (Site::new(), Hospital::new());
+    let site = Site::new();
+    let hospital = Hospital::new();
     let _both = site.start_both();
     let (mut in_clear, mut its_server) = site.connect();
     pass(&mut in_clear, &mut its_server, b"before");
@@ -78,7 +80,8 @@ fn new_connections_after_a_reload_use_tls_and_existing_ones_continue() {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_reload_does_not_touch_certificates_in_use() {
-    let (site, hospital) = (Site::new(), Hospital::new());
+    let site = Site::new();
+    let hospital = Hospital::new();
     let own = hospital.issue("edge.hospital");
     end_tls(&site, &own);
     let _both = site.start_both();

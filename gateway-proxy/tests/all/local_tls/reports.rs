@@ -16,7 +16,8 @@ use crate::site::Site;
 #[test]
 #[ignore = "ci: real processes"]
 fn versions_certificates_and_failed_handshakes_are_reported() {
-    let (site, hospital) = (Site::new(), Hospital::new());
+    let site = Site::new();
+    let hospital = Hospital::new();
     let [edge_files, device_files, server_files] =
         ["edge.hospital", "ct.hospital", "pacs.hospital"].map(|name| hospital.issue(name));
     end_tls(&site, &edge_files);
@@ -26,7 +27,8 @@ fn versions_certificates_and_failed_handshakes_are_reported() {
     );
     site.edit("edge", "certificates =", &client_ca);
     begin_tls(&site, &hospital.ca());
-    let (edge, core) = (site.report("edge"), site.report("core"));
+    let edge = site.report("edge");
+    let core = site.report("core");
     let _both = site.start_both();
     let connect = |own| {
         let tcp = TcpStream::connect(site.route).unwrap();

@@ -63,7 +63,8 @@ fn tls_that_is_too_old_to_end_is_refused_where_there_are_rules() {
 // Mutation: only what the rules have allowed counts as unread.
 #[test]
 fn what_a_device_sent_before_its_reset_waits_for_its_server() {
-    let (hospital, upstream) = (Hospital::new(), nobody());
+    let hospital = Hospital::new();
+    let upstream = nobody();
     let pair = Setup {
         upstream: Some(upstream),
         plain: true,

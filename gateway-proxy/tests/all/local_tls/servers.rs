@@ -21,10 +21,8 @@ fn before_server(server_tls: ServerTls) -> Pair {
 #[test]
 fn every_tls_version_of_a_server_works_and_its_ending_is_passed_on() {
     let hospital = Hospital::new();
-    let (own, pair) = (
-        hospital.issue("pacs.hospital"),
-        before_server(hospital.trust("pacs.hospital")),
-    );
+    let own = hospital.issue("pacs.hospital");
+    let pair = before_server(hospital.trust("pacs.hospital"));
     for version in VERSIONS {
         let serve = || hospital.server(accept(&pair.server), &own, &[version], false);
         let mut device = pair.device();
@@ -62,7 +60,8 @@ fn is_served(pair: &Pair, hospital: &Hospital, own: &CertificateFiles) -> bool {
 /// Mutation: a name, a date or an authority that is not checked.
 #[test]
 fn only_the_right_server_is_accepted() {
-    let (hospital, untrusted) = (Hospital::new(), Hospital::new());
+    let hospital = Hospital::new();
+    let untrusted = Hospital::new();
     let pair = before_server(hospital.trust("pacs.hospital"));
     let expired = now() - Duration::from_secs(60);
     for wrong in [
@@ -81,7 +80,8 @@ fn only_the_right_server_is_accepted() {
 
 #[test]
 fn a_pinned_certificate_is_the_only_one() {
-    let (hospital, untrusted) = (Hospital::new(), Hospital::new());
+    let hospital = Hospital::new();
+    let untrusted = Hospital::new();
     let own = untrusted.issue_until("whatever", now() - Duration::from_secs(60));
     let tls = ServerTls {
         trust: TrustAnchor::Certificate(own.chain.clone()),

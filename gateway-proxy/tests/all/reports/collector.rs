@@ -63,7 +63,8 @@ impl Collector {
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build().unwrap();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
-        let (address, service) = (listener.local_addr().unwrap(), Service::default());
+        let address = listener.local_addr().unwrap();
+        let service = Service::default();
         let server = ReportServiceServer::new(service.clone());
         let incoming = futures::stream::unfold((listener, Arc::new(tls)), async |state| {
             let connection = accept(&state.0, TlsAcceptor::from(Arc::clone(&state.1))).await;
@@ -201,7 +202,8 @@ impl Received {
     pub(crate) fn check_logs(&self) -> usize {
         let ids: HashSet<_> = self.records.iter().map(|(it, _)| it.log_id).collect();
         for id in &ids {
-            let (mut last, mut sha256) = (0, Vec::new());
+            let mut last = 0;
+            let mut sha256 = Vec::new();
             for (record, bytes) in self.records.iter().filter(|(it, _)| it.log_id == *id) {
                 if record.sequence == last + 1 {
                     assert_eq!(record.previous_sha256, sha256, "{record:?}");

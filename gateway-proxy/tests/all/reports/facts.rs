@@ -15,7 +15,8 @@ use crate::site::{Site, get, start};
 #[ignore = "ci: real processes"]
 fn both_gateways_report_their_side_of_a_conversation() {
     let site = Site::speaking("hl7");
-    let (edge, core) = (site.report("edge"), site.report("core"));
+    let edge = site.report("edge");
+    let core = site.report("core");
     let (_edge, core_process) = site.start_both();
     let (mut device, mut server) = site.connect();
     let message = hl7("MINDRAY^00A037009B077696^EUI-64");
@@ -100,7 +101,8 @@ fn a_storm_of_reconnects_loses_no_fact_and_no_byte() {
     let message = |number: usize| hl7(&format!("APP-{:03}", number / 20));
     std::thread::scope(|scope| {
         for first in 0..4 {
-            let (site, message) = (&site, &message);
+            let site = &site;
+            let message = &message;
             scope.spawn(move || {
                 for number in (first..CONNECTIONS).step_by(4) {
                     let mut device = TcpStream::connect(site.route).unwrap();

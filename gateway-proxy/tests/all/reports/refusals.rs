@@ -60,7 +60,8 @@ fn a_source_that_is_not_permitted_is_reported_with_the_networks_and_counted() {
 #[ignore = "ci: real processes"]
 fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
     let site = Site::speaking("hl7");
-    let (edge, core) = (site.report("edge"), site.report("core"));
+    let edge = site.report("edge");
+    let core = site.report("core");
     let edge_process = site.start_edge();
     attempt(&site, b"");
     let (device, refused) = edge.refusal(|it| it.is(RefusalReason::CoreUnreachable));
@@ -68,10 +69,8 @@ fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
         device == "mon-1" && refused.detail.starts_with("core: "),
         "{refused:?}"
     );
-    let (server, down) = (
-        site.server.local_addr().unwrap().to_string(),
-        nobody().to_string(),
-    );
+    let server = site.server.local_addr().unwrap().to_string();
+    let down = nobody().to_string();
     site.edit("core", &server, &down);
     let _core = start(&site.config("core"), &[]);
     site.until_it_answers("core");
@@ -160,7 +159,8 @@ fn a_message_that_the_route_refuses_is_reported_by_its_kind() {
 #[ignore = "ci: real processes"]
 fn a_missing_proxy_header_and_a_failed_tunnel_handshake_are_reported() {
     let site = Site::speaking("hl7");
-    let (edge, core) = (site.report("edge"), site.report("core"));
+    let edge = site.report("edge");
+    let core = site.report("core");
     site.edit(
         "edge",
         "service =",

@@ -253,7 +253,8 @@ impl<'a> Candidate<'a> {
 
     /// Whether both are variants of one product: "PXC (BACnet)" and "PXC (P2)".
     fn is_variant_of(&self, other: &Self) -> bool {
-        let (own, other) = (&self.entry.subject, &other.entry.subject);
+        let own = &self.entry.subject;
+        let other = &other.entry.subject;
         own.name == other.name
             && own.remarks != other.remarks
             && !own.remarks.is_empty()
@@ -272,7 +273,8 @@ impl<'a> Candidate<'a> {
                 && self.entry.vulnerabilities.iter().all(is_listed);
             return is_partial || is_own_product || self.is_variant_of(best);
         }
-        let (own, shorter) = (&self.entry.subject.name, &best.entry.subject.name);
+        let own = &self.entry.subject.name;
+        let shorter = &best.entry.subject.name;
         is_partial && best.level == Level::Exact && own != shorter && own.starts_with(shorter)
     }
 

@@ -82,7 +82,8 @@ impl fmt::Display for Proof<'_> {
             }
             Self::Fixed { fix, version } => write!(out, "{version} is later than the fix, {fix}"),
             Self::Stated(entry) => {
-                let (name, versions) = (&entry.subject.name, &entry.versions);
+                let name = &entry.subject.name;
+                let versions = &entry.versions;
                 write!(out, "{name} is named as {} in {versions}", stated(entry))
             }
             Self::Unmet(entry, condition) => {

@@ -88,7 +88,8 @@ fn search_prose(
     let mut question = token
         .map(|token| &token.text)
         .filter(|token| content.mentions.has_name(token));
-    let (mut is_denied, mut is_listed) = (false, false);
+    let mut is_denied = false;
+    let mut is_listed = false;
     for mention in content.mentions.near(model) {
         let fit = compare(&mention.name, model, &[]);
         let Some(fit) = fit.filter(|fit| fit.keys != 0 && fit.is_possible()) else {

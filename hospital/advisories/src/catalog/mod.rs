@@ -39,7 +39,9 @@ impl Catalog {
     /// The order of the documents does not matter. Indicators belong to their feeds, and are added
     /// by [`with_indicators`](Self::with_indicators).
     pub fn new(documents: impl IntoIterator<Item = Document>) -> Self {
-        let (mut all, mut kevs, mut epss) = (Vec::new(), Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut kevs = Vec::new();
+        let mut epss = Vec::new();
         for document in documents {
             match document {
                 Document::Advisory(advisory) => all.push(advisory),

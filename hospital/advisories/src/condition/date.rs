@@ -111,7 +111,8 @@ fn dates(pieces: &[&str]) -> Vec<Period> {
     };
     let named = |at: usize| month_named(pieces.get(at)?).map(u32::from);
     let date = |at: usize, year: u32| {
-        let (second, first) = (at.wrapping_sub(2), at.wrapping_sub(1));
+        let second = at.wrapping_sub(2);
+        let first = at.wrapping_sub(1);
         let of_month = |month, day| Period::new(year, (month, month), day);
         match (named(second), small(second), named(first), small(first)) {
             (_, day, Some(month), _) | (Some(month), _, _, day @ Some(_)) => of_month(month, day),

@@ -123,7 +123,8 @@ impl Condition {
             Self::Shipped(period) => period.contains(device.shipped?),
             Self::Serial(low, high) => {
                 // Numbers of different lengths may be of different schemes.
-                let (serial, bound) = (device.serial?, if *low == 0 { high } else { low });
+                let serial = device.serial?;
+                let bound = if *low == 0 { high } else { low };
                 (serial.checked_ilog10() == bound.checked_ilog10())
                     .then(|| (*low..=*high).contains(&serial))
             }

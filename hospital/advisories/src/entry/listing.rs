@@ -185,7 +185,8 @@ impl Listing {
 
     /// Without "not including Y", and the Y. Versions that are excepted stay.
     pub(super) fn without_exception(&self) -> (Self, String) {
-        let (mut rest, mut excepted) = (self.clone(), String::new());
+        let mut rest = self.clone();
+        let mut excepted = String::new();
         for text in [&mut rest.text, &mut rest.field, &mut rest.name] {
             let Some((before, after)) = EXCEPTIONS.iter().find_map(|cue| split_once(text, cue))
             else {
@@ -284,7 +285,8 @@ impl Listing {
         // A heading before the name may have the name too.
         let name = self.name.to_ascii_lowercase();
         let repeated = self.text.to_ascii_lowercase().rfind(&name).filter(|at| {
-            let (before, after) = (&self.text[..*at], &self.text[at + name.len()..]);
+            let before = &self.text[..*at];
+            let after = &self.text[at + name.len()..];
             (before.ends_with(": ") || before.ends_with(" - "))
                 && after.starts_with([':', ' '])
                 && !has_versions(before)

@@ -57,7 +57,8 @@ impl Mentions {
             .map(|entry| entry.subject.vendor.clone())
             .unwrap_or_default();
         let mut mentions = Self::default();
-        let (mut seen_texts, mut seen_names) = (HashSet::new(), HashSet::new());
+        let mut seen_texts = HashSet::new();
+        let mut seen_names = HashSet::new();
         let mut lower_case = BTreeSet::new();
         // Plain names of entries are compared as entries.
         let subjects = entries

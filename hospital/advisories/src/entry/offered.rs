@@ -30,7 +30,9 @@ const NEEDS: &str = "must need needs require requires affected vulnerable unsupp
 /// The position of each version, with its use.
 fn uses(tokens: &[Token]) -> Vec<(usize, Use)> {
     let text = |at: usize| tokens.get(at).map_or("", Token::other);
-    let (mut current, mut is_moving, mut is_solved) = (Use::Subject, false, false);
+    let mut current = Use::Subject;
+    let mut is_moving = false;
+    let mut is_solved = false;
     let mut has_source = false;
     let mut found: Vec<(usize, Use)> = Vec::new();
     for (at, token) in tokens.iter().enumerate() {

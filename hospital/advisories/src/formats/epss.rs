@@ -19,16 +19,15 @@ pub(super) fn is_csv(text: &str) -> bool {
 /// A file without the line that has the date is older than any with it.
 pub(super) fn read_csv(text: &str) -> Result<Epss, ParseError> {
     let mut epss = Epss::default();
-    let (mut columns, mut tally) = (2, Tally::default());
+    let mut columns = 2;
+    let mut tally = Tally::default();
     for (number, line) in (1..)
         .zip(text.lines())
         .filter(|(_, it)| !it.trim().is_empty())
     {
         let mut row = cells(line);
-        let (first, second) = (
-            row.next().unwrap_or_default(),
-            row.next().unwrap_or_default(),
-        );
+        let first = row.next().unwrap_or_default();
+        let second = row.next().unwrap_or_default();
         if first.starts_with('#') {
             if let Some(date) = cells(line).find_map(|cell| cell.strip_prefix("score_date:")) {
                 epss.updated_ms = time_ms(date, "score_date")?;
@@ -46,7 +45,8 @@ pub(super) fn read_csv(text: &str) -> Result<Epss, ParseError> {
 }
 
 pub(super) fn read_json(root: &Value) -> Result<Epss, ParseError> {
-    let (mut epss, mut tally) = (Epss::default(), Tally::default());
+    let mut epss = Epss::default();
+    let mut tally = Tally::default();
     for (number, item) in (1..).zip(items(&root["data"])) {
         let score = item["epss"]
             .as_f64()

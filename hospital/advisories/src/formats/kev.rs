@@ -18,7 +18,8 @@ pub(super) fn read_json(root: &Value) -> Result<Kev, ParseError> {
             entries.len()
         )));
     }
-    let (mut kev, mut tally) = (Kev::default(), Tally::default());
+    let mut kev = Kev::default();
+    let mut tally = Tally::default();
     for (number, entry) in (1..).zip(entries) {
         tally.add(number, insert(&mut kev, raw(&entry["cveID"])));
     }
@@ -64,7 +65,8 @@ pub(super) fn read_csv(text: &str, header: &Header) -> Result<Kev, ParseError> {
         .delimiter(header.separator)
         .flexible(true)
         .from_reader(text.as_bytes());
-    let (mut kev, mut tally) = (Kev::default(), Tally::default());
+    let mut kev = Kev::default();
+    let mut tally = Tally::default();
     let is_row = |line: &str| {
         let mut cells = line.split(char::from(header.separator));
         cells.clone().count() >= header.columns

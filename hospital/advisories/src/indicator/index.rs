@@ -40,7 +40,8 @@ impl Indicators {
             let known = latest.entry(&indicator.id).or_insert(version(indicator));
             *known = version(indicator).max(*known);
         }
-        let (feed, mut different) = (Arc::<str>::from(name), HashSet::new());
+        let feed = Arc::<str>::from(name);
+        let mut different = HashSet::new();
         for (value, indicator) in values() {
             let newest = latest.get(&indicator.id);
             let is_replaced = newest.is_some_and(|newest| *newest > version(indicator));

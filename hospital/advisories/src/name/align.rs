@@ -74,7 +74,8 @@ pub(super) fn align(name: &[Term], model: &[Term], tolerance: Tolerance) -> Alig
             let counts = if let Some(counts) = respaced(&name[in_name..], &model[in_model..]) {
                 Some(counts)
             } else if named.is_number() {
-                let (name, model) = (&name[..=in_name], &model[..=in_model]);
+                let name = &name[..=in_name];
+                let model = &model[..=in_model];
                 if !typed.is_number() || !covers_number(name, model, tolerance) {
                     continue;
                 }
@@ -132,7 +133,8 @@ fn covers_number(name: &[Term], model: &[Term], tolerance: Tolerance) -> bool {
     let ([.., named], [.., typed]) = (name, model) else {
         return false;
     };
-    let (own, other) = (named.text.as_str(), typed.text.as_str());
+    let own = named.text.as_str();
+    let other = typed.text.as_str();
     if covers(named, typed) {
         return true;
     }
@@ -175,7 +177,8 @@ fn has_same_letters(name: &[Term], model: &[Term]) -> bool {
     let ([.., named], [.., typed]) = (name, model) else {
         return false;
     };
-    let (own, other) = (text_before_last(name), text_before_last(model));
+    let own = text_before_last(name);
+    let other = text_before_last(model);
     own == other
         || match (named.is_joined, typed.is_joined) {
             _ if named.text != typed.text && named.is_attached && typed.is_attached => false,
@@ -249,8 +252,10 @@ fn is_misspelt(one: &str, other: &str) -> bool {
 
 /// How many terms of each have the same characters with other gaps: `S7-1200` and `S71200`.
 fn respaced(name: &[Term], model: &[Term]) -> Option<(usize, usize)> {
-    let (mut own, mut other) = (name.first()?.text.as_str(), model.first()?.text.as_str());
-    let (mut counts, mut length) = ((1, 1), 0);
+    let mut own = name.first()?.text.as_str();
+    let mut other = model.first()?.text.as_str();
+    let mut counts = (1, 1);
+    let mut length = 0;
     while own != other {
         length += own.len().min(other.len());
         if let Some(rest) = own.strip_prefix(other) {

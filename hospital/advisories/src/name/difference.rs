@@ -180,7 +180,8 @@ fn differs_in_number(overlap: &Overlap<'_>) -> bool {
 
 /// Whether two numbers count the same thing. A much longer one is a catalog number.
 fn are_alike(one: &Term, other: &Term) -> bool {
-    let (one, other) = (one.text.len(), other.text.len());
+    let one = one.text.len();
+    let other = other.text.len();
     one.abs_diff(other) <= 1 || one.max(other) <= 4
 }
 

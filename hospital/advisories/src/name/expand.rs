@@ -108,7 +108,8 @@ impl Name {
         if !self.terms.iter().any(has_letters) {
             return self;
         }
-        let (mut is_announced, mut was_catalog) = (false, false);
+        let mut is_announced = false;
+        let mut was_catalog = false;
         for term in &mut self.terms {
             is_announced |= was_catalog && term.is_attached;
             let is_long = term.is_long_number() && (is_announced || term.text.len() >= 5);
@@ -167,7 +168,8 @@ fn with_commas(text: &str) -> String {
     };
     let is_acronym = |token: &&str| token.len() <= 4 && token.chars().all(char::is_uppercase);
     let is_list = text.split_whitespace().take_while(is_acronym).count() >= ACRONYMS_MIN;
-    let (mut listed, mut previous) = (String::new(), "");
+    let mut listed = String::new();
+    let mut previous = "";
     for token in text.split_whitespace() {
         listed.extend([
             if is_list || are_items(previous, token) {
@@ -300,7 +302,8 @@ fn segments(text: &str) -> Vec<String> {
 }
 
 fn belong_together(left: &str, right: &str) -> bool {
-    let (left, right) = (split(left), split(right));
+    let left = split(left);
+    let right = split(right);
     let (Some(before), Some(after)) = (left.last(), right.first()) else {
         return true;
     };

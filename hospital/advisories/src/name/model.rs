@@ -137,7 +137,8 @@ fn mark_series(terms: &mut [Term]) {
             && terms.get(at + 1).is_none_or(|next| next.text.len() > 1);
         let number = &mut terms[at - 1];
         if is_series && number.is_long_number() && number.text.ends_with('0') {
-            let (fixed, width) = (number.text.trim_end_matches('0'), number.text.len());
+            let fixed = number.text.trim_end_matches('0');
+            let width = number.text.len();
             number
                 .pattern
                 .get_or_insert(Pattern::Placeholders(format!("{fixed:x<width$}").into()));

@@ -45,7 +45,8 @@ fn are_ends(first: &str, last: &str) -> bool {
 
 /// `4□□` is `4xx`, and `cx?00` is `cx-x00`. A sign that is no part of a code is a gap.
 fn with_letter_placeholders(text: &str) -> String {
-    let (mut written, mut rest) = (String::new(), text);
+    let mut written = String::new();
+    let mut rest = text;
     while let Some(at) = rest.find(PLACEHOLDERS) {
         let after = rest[at..].trim_start_matches(PLACEHOLDERS);
         let count = rest[at..rest.len() - after.len()].chars().count();

@@ -212,7 +212,8 @@ fn push_runs(terms: &mut Vec<Term>, piece: &str) {
     let respelt = (count >= 2 && fixed.ends_with(char::is_numeric))
         .then(|| format!("{fixed}{}", "x".repeat(count)));
     let piece = respelt.as_deref().unwrap_or(piece);
-    let (mut rest, mut is_joined) = (piece, false);
+    let mut rest = piece;
+    let mut is_joined = false;
     while let Some(first) = rest.chars().next() {
         if let Some(run) = pattern::leading(rest) {
             let placeholders = if first.is_ascii_digit() {

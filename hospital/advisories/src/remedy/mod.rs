@@ -39,7 +39,8 @@ impl Assessment {
     /// Reads the remediations of the product whose entry decided.
     #[must_use]
     pub fn remedy(&self) -> Remedy {
-        let (advisory, content) = (&*self.advisory, &self.advisory.content);
+        let advisory = &*self.advisory;
+        let content = &self.advisory.content;
         let deciding = content
             .entries
             .iter()
@@ -168,7 +169,8 @@ impl Assessment {
 }
 
 fn evidence(advisory: &Advisory, positions: &[usize], names: &Names) -> Vec<Evidence> {
-    let (mut all, mut is_list_of_plans) = (Vec::new(), false);
+    let mut all = Vec::new();
+    let mut is_list_of_plans = false;
     let mut heading = Scope::Unnamed;
     for &at in positions {
         let remediation = &advisory.content.remediations[at].0;

@@ -9,7 +9,9 @@ pub(super) fn as_version(text: &str) -> Option<String> {
     let is_year = |year: &str| matches!(year.parse(), Ok(1990..2100_u16));
     let up_to = |text: &str, max: u8| text.parse().ok().filter(|own| (1..=max).contains(own));
     if text.len() == 8 && text.bytes().all(|byte| byte.is_ascii_digit()) {
-        let (year, month, day) = (&text[..4], up_to(&text[4..6], 12)?, up_to(&text[6..], 31)?);
+        let year = &text[..4];
+        let month = up_to(&text[4..6], 12)?;
+        let day = up_to(&text[6..], 31)?;
         return is_year(year).then(|| format!("{year}.{month}.{day}"));
     }
     let parts: Vec<&str> = tokens(text).take(4).collect();
@@ -36,7 +38,8 @@ pub(super) fn as_version(text: &str) -> Option<String> {
 /// the years have a known order.
 pub(super) fn compare_numbers(one: u64, other: u64) -> Option<Ordering> {
     let year = |number: u64| {
-        let (start, year) = (number / 10_000, number % 10_000);
+        let start = number / 10_000;
+        let year = number % 10_000;
         ((101..=3112).contains(&start) && (2000..2040).contains(&year)).then_some(year)
     };
     match year(one).zip(year(other)) {

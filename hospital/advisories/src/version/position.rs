@@ -38,7 +38,8 @@ impl Range {
         let intervals = intervals.map(|it| self.in_interval(it, version));
         let listed = self.listed.iter();
         let listed = listed.map(|it| Some((self.at_listed(it, version)?, it)));
-        let (mut best, mut has_unknown) = (None::<(Position, &Version)>, false);
+        let mut best = None::<(Position, &Version)>;
+        let mut has_unknown = false;
         for found in intervals.chain(listed) {
             has_unknown |= found.is_none();
             best = best.into_iter().chain(found).max_by_key(|it| it.0);

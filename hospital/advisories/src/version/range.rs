@@ -222,7 +222,8 @@ pub(crate) fn is_grammar(token: &str) -> bool {
 impl Range {
     fn read(&mut self, tokens: &[Token]) {
         let mut before: Vec<&str> = Vec::new();
-        let (mut rest, mut is_after_listed) = (tokens, false);
+        let mut rest = tokens;
+        let mut is_after_listed = false;
         let mut continued = None;
         while let [token, after @ ..] = rest {
             rest = after;

@@ -39,7 +39,8 @@ impl Typed {
         let text =
             without_inner_parentheses(&text.replace("64-bit", "x64").replace("32-bit", "x86"));
         let (outside, _) = split_parentheses(&text);
-        let (whole, short) = (head(&text), head(&outside));
+        let whole = head(&text);
+        let short = head(&outside);
         // Parentheses hold a build, which `whole` has joined to its version, or a remark.
         let count = versions(&short).count().clamp(1, VERSIONS_MAX);
         let is_first = text.trim_start().starts_with(['(', '[']);

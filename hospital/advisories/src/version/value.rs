@@ -273,7 +273,8 @@ impl Version {
 
     /// Whether it is earlier than `other` only as a decimal fraction: `4.02` or `4.52`, and `4.6`.
     pub(super) fn is_smaller_fraction(&self, other: &Self) -> bool {
-        let (own, named) = (self.minor_digits(), other.minor_digits());
+        let own = self.minor_digits();
+        let named = other.minor_digits();
         let is_fraction =
             own.starts_with('0') || (own.len() == 2 && self.number(1) >= HUNDREDTHS_MIN);
         self.shared_depth(other) >= 1

@@ -22,7 +22,8 @@ fn feed(files: &[Value]) -> Indicators {
 
 /// Each as `kind value state`, sorted.
 fn listed(files: &[Value]) -> Vec<String> {
-    let (indicators, mut lines) = (feed(files), Vec::new());
+    let indicators = feed(files);
+    let mut lines = Vec::new();
     for (value, listing) in indicators.all(None, NOW_MS) {
         lines.push(format!(
             "{} {value} {}",

@@ -146,7 +146,9 @@ impl Limit {
     /// is usual too, up to three times the second highest.
     fn of(mut values: Vec<u64>, lowest: u64) -> Self {
         values.sort_unstable_by(|one, other| other.cmp(one));
-        let (highest, usual, median) = (values[0], values[1], values[values.len() / 2]);
+        let highest = values[0];
+        let usual = values[1];
+        let median = values[values.len() / 2];
         let margin = if values.len() >= VARIATION_DAYS_MIN {
             (usual - median).saturating_mul(4).clamp(usual / 2, usual)
         } else {
@@ -163,7 +165,8 @@ impl Excess {
     /// Such as `ct-2 received 9.1 GB from pacs in one hour; its usual highest is 310.0 MB`.
     #[must_use]
     pub fn sentence(&self, device: &str, service: &str) -> String {
-        let (bytes, flows) = (size(self.value), counted(self.value, "connection"));
+        let bytes = size(self.value);
+        let flows = counted(self.value, "connection");
         let (what, usual) = match self.measure {
             Measure::Flows => (format!("had {flows} with"), grouped(self.usual)),
             Measure::BytesSent => (format!("sent {bytes} to"), size(self.usual)),

@@ -54,7 +54,8 @@ pub fn simulate(bytes: &[u8], options: &Options) -> Result<Simulation, Error> {
     if let Some(name) = COLUMNS.into_iter().find(|name| !columns.has(*name)) {
         return Err(lacks(&format!("column `{name}`")));
     }
-    let (mut samples, mut decisions) = (Vec::new(), Vec::new());
+    let mut samples = Vec::new();
+    let mut decisions = Vec::new();
     for row in &sheet.rows {
         match sample(&columns, row) {
             Ok(sample) => {
@@ -113,9 +114,12 @@ fn sample<'a>(
 /// The alarms, and how many samples had limits.
 fn replay(samples: &[Sample<'_>]) -> (Vec<SimulatedAlarm>, usize) {
     let mut all = HashMap::<(&str, &str), (Series, Option<Limits>)>::new();
-    let (mut alarms, mut raised, mut compared) = (Vec::new(), HashSet::new(), 0);
+    let mut alarms = Vec::new();
+    let mut raised = HashSet::new();
+    let mut compared = 0;
     for sample in samples {
-        let (key, hour) = ((sample.device, sample.service), sample.time_ms / HOUR_MS);
+        let key = (sample.device, sample.service);
+        let hour = sample.time_ms / HOUR_MS;
         let (series, limits) = all.entry(key).or_default();
         series.add(hour, sample.counts);
         limits.take_if(|known| known.day != hour / 24);

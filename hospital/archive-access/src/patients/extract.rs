@@ -48,7 +48,8 @@ fn hl7(bytes: &[u8], is_clipped: bool) -> Content {
             .any(|it| it.contains("MSH") || it.contains("BHS"));
     // A heartbeat has no text.
     is_whole |= !bytes.iter().any(u8::is_ascii_graphic);
-    let (mut delimiters, mut is_merge) = (['|', '^', '~', '\\', '&'], false);
+    let mut delimiters = ['|', '^', '~', '\\', '&'];
+    let mut is_merge = false;
     for segment in lines.iter().flat_map(|line| line.split(['\x0b', '\x1c'])) {
         let segment = segment.trim_start_matches(|letter: char| !letter.is_ascii_graphic());
         if let Some(rest) = segment.strip_prefix("MSH")
@@ -102,7 +103,8 @@ fn hl7_identifiers(field: &str, delimiters: [char; 5]) -> Vec<Identifier> {
 /// Replaces the escapes of delimiters and of hexadecimal bytes; others stay as they are.
 fn unescaped(text: &str, delimiters: [char; 5]) -> String {
     let escape = delimiters[3];
-    let (mut plain, mut rest) = (String::new(), text);
+    let mut plain = String::new();
+    let mut rest = text;
     while let Some((before, behind)) = rest.split_once(escape)
         && let Some((name, behind)) = behind.split_once(escape)
     {
@@ -156,8 +158,10 @@ fn dicom_identifier(data_set: &[u8]) -> (Option<Identifier>, bool) {
     let content = inflated(data_set, INFLATED_BYTES_MAX);
     let data_set = content.as_deref().unwrap_or(data_set);
     let mut elements = Elements::new(data_set, Encoding::of(data_set));
-    let (mut charset, mut is_passed) = (Charset::default(), false);
-    let (mut number, mut issuer) = (String::new(), String::new());
+    let mut charset = Charset::default();
+    let mut is_passed = false;
+    let mut number = String::new();
+    let mut issuer = String::new();
     for element in elements.by_ref().filter(|it| it.depth == 0) {
         let value = element.value.unwrap_or_default();
         match element.tag {
@@ -191,7 +195,8 @@ fn astm(bytes: &[u8], is_clipped: bool) -> Content {
         text = bytes.to_vec();
     }
     let text = Charset::default().decode(&text);
-    let (mut messages, mut delimiters) = (Vec::<Message>::new(), ['|', '\\', '^', '&', '\r']);
+    let mut messages = Vec::<Message>::new();
+    let mut delimiters = ['|', '\\', '^', '&', '\r'];
     for record in text.split_inclusive(char::is_control) {
         is_whole &= record.ends_with(char::is_control);
         if let Some(rest) = record.strip_prefix('H') {
@@ -216,7 +221,8 @@ fn astm(bytes: &[u8], is_clipped: bool) -> Content {
 
 /// `None` without a number, and for a text that is too long to be one.
 fn identifier(number: &str, authority: &str) -> Option<Identifier> {
-    let (number, authority) = (trimmed(number), trimmed(authority));
+    let number = trimmed(number);
+    let authority = trimmed(authority);
     let is_valid = !number.is_empty() && number.len() + authority.len() <= IDENTIFIER_BYTES_MAX;
     is_valid.then(|| Identifier {
         number: number.to_owned(),

@@ -74,11 +74,13 @@ impl Register {
                 .insert(id.authority.as_str());
         }
         let mut patients = Vec::<BTreeSet<Key<'_>>>::new();
-        let (mut owners, mut matched) = (BTreeMap::<Key<'_>, usize>::new(), BTreeSet::new());
+        let mut owners = BTreeMap::<Key<'_>, usize>::new();
+        let mut matched = BTreeSet::new();
         for (list, entry) in entries {
             let mut keys = BTreeSet::new();
             for id in list {
-                let (mut authority, number) = (id.authority.as_str(), id.number.as_str());
+                let mut authority = id.authority.as_str();
+                let number = id.number.as_str();
                 let known = authorities.get(number).filter(|it| it.len() == 1);
                 if let ("", Some(only)) = (authority, known.and_then(|it| it.first())) {
                     authority = *only;

@@ -64,7 +64,8 @@ impl<'a> Export<'a> {
         reading: &'a Reading<'a>,
         mut selection: Selection,
     ) -> Result<Self, Error> {
-        let (device, objects) = (selection.device.as_deref(), &selection.objects);
+        let device = selection.device.as_deref();
+        let objects = &selection.objects;
         Ok(Self {
             decryptor: Decryptor::new(archive, reading),
             associations: Associations::find(archive, device, objects)?,
@@ -200,7 +201,9 @@ impl<'a> Export<'a> {
 /// Time, number, device, direction and kind, in characters that every file system takes.
 fn file_stem(object: &ObjectInfo, number: u64) -> String {
     let time = formatted(time_ms(object), "%Y-%m-%d_%H-%M-%S%.3f%z");
-    let (device, direction, kind) = (&object.device, object.direction, label(object, "message"));
+    let device = &object.device;
+    let direction = object.direction;
+    let kind = label(object, "message");
     let names = format!("{device}_{direction}_{kind}");
     let names = names.trim_end_matches('_').chars().take(NAMES_CHARS_MAX);
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';

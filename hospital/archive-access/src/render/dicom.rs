@@ -36,7 +36,8 @@ fn association_lines(association: &Association) -> Vec<String> {
         format!("called {}", escaped(&association.called)),
     ];
     lines.extend(association.contexts.iter().map(|context| {
-        let (id, syntaxes) = (context.id, context.transfer_syntaxes.join(", "));
+        let id = context.id;
+        let syntaxes = context.transfer_syntaxes.join(", ");
         match (context.abstract_syntax.as_str(), context.result) {
             ("", 0) => format!("context {id}: accepted with {syntaxes}"),
             ("", result) => format!("context {id}: rejected with result {result}"),

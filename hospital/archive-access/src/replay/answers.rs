@@ -122,7 +122,8 @@ impl Answers {
     }
 
     fn record_one(&mut self, answer: &Answer) -> bool {
-        let (id, code) = (&answer.control_id, answer.code);
+        let id = &answer.control_id;
+        let code = answer.code;
         if answer.is_of_transport() {
             return self.answer_object(answer, code);
         }

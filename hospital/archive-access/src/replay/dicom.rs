@@ -129,7 +129,8 @@ impl<'a> DicomSender<'a> {
 
 impl OpenAssociation {
     fn check_accepted(&self, message: &DimseMessage) -> Result<(), ReplayError> {
-        let (id, contexts) = (message.context, &self.request.contexts);
+        let id = message.context;
+        let contexts = &self.request.contexts;
         let proposed = self.request.accepted(id);
         if proposed.is_some() && proposed == self.answer.accepted(id) {
             return Ok(());

@@ -35,7 +35,8 @@ impl Selection {
         query: &Query,
         is_selected: impl Fn(&str) -> bool,
     ) -> Result<Self, Error> {
-        let (mut objects, mut damage) = (Vec::new(), Vec::new());
+        let mut objects = Vec::new();
+        let mut damage = Vec::new();
         let (mut kinds, of_any_kind) = KindFilter::split(query);
         let mut origins = Origins::default();
         for object in several::objects(archives, &of_any_kind)? {

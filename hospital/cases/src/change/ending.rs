@@ -24,7 +24,8 @@ pub struct FinalOrders {
 /// Ends the `observe` orders of a closed drill, and no others.
 pub async fn final_orders(client: &Client, case: &Case) -> Result<FinalOrders, Error> {
     let orders = orders(client, &case.id).await?;
-    let (mut result, mut calls) = (FinalOrders::default(), Vec::new());
+    let mut result = FinalOrders::default();
+    let mut calls = Vec::new();
     for (id, order) in &orders {
         if case.is_drill && case.is_closed() && order.level == ContainLevel::Observe {
             let call = Box::pin(lower(client, id, order, ContainLevel::None));

@@ -254,7 +254,8 @@ mod tests {
     fn bad_changes_are_refused_with_advice() {
         let mut case = case_of(&["pump-7"]);
         apply(&mut case, done("nis2-notification")).unwrap();
-        let (long, tomorrow_ms) = ("x".repeat(TEXT_BYTES_MAX + 1), OPENED_MS + DAY_MS);
+        let long = "x".repeat(TEXT_BYTES_MAX + 1);
+        let tomorrow_ms = OPENED_MS + DAY_MS;
         for (change, expected) in [
             (json!({"action": "note", "text": " \n"}), "is empty"),
             (json!({"action": "note", "text": long}), "too long"),

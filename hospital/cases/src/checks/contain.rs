@@ -23,7 +23,8 @@ pub(super) fn order(subject: &Subject<'_>) -> Known<Verdict> {
     if let Some(other) = period.returned_by {
         return Ok(returned_by_other(subject, other));
     }
-    let (what, since) = (action(last), date_and_second(last.ordered_ms));
+    let what = action(last);
+    let since = date_and_second(last.ordered_ms);
     let Some(returned_ms) = period.ended_by.and(period.returned_ms) else {
         if let Some(edge) = &orders.bypassed {
             let detail = format!(
@@ -33,7 +34,8 @@ pub(super) fn order(subject: &Subject<'_>) -> Known<Verdict> {
             return Ok(Verdict::new(State::Open, detail));
         }
         if !orders.pending.is_empty() {
-            let (gateways, id) = (first_of(&orders.pending, 3), &subject.row.id);
+            let gateways = first_of(&orders.pending, 3);
+            let id = &subject.row.id;
             let detail = format!("its order waits for {gateways}; see `ward device show {id}`");
             return Ok(Verdict::new(State::Open, detail));
         }
@@ -81,7 +83,8 @@ pub(super) fn returned_by_other(subject: &Subject<'_>, other: &str) -> Verdict {
 }
 
 fn not_contained(subject: &Subject<'_>) -> Verdict {
-    let (case, id) = (&subject.case.id, &subject.row.id);
+    let case = &subject.case.id;
+    let id = &subject.row.id;
     let mut command = format!("ward case contain {case} --level isolate");
     if subject.row.needs_naming() && !subject.case.is_drill {
         command += &format!(" --device {id}");
@@ -133,12 +136,14 @@ fn crossings(traffic: &Traffic, id: &str) -> Vec<Crossing> {
 
 /// The answers past Ward in this period that the collector still has.
 pub(super) fn contacts(subject: &Subject<'_>, period: &Period<'_>) -> Vec<Lapse> {
-    let (id, mut all) = (&subject.row.id, Vec::new());
+    let id = &subject.row.id;
+    let mut all = Vec::new();
     let (Ok(traffic), false) = (&subject.sources.traffic, period.orders.is_empty()) else {
         return all;
     };
     for crossing in crossings(traffic, id) {
-        let (connection, time_ms) = (&crossing.connection, crossing.answered_ms);
+        let connection = &crossing.connection;
+        let time_ms = crossing.answered_ms;
         if time_ms > period.start_ms + grace_ms(subject, connection.member)
             && time_ms > period.counted_ms
             && period.returned_ms.is_none_or(|end_ms| time_ms < end_ms)
@@ -153,11 +158,15 @@ pub(super) fn contacts(subject: &Subject<'_>, period: &Period<'_>) -> Vec<Lapse>
 
 /// The collector has only the latest answer of a peer, so entries are evidence too.
 fn failure(subject: &Subject<'_>, period: &Period<'_>, since_ms: u64) -> Option<String> {
-    let (case, id, seen) = (subject.case, &subject.row.id, contacts(subject, period));
+    let case = subject.case;
+    let id = &subject.row.id;
+    let seen = contacts(subject, period);
     let stored = case.lapses.iter();
     let stored = stored.filter(|it| it.device == *id && it.step == Check::NoTraffic.id());
     if let Some(lapse) = stored.chain(&seen).find(|it| it.time_ms > since_ms) {
-        let (text, time, case) = (&lapse.text, date_and_second(lapse.time_ms), &case.id);
+        let text = &lapse.text;
+        let time = date_and_second(lapse.time_ms);
+        let case = &case.id;
         return Some(format!(
             "{text}, at {time}; block that, then repeat `ward case contain {case}` with \
              `--device {id}`"
@@ -170,7 +179,8 @@ fn failure(subject: &Subject<'_>, period: &Period<'_>, since_ms: u64) -> Option<
 }
 
 fn traffic(subject: &Subject<'_>) -> Known<Verdict> {
-    let (id, period) = (&subject.row.id, subject.period()?);
+    let id = &subject.row.id;
+    let period = subject.period()?;
     let again_ms = restart_ms(subject, &period);
     let since_ms = again_ms.unwrap_or(period.counted_ms);
     if let Some(detail) = failure(subject, &period, since_ms) {
@@ -185,7 +195,8 @@ fn traffic(subject: &Subject<'_>) -> Known<Verdict> {
     let start_of = |address: IpAddr| since_ms.max(period.start_ms + grace_ms(subject, address));
     let mut gap = None;
     for crossing in crossings(traffic, id) {
-        let (peer, answered_ms) = (crossing.connection.peer, crossing.answered_ms);
+        let peer = crossing.connection.peer;
+        let answered_ms = crossing.answered_ms;
         let start_ms = start_of(crossing.connection.member);
         let latest_ms = answered_ms.max(crossing.undecided_ms().unwrap_or(0));
         let time_ms = if answered_ms > start_ms {

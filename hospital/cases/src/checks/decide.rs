@@ -36,7 +36,8 @@ impl Facts {
         };
         let removals = case.entries_of(Action::Removed);
         let removed: BTreeSet<_> = removals.flat_map(|entry| &entry.body.devices).collect();
-        let (mut ordered, mut gained) = (Vec::new(), Vec::new());
+        let mut ordered = Vec::new();
+        let mut gained = Vec::new();
         for row in sources.snapshot.rows.iter().filter(|row| row.is_enrolled()) {
             let id = &row.id;
             let is_own = |it: &Containment| it.level != ContainLevel::None && it.case_id == case.id;

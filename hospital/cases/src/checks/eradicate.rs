@@ -50,7 +50,8 @@ pub(super) fn firmware(
     since_ms: u64,
     returned_ms: Known<Option<u64>>,
 ) -> Known<Verdict> {
-    let (case, id) = (&subject.case.id, &subject.row.id);
+    let case = &subject.case.id;
+    let id = &subject.row.id;
     let command = format!("`ward firmware check FILE --device {id} --case {case}`");
     let Some(entry) = subject.entries(Action::FirmwareChecked).pop() else {
         return Ok(Verdict::new(

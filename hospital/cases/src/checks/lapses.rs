@@ -77,7 +77,8 @@ fn of_device(subject: &Subject<'_>) -> Vec<Lapse> {
     let lapse = |time_ms: u64, check: Check, text: &str| {
         Lapse::new(time_ms, &subject.row.id, check.id(), text)
     };
-    let (periods, mut all) = (subject.periods().unwrap_or_default(), Vec::new());
+    let periods = subject.periods().unwrap_or_default();
+    let mut all = Vec::new();
     for (at, period) in periods.iter().enumerate() {
         // A drill cuts nothing.
         if !subject.case.is_drill {
@@ -100,7 +101,8 @@ fn of_device(subject: &Subject<'_>) -> Vec<Lapse> {
     if let Ok(verdict) = eradicate::firmware(subject, 0, Ok(returned_ms))
         && verdict.state == State::Failed
     {
-        let (now_ms, detail) = (subject.sources.snapshot.now_ms, verdict.detail);
+        let now_ms = subject.sources.snapshot.now_ms;
+        let detail = verdict.detail;
         let text = format!("firmware failed: {detail}");
         all.push(lapse(now_ms, Check::Firmware, &text));
     }

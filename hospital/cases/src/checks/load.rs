@@ -116,7 +116,8 @@ async fn orders(
 ) -> HashMap<String, Known<Orders>> {
     let mut calls = Vec::new();
     for device in devices {
-        let (id, order) = (&device.id, &device.containment);
+        let id = &device.id;
+        let order = &device.containment;
         let has_order = order.level != ContainLevel::None || order.ordered_ms != 0;
         if has_order && case.devices.contains_key(id) {
             calls.push(async move {
@@ -255,7 +256,8 @@ async fn alarms(
     case: &Case,
     end: Instant,
 ) -> Known<HashMap<String, Vec<v1::Event>>> {
-    let (collector, mut before_id) = (known(collector)?, 0);
+    let collector = known(collector)?;
+    let mut before_id = 0;
     let mut all = HashMap::<String, Vec<v1::Event>>::new();
     let kinds = [EventKind::Alarm, EventKind::Audited, EventKind::Refused];
     loop {

@@ -108,7 +108,8 @@ impl<'a> Subject<'a> {
         let counts = |order: &Containment| {
             order.level >= self.level_min() && order.ordered_ms >= self.row.history_start_ms
         };
-        let (mut periods, mut end) = (Vec::new(), 0);
+        let mut periods = Vec::new();
+        let mut end = 0;
         for orders in history.chunk_by(|a, b| counts(a) == counts(b)) {
             end += orders.len();
             let ended_by = history.get(end);
@@ -169,7 +170,8 @@ impl<'a> Subject<'a> {
 
     /// The command for a check that does not apply.
     pub(super) fn skip(&self, check: Check) -> String {
-        let (case, step) = (&self.case.id, check.id());
+        let case = &self.case.id;
+        let step = check.id();
         format!("`ward case skip {case} {step} --reason TEXT`")
     }
 }

@@ -49,7 +49,8 @@ impl Scene {
             feeds: Ok(()),
             alarms: Ok(HashMap::new()),
         };
-        let (case, facts) = (Case::new("2027-003"), Facts(Ok(sources)));
+        let case = Case::new("2027-003");
+        let facts = Facts(Ok(sources));
         let mut scene = Self { case, facts };
         let plan = Some(plan::example());
         scene.write(
@@ -270,7 +271,8 @@ fn passwords_and_advisories_are_unknown_without_their_sources() {
         ("advisory", State::Open),
         ("advisory-question", State::Unknown),
     ] {
-        let (rule, is_exploited) = (rule.to_owned(), true);
+        let rule = rule.to_owned();
+        let is_exploited = true;
         scene.find(
             "pump",
             Found {
@@ -291,7 +293,8 @@ fn the_watch_needs_time_and_reports_and_fails_on_an_alarm_or_a_further_contact()
     scene.order(ContainLevel::Observe, NOW_MS - MINUTE_MS);
     scene.expect(Check::Watch, State::Open, "another");
     scene.orders().history[1].ordered_ms = RETURNED_MS;
-    let (rule, subject) = (INDICATOR.to_owned(), "203.0.113.9".to_owned());
+    let rule = INDICATOR.to_owned();
+    let subject = "203.0.113.9".to_owned();
     scene.find(
         "pump",
         Found {

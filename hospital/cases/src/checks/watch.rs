@@ -13,7 +13,8 @@ use crate::lapse::date_and_second;
 use crate::step::{Check, State, Verdict};
 
 pub(super) fn watch(subject: &Subject<'_>) -> Known<Verdict> {
-    let (case, snapshot) = (subject.case, &subject.sources.snapshot);
+    let case = subject.case;
+    let snapshot = &subject.sources.snapshot;
     let period = subject.period()?;
     let Some(returned_ms) = period.returned_ms else {
         let detail = if period.orders.is_empty() {

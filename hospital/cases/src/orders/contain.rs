@@ -59,7 +59,8 @@ pub enum Progress {
 /// [`Contained::record`].
 pub async fn contain(client: &Client, proposal: Proposal, wait: Duration) -> Contained {
     let start = sys::clock::monotonic();
-    let (mut calls, mut waits) = (Vec::new(), Vec::new());
+    let mut calls = Vec::new();
+    let mut waits = Vec::new();
     for id in &proposal.devices {
         calls.push(Box::pin(send_order(client, &proposal, id)));
     }
@@ -210,7 +211,8 @@ async fn wait_for_gateways(
     stated_by: &mut Vec<String>,
     end: Instant,
 ) -> Option<String> {
-    let (given, mut is_over) = (report.device.containment.clone(), false);
+    let given = report.device.containment.clone();
+    let mut is_over = false;
     while !report.is_complete() {
         if is_over || report.pending.iter().all(PendingGateway::is_bypassed) {
             let gateways: Vec<_> = report.pending.iter().map(|it| &it.gateway_id).collect();

@@ -224,7 +224,8 @@ mod tests {
         is_drill: bool,
     ) -> String {
         let owned = |names: &[&str]| names.iter().map(|it| (*it).to_owned()).collect::<Vec<_>>();
-        let (mut site, mut case) = (Site::new(), case_of(&["pump"]));
+        let mut site = Site::new();
+        let mut case = case_of(&["pump"]);
         case.is_drill = is_drill;
         site.enroll("pump", &[(Field::Criticality, criticality)])
             .containment = Containment {
@@ -294,7 +295,8 @@ mod tests {
 
     #[test]
     fn only_a_named_device_may_restart_its_check() {
-        let (mut site, ids) = (Site::new(), ["pump".to_owned()]);
+        let mut site = Site::new();
+        let ids = ["pump".to_owned()];
         site.enroll("pump", &[]).containment.level = Isolate;
         let order = ContainOrder::of(Isolate);
         let mut proposal = Proposal::new(&case_of(&["pump"]), &site.snapshot(), &order, &ids);

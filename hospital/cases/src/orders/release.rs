@@ -75,7 +75,8 @@ pub async fn release(
             continue;
         }
         if let Some(reason) = anyway.filter(|_| !overridden.is_empty()) {
-            let (level, despite) = (to.as_str(), overridden.join(", "));
+            let level = to.as_str();
+            let despite = overridden.join(", ");
             let text = format!("it was released to the level {level} despite {despite}: {reason}");
             lapses.push(Lapse::new(sys::clock::wall_ms(), &device, "release", &text));
         }
@@ -141,7 +142,8 @@ fn decide(case: &Case, facts: &Facts, ids: Vec<String>, is_forced: bool) -> (Rel
     for check in Check::ALL {
         for found in checked(case, check, |device| facts.check(case, check, device)).devices {
             if !found.verdict.state.is_settled() {
-                let (step, state) = (check.id(), found.verdict.state.as_str());
+                let step = check.id();
+                let state = found.verdict.state.as_str();
                 let why = (format!("{step} {state}"), found.verdict.detail);
                 unsettled
                     .entry(found.device)
@@ -150,7 +152,8 @@ fn decide(case: &Case, facts: &Facts, ids: Vec<String>, is_forced: bool) -> (Rel
             }
         }
     }
-    let (mut released, mut moves) = (Released::default(), Vec::new());
+    let mut released = Released::default();
+    let mut moves = Vec::new();
     for device in ids {
         let (from, has_returned, other_case) = match facts.stage(case, &device) {
             Ok(stage) => stage,

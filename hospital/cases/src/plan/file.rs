@@ -107,7 +107,9 @@ pub(super) fn write(plan: &IncidentPlan) -> Result<String, Error> {
         file.role.push(Role { name, duty, people });
     }
     for step in plan.steps.iter().cloned() {
-        let (id, role, text) = (step.id, step.role, step.text);
+        let id = step.id;
+        let role = step.role;
+        let text = step.text;
         if step.phase == NOTIFY {
             file.deadline.push(Deadline {
                 id,

@@ -111,7 +111,8 @@ impl<'a> Content<'a> {
     pub(super) fn bundle(&self, salt: &str) -> Value {
         let seed = sha256(json!([salt, self]).to_string().as_bytes());
         let id = |kind: &str, key: &str| stix_id(kind, &format!("{seed} {key}"));
-        let (marking, sender) = (self.options.tlp.marking(), id("identity", ""));
+        let marking = self.options.tlp.marking();
+        let sender = id("identity", "");
         let time = rfc3339_or_unknown(self.time_ms);
         let object = |kind: &str, key: &str, mut fields: Value| {
             fields["type"] = json!(kind);
@@ -217,7 +218,8 @@ fn sighting(site: &Site, rows: &[&Row], address: IpAddr) -> Option<Sighting> {
         let with_port = text.parse::<SocketAddr>().map(|peer| peer.ip());
         with_port.or_else(|_| text.parse::<IpAddr>()) == Ok(address)
     };
-    let (mut times, mut devices) = (BTreeSet::new(), BTreeSet::new());
+    let mut times = BTreeSet::new();
+    let mut devices = BTreeSet::new();
     for row in rows {
         let peers = row.hosts.iter().flat_map(|host| &host.peers);
         let peers = peers.map(|it| (&it.address, it.first_seen_ms, it.last_seen_ms));

@@ -96,7 +96,8 @@ impl Knowledge {
         if file.format != FORMAT {
             return Err(invalid("it has another format; a later Ward may read it"));
         }
-        let (mut fingerprints, mut keys) = (HashSet::new(), HashSet::new());
+        let mut fingerprints = HashSet::new();
+        let mut keys = HashSet::new();
         for (number, class) in (1..).zip(&file.classes) {
             let texts = [&class.name, &class.vendor, &class.kind];
             let is_bad = |text: &String| text.len() > 256 || text.contains(char::is_control);
@@ -145,7 +146,8 @@ impl SharedAnswer {
     }
 
     pub(super) fn key(&self) -> Key {
-        let (advisory, namespace) = (&self.advisory, &self.namespace);
+        let advisory = &self.advisory;
+        let namespace = &self.namespace;
         let parts = [
             advisory,
             namespace,

@@ -80,7 +80,8 @@ fn of_answer<'a>(
     devices.retain(|(_, on)| answer.is_affected || on.vulnerability_ids.iter().all(is_known));
     let own = devices.iter().find_map(|(_, on)| on.decision.as_ref());
     let own = own.map(|decision| decision.outcome.replace('_', " "));
-    let (advisory, product) = (&answer.advisory, make(&answer.vendor, &answer.model));
+    let advisory = &answer.advisory;
+    let product = make(&answer.vendor, &answer.model);
     Proposal {
         number,
         proposed: format!("{advisory} {verb} {product} {}", answer.version),

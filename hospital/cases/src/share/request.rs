@@ -70,8 +70,10 @@ impl Request {
     }
 
     pub(super) fn body(&self) -> String {
-        let (case, destination) = (json!(self.case), json!(self.destination));
-        let (options, bundle) = (json!(self.options_sha256), self.text());
+        let case = json!(self.case);
+        let destination = json!(self.destination);
+        let options = json!(self.options_sha256);
+        let bundle = self.text();
         format!(
             "{{\"case\":{case},\"destination\":{destination},\"options_sha256\":{options},\
              \"bundle\":{bundle}}}"
@@ -90,7 +92,8 @@ impl Request {
         let Some(request) = Self::parse(name, body) else {
             return vec!["`ward case share` has not made this; reject the request".to_owned()];
         };
-        let (destination, digest) = (&request.destination, sha256(request.text().as_bytes()));
+        let destination = &request.destination;
+        let digest = sha256(request.text().as_bytes());
         vec![
             format!("`bundle` leaves the hospital, to {destination}; its SHA-256 is {digest}"),
             "once approved, these bytes may be sent to that destination again".to_owned(),
@@ -136,7 +139,9 @@ impl Request {
     ///
     /// `APPROVAL_REQUIRED` until a second operator has approved these bytes.
     pub async fn store(&self, client: &Client) -> Result<(), Error> {
-        let (kind, name, body) = (DocumentKind::Share, self.name(), self.body());
+        let kind = DocumentKind::Share;
+        let name = self.name();
+        let body = self.body();
         let Some(stored) = client.document(kind, &name).await? else {
             let written = client.put_document(kind, &name, body.as_bytes(), 0).await;
             return written.map(drop);

@@ -35,7 +35,8 @@ impl Site {
             let message = format!("this needs the whole inventory; repeat it later ({notice})");
             return Err(Error::new(Reason::Unavailable, message));
         }
-        let (mut findings, mut contacts) = (Vec::new(), Vec::new());
+        let mut findings = Vec::new();
+        let mut contacts = Vec::new();
         if declared.collector.is_some() {
             let request = ListFindingsRequest {
                 rules: vec![ADVISORY.to_owned(), QUESTION.to_owned()],

@@ -177,7 +177,8 @@ fn a_document_is_bound_to_its_content_and_its_destination() {
     assert!(relabelled.has_options_of(&request(&[], "a server").unwrap()));
     relabelled.destination.clone_from(&first.destination);
     assert!(!relabelled.has_options_of(&request(&[], "a server").unwrap()));
-    let (name, body) = (first.name(), first.body());
+    let name = first.name();
+    let body = first.body();
     assert!(body.contains(&first.text()));
     assert_eq!(Request::parse(&name, body.as_bytes()), Some(first));
     assert_eq!(Request::parse(&name, format!("{body} ").as_bytes()), None);

@@ -260,7 +260,8 @@ mod tests {
     fn check(records: &[(u64, Value)], expected: &[&str]) -> Vec<String> {
         let mut case = case_of(&["pump-1"]);
         write(&mut case, OPENED_MS + 10_000, Action::Closed.body("", ""));
-        let (scope, mut reader) = (Scope::of(&case), Reader::default());
+        let scope = Scope::of(&case);
+        let mut reader = Reader::default();
         for (second, (node, fields)) in (0_u64..).zip(records) {
             let mut record = json!({
                 "seq": reader.last_sequences.get(node).map_or(1, |last| last + 1),

@@ -15,7 +15,8 @@ pub(super) fn lines(case: &Case, entry: &Entry) -> Vec<Line> {
         device: device.to_owned(),
         text,
     };
-    let (body, mut what) = (&entry.body, describe(entry));
+    let body = &entry.body;
+    let mut what = describe(entry);
     let mut lines = Vec::new();
     if let Some(former_ms) = case.former_aware_ms.get(&entry.number) {
         what = format!("{what}; it was {}", local(*former_ms));
@@ -45,7 +46,8 @@ pub(super) fn lines(case: &Case, entry: &Entry) -> Vec<Line> {
 }
 
 fn describe(entry: &Entry) -> String {
-    let (body, subject) = (&entry.body, &entry.body.subject);
+    let body = &entry.body;
+    let subject = &entry.body.subject;
     match entry.action() {
         Some(Action::Opened) if body.is_drill => "opened the drill".to_owned(),
         Some(Action::Opened) => "opened the case".to_owned(),
@@ -102,7 +104,8 @@ mod tests {
 
     #[test]
     fn a_new_time_of_awareness_names_the_former() {
-        let (mut case, mut body) = (case_of(&[]), Action::Aware.body("", ""));
+        let mut case = case_of(&[]);
+        let mut body = Action::Aware.body("", "");
         body.time_ms = OPENED_MS + 3_600_000;
         write(&mut case, body.time_ms, body);
         let text = lines(&case, &case.entries[1]).remove(0).text;

@@ -198,7 +198,8 @@ mod tests {
     #[test]
     fn events_of_its_devices_are_lines_and_a_loss_is_a_gap() {
         let case = case_of(&["pump-1"]);
-        let (scope, mut observed) = (Scope::of(&case), Observed::default());
+        let scope = Scope::of(&case);
+        let mut observed = Observed::default();
         for (kind, device, time_ms) in [
             ("refused", "pump-1", OPENED_MS),
             ("refused", "pump-2", OPENED_MS),

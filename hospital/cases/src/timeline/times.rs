@@ -127,7 +127,8 @@ impl Times {
         };
         let returned = self.to_recover_ms.map(relative);
         let returned = returned.unwrap_or_else(|| partly(|device| device.returned_ms));
-        let (evidence, opening) = ("the first evidence", "the opening");
+        let evidence = "the first evidence";
+        let opening = "the opening";
         vec![
             ("to detect", shown(self.to_detect_ms, evidence, "unknown")),
             ("to open", shown(self.to_open_ms, evidence, "unknown")),
@@ -280,7 +281,8 @@ mod tests {
 
     #[test]
     fn an_interruption_makes_two_periods() {
-        let (cut, free) = (ContainLevel::Isolate, ContainLevel::None);
+        let cut = ContainLevel::Isolate;
+        let free = ContainLevel::None;
         let levels = [cut, cut, free, cut].into_iter().zip(OPENED_MS..);
         let history = levels.map(|(level, ordered_ms)| Containment {
             level,

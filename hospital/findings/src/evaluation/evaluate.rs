@@ -187,7 +187,8 @@ impl Evaluation<'_> {
 
     /// Resolves the undetected devices on which it has ended, and expires those resolved long ago.
     fn resolve_others(&mut self, entry: &Entry, detections: &Detections<'_>) {
-        let (number, now_ms) = (entry.finding.number, self.input.now_ms);
+        let number = entry.finding.number;
+        let now_ms = self.input.now_ms;
         for (id, former) in &entry.occurrences {
             if detections.contains_key(&**id) {
                 continue;
@@ -306,7 +307,8 @@ impl Evaluation<'_> {
         former: &Occurrence,
         row: &Row,
     ) -> bool {
-        let (catalog, occurrence) = (self.input.catalog, product::occurrence(row));
+        let catalog = self.input.catalog;
+        let occurrence = product::occurrence(row);
         if (&former.vendor, &former.model) != (&occurrence.vendor, &occurrence.model) {
             return false;
         }
@@ -339,7 +341,8 @@ impl Evaluation<'_> {
             (None, _) => "The advisory was removed from the collector.".to_owned(),
             (Some(it), _) if it.withdrawn => "The advisory was withdrawn.".to_owned(),
             _ if !same_version(&former.version, &occurrence.version) => {
-                let (before, after) = (&former.version, &occurrence.version);
+                let before = &former.version;
+                let after = &occurrence.version;
                 format!("The version has changed to \"{after}\" from \"{before}\".")
             }
             _ if (&former.vendor, &former.model) != (&occurrence.vendor, &occurrence.model) => {

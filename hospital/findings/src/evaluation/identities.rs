@@ -21,7 +21,8 @@ pub struct Identities {
 
 impl Identities {
     pub fn new(register: &Register, catalog: &Catalog, unreadable: HashSet<String>) -> Self {
-        let (mut qualified, mut owners) = (HashSet::new(), HashMap::new());
+        let mut qualified = HashSet::new();
+        let mut owners = HashMap::new();
         for stored in register
             .entries
             .values()

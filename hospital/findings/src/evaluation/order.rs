@@ -19,7 +19,8 @@ pub(super) type Ranked = (Finding, u64);
 pub(super) fn worst_first(findings: Vec<Ranked>) -> Vec<Finding> {
     let group = |it: &Finding| (state_rank(it.state()), it.rule == QUESTION);
     let tie = |rank, it: &Finding| (rank, Reverse(it.open_devices), it.number);
-    let (mut advisories, mut all) = (Vec::new(), Vec::new());
+    let mut advisories = Vec::new();
+    let mut all = Vec::new();
     for (finding, rank) in findings {
         let scores = Scores::of_finding(&finding);
         if finding.advisory.is_some() {

@@ -77,7 +77,8 @@ pub(super) fn stale(input: &Input<'_>) -> Vec<String> {
             Source::Nmap => UNUSED_MS,
         };
         if input.now_ms.saturating_sub(time_ms) > age_max_ms {
-            let (name, day) = (source.as_str(), date(time_ms));
+            let name = source.as_str();
+            let day = date(time_ms);
             sentences.push(format!(
                 "Findings may be missing: the latest data of `{name}` is of {day}."
             ));

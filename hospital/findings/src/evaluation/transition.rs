@@ -130,7 +130,8 @@ fn decided(occurrence: &Occurrence) -> Option<Step> {
 fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<DecisionInForce>) -> Step {
     let mut ids = occurrence.vulnerability_ids.iter();
     let text = if !same_version(&former.version, &occurrence.version) {
-        let (before, after) = (&former.version, &occurrence.version);
+        let before = &former.version;
+        let after = &occurrence.version;
         format!("The version has changed from \"{before}\" to \"{after}\" since the decision.")
     } else if let Some(id) = ids.find(|id| !former.vulnerability_ids.contains(id)) {
         format!("The advisory has added {id} since the decision.")
@@ -149,7 +150,8 @@ fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<Decision
 
 fn reminder(former: &Occurrence, occurrence: &Occurrence) -> Option<Step> {
     let decision = occurrence.decision.as_ref()?;
-    let (owner, until) = (&decision.owner, date_and_minute(decision.until_ms));
+    let owner = &decision.owner;
+    let until = date_and_minute(decision.until_ms);
     let is_due = occurrence.reminded_days != 0 && occurrence.reminded_days != former.reminded_days;
     is_due.then(|| {
         (

@@ -26,7 +26,8 @@ impl Watched {
 
 /// Both periods as one, or the later one if there is a long pause between them.
 pub(super) fn joined(one: (u64, u64), other: (u64, u64)) -> (u64, u64) {
-    let (earlier, later) = (one.min(other), one.max(other));
+    let earlier = one.min(other);
+    let later = one.max(other);
     if later.0.saturating_sub(earlier.1) > LOG_PAUSE_MAX_MS {
         return later;
     }

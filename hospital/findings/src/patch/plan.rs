@@ -262,7 +262,8 @@ impl<'a> Planner<'a> {
         if answer.new_version.is_some() {
             return Err(Error::invalid("a new version needs the state `installed`"));
         }
-        let (item, installed) = (self.item(device, answer), self.installed.get(device));
+        let item = self.item(device, answer);
+        let installed = self.installed.get(device);
         let current = item.map(|it| it.status.clone()).unwrap_or_default();
         let typed = self.typed(answer, state, &current)?;
         // A row that nobody has edited must not undo what was recorded since the export.
@@ -352,7 +353,8 @@ impl<'a> Planner<'a> {
             (Field::AssetNumber, &answer.asset_number),
             (Field::Serial, &answer.serial),
         ] {
-            let (name, own) = (field.as_str(), self.list.devices[device].get(field));
+            let name = field.as_str();
+            let own = self.list.devices[device].get(field);
             if cell::is_placeholder(text) || key(field, text) == key(field, own) {
                 continue;
             }
@@ -372,7 +374,8 @@ impl<'a> Planner<'a> {
     }
 
     fn find_device(&self, answer: &Answer) -> Result<&'a str, Error> {
-        let (id, asset) = (&answer.device, &answer.asset_number);
+        let id = &answer.device;
+        let asset = &answer.asset_number;
         if !id.is_empty() {
             let known = self.list.devices.get_key_value(id).map(|(id, _)| &**id);
             return known.ok_or_else(|| Error::invalid(format!("there is no device {id:?}")));
@@ -491,7 +494,8 @@ fn not_affected(device: &str, answer: &Answer) -> Error {
 }
 
 fn version_changed(item: &WorkItem) -> Error {
-    let (device, version) = (&item.device, &item.version);
+    let device = &item.device;
+    let version = &item.version;
     Error::invalid(format!(
         "the row is not for the version that {device} has now, {version:?}: export it again"
     ))

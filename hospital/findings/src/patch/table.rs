@@ -37,9 +37,11 @@ pub fn read_answers(
     let columns = columns::find(&sheet.header)?;
     sheet.check_not_empty().map_err(unreadable)?;
     let doubles = columns::doubles(&columns, &sheet.header);
-    let (mut answers, mut damaged) = (Vec::new(), Vec::new());
+    let mut answers = Vec::new();
+    let mut damaged = Vec::new();
     for row in &sheet.rows {
-        let (line, answer) = (row.line, columns::answer(&columns, row));
+        let line = row.line;
+        let answer = columns::answer(&columns, row);
         let mut conflicts = doubles
             .iter()
             .filter_map(|pair| conflict(&sheet.header, &columns, row, *pair));
@@ -95,7 +97,8 @@ fn conflict(
         columns.field(read) == Some(Field::NewVersion) && differs(row, (read, ignored));
     (is_other_state || is_other_version).then(|| {
         let describe = |at| format!("{} is {}", header.cell(at), cell::quoted(row.cell(at)));
-        let (one, other) = (describe(read), describe(ignored));
+        let one = describe(read);
+        let other = describe(ignored);
         format!("{one}, but {other}: remove one of these columns")
     })
 }
@@ -103,7 +106,8 @@ fn conflict(
 fn note_on_double(sheet: &Sheet, pair: (usize, usize)) -> Option<String> {
     let rows = sheet.rows.iter().filter(|row| differs(row, pair));
     let lines: Vec<_> = rows.map(|row| row.line).collect();
-    let (read, ignored) = (sheet.header.cell(pair.0), sheet.header.cell(pair.1));
+    let read = sheet.header.cell(pair.0);
+    let ignored = sheet.header.cell(pair.1);
     (!lines.is_empty()).then(|| {
         format!(
             "{read} is read instead of {ignored}, which differs in {}",
@@ -142,7 +146,8 @@ mod tests {
     fn import(bytes: &[u8], order: Option<DateOrder>) -> (Vec<String>, Account) {
         let mut list = WorkList::default();
         for number in 1..=3 {
-            let (device, mut fields) = (format!("pump-{number}"), Fields::default());
+            let device = format!("pump-{number}");
+            let mut fields = Fields::default();
             fields.set(Field::SoftwareVersion, "2.4");
             fields.set(Field::AssetNumber, format!("010{number}"));
             fields.set(Field::Serial, format!("S{number}"));

@@ -115,7 +115,8 @@ impl WorkList {
 impl WorkItem {
     fn new(finding: &v1::Finding, on: &v1::Occurrence, fields: Option<&Fields>) -> Self {
         let field = |field| fields.map_or("", |it| it.get(field)).to_owned();
-        let (advisory, patch) = (finding.advisory.as_ref(), on.patch.clone());
+        let advisory = finding.advisory.as_ref();
+        let patch = on.patch.clone();
         let patch = patch.unwrap_or_default();
         let acceptance = on
             .decision
@@ -153,7 +154,8 @@ impl WorkItem {
     /// Identifies the advisory, the device and its version. The version's own cell cannot: a
     /// spreadsheet turns `1.10` into `1.1`.
     pub(super) fn subject_hash(&self) -> String {
-        let (version, enrolled) = (normal_version(&self.version), self.enrolled_ms.to_string());
+        let version = normal_version(&self.version);
+        let enrolled = self.enrolled_ms.to_string();
         hash(&[&self.advisory, &self.device, &enrolled, &version])
     }
 

@@ -90,7 +90,8 @@ impl Vex {
 
 fn head(subject: &Subject, publisher: &Publisher, id: &str) -> Value {
     // The former document may not be at hand, so the time orders the versions.
-    let (now, version) = (time(subject.now_ms), subject.now_ms / 1_000);
+    let now = time(subject.now_ms);
+    let version = subject.now_ms / 1_000;
     let version = format!("1.0.{version}");
     let mut notes = vec![
         note("summary", "Scope", SCOPE),

@@ -60,7 +60,9 @@ pub(super) fn bypasses_tunnel(peer: &Peer) -> bool {
 }
 
 fn observation(peer: &Peer) -> String {
-    let (name, protocol, seen) = (&peer.name, &peer.protocol, time(peer.last_seen_ms));
+    let name = &peer.name;
+    let protocol = &peer.protocol;
+    let seen = time(peer.last_seen_ms);
     let Some(it) = &peer.conversation else {
         return format!("{name} ({protocol}): past Ward, last seen {seen}.");
     };
@@ -82,7 +84,8 @@ fn observation(peer: &Peer) -> String {
 }
 
 fn last_metre(peer: &Peer, it: &Conversation) -> String {
-    let (name, edge) = (&peer.name, named("edge gateway", &it.edge));
+    let name = &peer.name;
+    let edge = named("edge gateway", &it.edge);
     if peer.protocol == "tls" {
         return format!(
             "For {name}, the last metre to {edge} and the link to the server have only the \
@@ -168,7 +171,8 @@ fn policy_lines(policies: &Policies) -> Vec<String> {
 }
 
 fn decision(it: &ServiceDecision) -> String {
-    let (service, deciding) = (&it.service, it.deciding.join(", "));
+    let service = &it.service;
+    let deciding = it.deciding.join(", ");
     let mut text = match (it.is_allowed, deciding.is_empty()) {
         (true, _) => format!("Connections to {service} are permitted by {deciding}."),
         (false, false) => format!("Connections to {service} are forbidden by {deciding}."),

@@ -51,7 +51,8 @@ pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Err
     };
     let list = collector.list_findings(request).await?;
     let warnings: Arc<[String]> = [list.warnings, declared.notices].concat().into();
-    let (mut findings, mut routes) = (HashMap::<_, Vec<_>>::new(), HashMap::<_, Vec<_>>::new());
+    let mut findings = HashMap::<_, Vec<_>>::new();
+    let mut routes = HashMap::<_, Vec<_>>::new();
     for mut finding in list.findings {
         let occurrences = std::mem::take(&mut finding.occurrences);
         let finding = Arc::new(finding);

@@ -76,7 +76,8 @@ fn effect(vulnerability: &FindingVulnerability) -> Result<&'static str, NotMitig
 fn check_traffic(subject: &Subject) -> Result<(), NotMitigated> {
     let peers = subject.current_peers();
     if let Some(peer) = peers.clone().find(|it| bypasses_tunnel(it)) {
-        let (name, seen) = (peer.name.clone(), time(peer.last_seen_ms));
+        let name = peer.name.clone();
+        let seen = time(peer.last_seen_ms);
         return Err(match peer.conversation {
             Some(_) => NotMitigated::PastTunnel { name, seen },
             None => NotMitigated::PastWard { name, seen },

@@ -10,10 +10,8 @@ pub fn continue_versions(document: &mut Value, former: &Value) -> Option<()> {
         return None;
     }
     let is_changed = !is_same("/product_tree") || !statuses(document).eq(statuses(former));
-    let (tracking, before) = (
-        &mut document["document"]["tracking"],
-        &former["document"]["tracking"],
-    );
+    let tracking = &mut document["document"]["tracking"];
+    let before = &former["document"]["tracking"];
     if before["current_release_date"].as_str()? > tracking["current_release_date"].as_str()? {
         return None;
     }
@@ -47,7 +45,8 @@ mod tests {
     use super::*;
 
     fn document(day: u32, status: &str) -> Value {
-        let (date, number) = (format!("2026-01-0{day}"), format!("1.0.{day}"));
+        let date = format!("2026-01-0{day}");
+        let number = format!("1.0.{day}");
         json!({
             "document": {"tracking": {
                 "id": "a", "version": number, "current_release_date": date,

@@ -33,7 +33,8 @@ pub(super) const PRODUCT: &str = "device";
 impl<'a> Statement<'a> {
     /// All of a device, in the order of its findings.
     pub(super) fn all(subject: &'a Subject) -> Vec<Self> {
-        let (mut all, mut positions) = (Vec::<Self>::new(), HashMap::new());
+        let mut all = Vec::<Self>::new();
+        let mut positions = HashMap::new();
         for (finding, on) in &subject.findings {
             let listed = finding.advisory.iter().flat_map(|it| &it.vulnerabilities);
             for vulnerability in listed.filter(|it| on.vulnerability_ids.contains(&it.id)) {
@@ -111,7 +112,9 @@ impl<'a> Statement<'a> {
         facts.retain(|it| !it.is_empty());
         let mut notes = vec![note("description", "Vulnerability", &facts.join("; "))];
         for (finding, on) in &self.sources {
-            let (advisory, entry, why) = (finding.decision_subject(), &on.entry, &on.why);
+            let advisory = finding.decision_subject();
+            let entry = &on.entry;
+            let why = &on.why;
             let text = format!("{advisory} has the entry \"{entry}\": {why}.");
             notes.push(note("details", &format!("Finding {}", finding.id()), &text));
             if let Some(it) = on
@@ -154,7 +157,9 @@ impl<'a> Statement<'a> {
         let answers = self.sources.iter().filter_map(|it| it.1.decision.as_ref());
         let answers = answers.filter(|_| self.status == Status::NotAffected);
         let impacts = answers.map(|answer| {
-            let (author, when, reason) = (&answer.author, time(answer.written_ms), &answer.reason);
+            let author = &answer.author;
+            let when = time(answer.written_ms);
+            let reason = &answer.reason;
             let text = format!("Not affected, by the answer of {author} at {when}: {reason}");
             about_product("impact", &text)
         });

@@ -177,7 +177,8 @@ impl Exchange<'_> {
     }
 
     fn idle(&self) -> Option<Diagnosis> {
-        let (service, last_ms) = (&self.peer.name, self.peer.last_seen_ms);
+        let service = &self.peer.name;
+        let last_ms = self.peer.last_seen_ms;
         let is_recent = self
             .elapsed(last_ms)
             .is_some_and(|pause| pause <= self.lately());
@@ -185,7 +186,8 @@ impl Exchange<'_> {
         if is_recent && changed_ms <= last_ms {
             return None;
         }
-        let (ago, gateway) = (age(last_ms, self.now_ms), &self.row.gateway);
+        let ago = age(last_ms, self.now_ms);
+        let gateway = &self.row.gateway;
         let mut why =
             format!("not known: nothing of it for {service} has reached {gateway} for {ago}");
         if let Some(pause) = self.usual_pause() {
@@ -219,7 +221,8 @@ impl Exchange<'_> {
             return Diagnosis::unknown(Cause::Unconfirmed, why, advice);
         };
         // One direction alone is no fault: FTP's data connections and many devices use only one.
-        let (sent, received) = (ago(answers.sent_ms), ago(answers.received_ms));
+        let sent = ago(answers.sent_ms);
+        let received = ago(answers.received_ms);
         let seen = match (answers.sent_ms, answers.received_ms) {
             (0, 0) => format!("it connected to {name} and sent nothing"),
             (_, 0) => format!("it sent bytes to {name} {sent} ago (one-way traffic)"),

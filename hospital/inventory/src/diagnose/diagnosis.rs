@@ -58,7 +58,8 @@ pub enum Cause {
 impl Diagnosis {
     /// The only diagnosis with [`Cause::None`].
     pub(super) fn gets_through(evidence: Evidence, gateway: &str) -> Self {
-        let (seen, ago) = (evidence.seen(), rounded(evidence.age()));
+        let seen = evidence.seen();
+        let ago = rounded(evidence.age());
         let why = format!("gets through: {seen} {ago} ago, through {gateway}.");
         Self::new(
             Cause::None,
@@ -69,7 +70,8 @@ impl Diagnosis {
     }
 
     pub(super) fn bad(cause: Cause, why: impl Into<String>, advice: impl Into<String>) -> Self {
-        let (why, advice) = (why.into(), advice.into());
+        let why = why.into();
+        let advice = advice.into();
         let status = Status::bad(&why, &advice);
         Self::new(cause, why, advice, status)
     }

@@ -88,10 +88,8 @@ impl Diagnoser<'_> {
         let Some(edge) = self.box_without_release(row).filter(|_| unserved.is_none()) else {
             return diagnosis;
         };
-        let (warning, advice) = (
-            release_warning(edge),
-            "See `ward gateway status` on the box.",
-        );
+        let warning = release_warning(edge);
+        let advice = "See `ward gateway status` on the box.";
         if diagnosis.status.is_good() {
             return Diagnosis::unknown(
                 Cause::Unconfirmed,
@@ -209,7 +207,8 @@ impl Diagnoser<'_> {
     }
 
     fn gateway_away(&self, row: &Row) -> Option<Diagnosis> {
-        let (id, cause) = (&row.gateway, Cause::GatewayNotReporting);
+        let id = &row.gateway;
+        let cause = Cause::GatewayNotReporting;
         let gateway = self.gateway(id)?;
         let check =
             format!("Check that {id} runs and what it says (ward gateway status, on its host).");
@@ -239,7 +238,8 @@ impl Diagnoser<'_> {
 
     /// The diagnosis of a device that nothing is known to stop.
     fn by_traffic(&self, row: &Row, exchanges: &[Exchange<'_>]) -> Diagnosis {
-        let (id, gateway) = (&row.id, &row.gateway);
+        let id = &row.id;
+        let gateway = &row.gateway;
         let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
         if !self.is_observed {
             let routes = if row.routes.is_empty() {
@@ -319,7 +319,8 @@ impl Diagnoser<'_> {
     /// For a device with traffic. The cluster knows only that a core fails to archive some
     /// devices; a recent gap or a disabled key shows that this is one of them.
     fn archive_fault(&self, row: &Row, diagnosis: &Diagnosis) -> Option<Diagnosis> {
-        let (id, observed) = (&row.id, row.observed.as_ref()?);
+        let id = &row.id;
+        let observed = row.observed.as_ref()?;
         let conversations = row.peers.iter().filter_map(|it| it.conversation.as_ref());
         let is_its_core = |id: &str| {
             conversations
@@ -376,7 +377,8 @@ fn with_former_service(diagnosis: Diagnosis, row: &Row, removed: &[Exchange<'_>]
     if diagnosis.cause != Cause::NeverSeen {
         return diagnosis;
     }
-    let (service, ago) = (&open.peer.name, age(open.peer.last_seen_ms, open.now_ms));
+    let service = &open.peer.name;
+    let ago = age(open.peer.last_seen_ms, open.now_ms);
     Diagnosis::unknown(
         Cause::Unconfirmed,
         format!(
@@ -448,7 +450,8 @@ fn not_in_service(row: &Row, now_ms: u64) -> Option<Diagnosis> {
         );
         return Some(Diagnosis::bad(Cause::NotEnrolled, why.trim_end(), advice));
     };
-    let (state, since) = (row.state.label(), phrases::clock(order.ordered_ms, now_ms));
+    let state = row.state.label();
+    let since = phrases::clock(order.ordered_ms, now_ms);
     Some(Diagnosis::bad(
         Cause::Revoked,
         format!("{state} since {since}: no gateway carries its traffic."),
@@ -495,7 +498,8 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     let route = row.routes.iter().find(|route| !route.errors.is_empty())?;
     let (gateway, message) = route.errors.first()?;
     let at = if gateway.is_empty() { "" } else { " at " };
-    let (service, message) = (&route.service, message.trim_end_matches('.'));
+    let service = &route.service;
+    let message = message.trim_end_matches('.');
     let advice = if lacks_firewall_rules(message) {
         "On the gateway's host: systemctl enable --now ward-gateway-rules-follow."
     } else if message.starts_with(CABLES_SWAPPED_ERROR) {
@@ -520,7 +524,8 @@ fn route_pending(row: &Row) -> Option<Diagnosis> {
         is_at_no_edge || !(route.pending.is_empty() || is_used)
     };
     let route = row.routes.iter().find(is_waiting)?;
-    let (service, gateways) = (&route.service, route.pending.join(", "));
+    let service = &route.service;
+    let gateways = route.pending.join(", ");
     Some(Diagnosis::unknown(
         Cause::RoutePending,
         format!("its route to {service} is not applied yet by {gateways}."),
@@ -555,7 +560,8 @@ fn never_seen(row: &Row) -> Diagnosis {
             format!("Add one (ward route add {id} --service SERVICE --listen IP:PORT --from IP)."),
         );
     };
-    let (listen, edge) = (&route.listen, &route.edge);
+    let listen = &route.listen;
+    let edge = &route.edge;
     let last_refusal = row
         .observed
         .as_ref()

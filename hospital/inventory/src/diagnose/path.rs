@@ -49,7 +49,9 @@ impl Path<'_> {
 
     fn failure(&self, row: &GatewayRow) -> Option<Diagnosis> {
         let (lasts_ms, what) = row.outage()?;
-        let (id, role, since) = (&row.gateway.id, row.gateway.role, self.start(lasts_ms)?);
+        let id = &row.gateway.id;
+        let role = row.gateway.role;
+        let since = self.start(lasts_ms)?;
         Some(Diagnosis::bad(
             Cause::GatewayFailed,
             format!("its {role} gateway {id} {what} since {since}."),
@@ -104,7 +106,8 @@ impl Path<'_> {
         let event = self.refusals.on_path(&row.gateway, &peer.name);
         let event = event.filter(|event| event.time_ms > accepted_ms)?;
         let (why, advice) = refusal::explain(row, self.exchange.route(), event.refused.as_ref()?);
-        let (other, ago) = (&event.device_id, age(event.time_ms, now_ms));
+        let other = &event.device_id;
+        let ago = age(event.time_ms, now_ms);
         Some((
             format!("{other} was refused on the same path {ago} ago: {why}"),
             advice,
@@ -125,7 +128,9 @@ impl Path<'_> {
         let Some(event) = event else {
             return own;
         };
-        let (other, ago, code) = (&event.device_id, age(event.time_ms, now_ms), &event.after);
+        let other = &event.device_id;
+        let ago = age(event.time_ms, now_ms);
+        let code = &event.after;
         own.with_note(
             &format!("But that server has rejected a message of {other} {ago} ago ({code})."),
             "Check in the server's log whether that concerns all devices.",

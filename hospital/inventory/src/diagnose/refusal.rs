@@ -76,7 +76,8 @@ pub(super) fn with_lost_datagrams(
         return diagnosis;
     };
     let (why, advice) = explain(row, route_of(row, refused), refused);
-    let (gateway, ago) = (&event.gateway, age(event.time_ms, now_ms));
+    let gateway = &event.gateway;
+    let ago = age(event.time_ms, now_ms);
     let note = format!("{gateway} lost datagrams {ago} ago: {why}.");
     diagnosis.with_note(&note, &advice)
 }
@@ -157,7 +158,8 @@ fn alike<'a>(
 
 /// `refused 3 times since 05:12 at edge-1`.
 fn lead(event: &v1::Event, alike: &[Refusal<'_>], now_ms: u64) -> String {
-    let (mut count, mut first_ms) = (0_u64, event.time_ms);
+    let mut count = 0_u64;
+    let mut first_ms = event.time_ms;
     for (event, refused) in alike {
         count = count.saturating_add(refused.count.max(1));
         let has_first = refused.first_ms > 0;
@@ -167,7 +169,8 @@ fn lead(event: &v1::Event, alike: &[Refusal<'_>], now_ms: u64) -> String {
             event.time_ms
         });
     }
-    let (time, gateway) = (phrases::clock(first_ms, now_ms), &event.gateway);
+    let time = phrases::clock(first_ms, now_ms);
+    let gateway = &event.gateway;
     match count {
         1 => format!("refused once since {time} at {gateway}"),
         _ => format!("refused {count} times since {time} at {gateway}"),
@@ -194,7 +197,8 @@ fn how_to_edit(row: &Row, route: Option<&RowRoute>, option: &str) -> String {
 fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (String, String) {
     let source = &refused.source;
     let permits = |network: &String| {
-        let (parsed, source) = (parse_network(network), source.parse::<IpAddr>());
+        let parsed = parse_network(network);
+        let source = source.parse::<IpAddr>();
         network == FROM_ANY || parsed.is_ok_and(|it| source.is_ok_and(|ip| it.contains(&ip)))
     };
     if route.is_some_and(|route| route.from.iter().any(permits)) {

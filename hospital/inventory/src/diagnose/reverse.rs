@@ -12,7 +12,8 @@ pub(super) fn failed(row: &Row) -> Option<Diagnosis> {
     let mut routes = row.reverse_routes.iter();
     let reverse = routes.find(|it| !it.errors.is_empty())?;
     let (gateway, message) = reverse.errors.first()?;
-    let (service, message) = (&reverse.route.service, message.trim_end_matches('.'));
+    let service = &reverse.route.service;
+    let message = message.trim_end_matches('.');
     Some(Diagnosis::bad(
         Cause::RouteFailed,
         format!("its reverse route {service} is not in force at {gateway}: {message}."),
@@ -28,7 +29,8 @@ pub(super) fn pending(row: &Row) -> Option<Diagnosis> {
         let is_edge = |id: &String| !reverse.route.listeners.contains_key(id);
         reverse.pending.iter().any(is_edge) || cores.all(|core| reverse.pending.contains(core))
     })?;
-    let (service, gateways) = (&reverse.route.service, reverse.pending.join(", "));
+    let service = &reverse.route.service;
+    let gateways = reverse.pending.join(", ");
     Some(Diagnosis::unknown(
         Cause::RoutePending,
         format!("its reverse route {service} is not applied yet by {gateways}."),
@@ -39,7 +41,8 @@ pub(super) fn pending(row: &Row) -> Option<Diagnosis> {
 /// For a device that has no route in the other direction.
 pub(super) fn never_seen(row: &Row) -> Option<Diagnosis> {
     let route = &row.reverse_routes.first()?.route;
-    let (listeners, from) = (route.listeners_text(), route.from.join(", "));
+    let listeners = route.listeners_text();
+    let from = route.from.join(", ");
     Some(Diagnosis::unknown(
         Cause::NeverSeen,
         format!(
@@ -81,7 +84,9 @@ pub(super) fn with_other_address(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
     let Some(route) = routes.find(|it| it.target.ip() != address) else {
         return diagnosis;
     };
-    let (id, service, mut target) = (&row.id, &route.service, route.target);
+    let id = &row.id;
+    let service = &route.service;
+    let mut target = route.target;
     let note = format!(
         "It was last seen at {address}, but its reverse route {service} leads to {target}."
     );

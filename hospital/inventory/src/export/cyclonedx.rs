@@ -64,7 +64,8 @@ fn component(row: &Row) -> Value {
 }
 
 fn properties(row: &Row) -> Vec<Value> {
-    let (declared, observed) = (|it| row.declared.get(it), |it| row.observed_value(it));
+    let declared = |it| row.declared.get(it);
+    let observed = |it| row.observed_value(it);
     let last_seen = time(row.last_seen_ms);
     let all = [
         ("ward:device", &*row.id),

@@ -33,9 +33,11 @@ pub fn netbox(rows: &[&Row], site: &str) -> (String, Vec<String>) {
 }
 
 fn warnings(rows: &[&Row]) -> Vec<String> {
-    let (mut warnings, mut owners) = (Vec::new(), BTreeMap::new());
+    let mut warnings = Vec::new();
+    let mut owners = BTreeMap::new();
     for row in rows.iter().filter(|row| row.is_enrolled()) {
-        let (id, tag) = (&row.id, row.declared.get(Field::AssetNumber));
+        let id = &row.id;
+        let tag = row.declared.get(Field::AssetNumber);
         let [vendor, model] = declared_make(row);
         for (column, value, limit) in [
             ("serial", row.declared.get(Field::Serial), 50),

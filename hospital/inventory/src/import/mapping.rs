@@ -280,7 +280,8 @@ impl StoredMappings {
     ///
     /// As [`Client::put_document`].
     pub async fn store(&self, client: &Client, mapping: &Mapping) -> Result<(), Error> {
-        let (name, body) = (mapping.name(), mapping.body());
+        let name = mapping.name();
+        let body = mapping.body();
         let stored = self.0.get(&name);
         if stored.is_some_and(|stored| stored.value.columns == body.columns) {
             return Ok(());

@@ -313,11 +313,14 @@ impl<'a> Devices<'a> {
             return Ok(Some((device, MatchedBy::Id)));
         }
         for key in keys(&record.fields) {
-            let (field, holders) = (key.0, self.holders(&key, record));
+            let field = key.0;
+            let holders = self.holders(&key, record);
             let serving = holders.iter().filter(|it| it.is_in_service());
             match (&serving.collect::<Vec<_>>()[..], holders.first()) {
                 ([one, other, ..], _) => {
-                    let (name, one, other) = (field.as_str(), &one.id, &other.id);
+                    let name = field.as_str();
+                    let one = &one.id;
+                    let other = &other.id;
                     return Err(Error::invalid(format!(
                         "{one} and {other} both have its {name}: correct one"
                     )));
@@ -359,7 +362,9 @@ impl<'a> Devices<'a> {
         for key in keys(&record.fields).filter(|key| row.changes(key.0)) {
             let mut others = self.holders(&key, record).into_iter();
             if let Some(other) = others.find(|it| it.is_in_service() && it.id != row.device) {
-                let (name, value, other) = (key.0.as_str(), record.fields.get(key.0), &other.id);
+                let name = key.0.as_str();
+                let value = record.fields.get(key.0);
+                let other = &other.id;
                 return Err(Error::invalid(format!(
                     "{name} {value} is that of {other}: correct one"
                 )));
@@ -442,7 +447,8 @@ fn vendor_stem(fields: &Fields) -> String {
 /// Whether the device is known to have another asset number or serial than the record.
 fn contradicts(device: &Row, record: &Record) -> bool {
     [Field::AssetNumber, Field::Serial].iter().any(|field| {
-        let (declared, listed) = (device.declared.get(*field), record.fields.get(*field));
+        let declared = device.declared.get(*field);
+        let listed = record.fields.get(*field);
         !declared.is_empty()
             && !listed.is_empty()
             && key_text(*field, declared) != key_text(*field, listed)
@@ -452,7 +458,8 @@ fn contradicts(device: &Row, record: &Record) -> bool {
 /// An empty cell changes nothing.
 fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
     let differs = |field: &Field| {
-        let (before, after) = (declared.get(*field), listed.get(*field));
+        let before = declared.get(*field);
+        let after = listed.get(*field);
         if after.is_empty() || before == after {
             return false;
         }

@@ -90,7 +90,8 @@ fn check_version(before: &str, after: &str) -> Result<(), Error> {
 
 /// The known vendor or model, unless `after` is another spelling of it, or more precise.
 fn contradicted<'a>(device: &'a Row, field: Field, after: &str) -> Option<&'a str> {
-    let (declared, class) = (device.declared.get(field), device.class.as_ref());
+    let declared = device.declared.get(field);
+    let class = device.class.as_ref();
     let (known, is_alike) = if field == Field::Vendor {
         let class = class.filter(|_| declared.is_empty());
         let known = class.map_or(declared, |class| &class.vendor);
@@ -116,6 +117,7 @@ fn contradicted<'a>(device: &'a Row, field: Field, after: &str) -> Option<&'a st
 
 /// Whether consecutive terms of a text spell the name: `MX 450` has `MX450`, and `MX4500` has not.
 fn includes(text: &str, name: &str) -> bool {
-    let (all, name) = (terms(text), terms(name).concat());
+    let all = terms(text);
+    let name = terms(name).concat();
     (1..=all.len()).any(|length| all.windows(length).any(|run| run.concat() == name))
 }

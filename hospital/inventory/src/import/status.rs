@@ -55,7 +55,8 @@ pub fn is_status_column(column: &str) -> bool {
 
 /// Reads a cell of such a column.
 pub(super) fn read(column: &str, cell: &str) -> Option<NotInService> {
-    let (name, value) = (normal(column), normal(cell));
+    let name = normal(column);
+    let value = normal(cell);
     let is_one_of = |names: &str| rank(names, &value).is_some();
     // "9 - Disposed" and "Inactive (sold 2021)", but not "to be disposed".
     let begins_with = |names: &str| {

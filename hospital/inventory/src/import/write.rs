@@ -78,7 +78,8 @@ async fn write(
     for change in &row.changes {
         after.set(change.field, &change.after);
     }
-    let (id, inventory) = (&row.device, after.inventory());
+    let id = &row.device;
+    let inventory = after.inventory();
     let enrolled_ms = match device {
         Some(device) if inventory == before.inventory() => device.enrolled_ms,
         Some(device) => {

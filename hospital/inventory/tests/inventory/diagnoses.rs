@@ -207,7 +207,8 @@ fn a_refused_address_that_another_device_has_got_since_is_not_blamed() {
 
 #[test]
 fn an_unknown_address_is_a_failure_only_with_the_mac_address_of_the_device() {
-    let (own, other) = ("00:09:fb:00:00:01", "00:09:fb:00:00:02");
+    let own = "00:09:fb:00:00:01";
+    let other = "00:09:fb:00:00:02";
     for (pause_s, macs, expected, text) in [
         (4, &[""][..], State::Active, "unknown address 10.3.0.88."),
         (9, &[""], State::Idle, "probably refused"),
@@ -216,7 +217,8 @@ fn an_unknown_address_is_a_failure_only_with_the_mac_address_of_the_device() {
         (4, &[own, other, ""], State::Refused, "comes from 10.3.0.88"),
         (0, &[own], State::Active, "gets through"),
     ] {
-        let (mut site, mut daily) = (site(), conversation("backup", 1, NOW_MS - 60_000));
+        let mut site = site();
+        let mut daily = conversation("backup", 1, NOW_MS - 60_000);
         daily.answers.as_mut().unwrap().usual_pause_ms = DAY_MS;
         let device = &mut site.observed.devices[0];
         device.mac = own.into();
@@ -235,7 +237,8 @@ fn an_unknown_address_is_a_failure_only_with_the_mac_address_of_the_device() {
 
 #[test]
 fn a_scan_does_not_excuse_a_silent_device_and_is_only_named_after_a_day() {
-    let (mut site, mut scan) = (site(), [refusal(1, "", RefusalReason::SourceNotPermitted)]);
+    let mut site = site();
+    let mut scan = [refusal(1, "", RefusalReason::SourceNotPermitted)];
     site.observed.devices[0].conversations[0] = conversation("lab", 1, NOW_MS - 2 * DAY_MS);
     site.observed.devices[0].silent_since_ms = 1;
     assert!(diagnose(&site, &scan).status.is_bad());
@@ -253,7 +256,8 @@ fn traffic_in_one_direction_is_not_described_as_a_fault() {
         ((NOW_MS, 0), "sent bytes to"),
         ((0, NOW_MS), "received bytes from"),
     ] {
-        let (mut site, mut data) = (site(), conversation("ecg-data", 1, NOW_MS));
+        let mut site = site();
+        let mut data = conversation("ecg-data", 1, NOW_MS);
         data.id.as_mut().unwrap().protocol = "tcp".into();
         let answers = data.answers.insert(v1::Answers::default());
         (answers.sent_ms, answers.received_ms) = times_ms;
@@ -355,7 +359,8 @@ fn a_device_that_gets_through_without_a_data_key_is_not_archived() {
 /// Its conversation ended `age_s` ago, and has these changes.
 #[track_caller]
 fn check_answers(age_s: u64, change: fn(&mut v1::Answers), state: State, text: &str) {
-    let (mut site, mut lab) = (site(), conversation("lab", 1, NOW_MS - age_s * 1_000));
+    let mut site = site();
+    let mut lab = conversation("lab", 1, NOW_MS - age_s * 1_000);
     change(lab.answers.as_mut().unwrap());
     site.observed.devices[0].conversations = vec![lab];
     let found = diagnose(&site, &[]);
@@ -418,7 +423,8 @@ fn only_a_recent_positive_answer_is_good() {
 
 #[test]
 fn one_conversation_is_no_evidence_for_another_or_for_a_changed_route() {
-    let (mut site, mut pacs) = (site(), conversation("pacs", 1, NOW_MS - 90_000));
+    let mut site = site();
+    let mut pacs = conversation("pacs", 1, NOW_MS - 90_000);
     site.observed.devices[0].conversations.push(pacs.clone());
     assert!(diagnose(&site, &[]).why.contains("Not confirmed: pacs"));
     site.declared.routes[0].1.changed_ms = NOW_MS - 1_000;
@@ -469,7 +475,8 @@ fn ftp_is_protected_only_with_its_data_ports_and_a_tls_route_only_with_tls() {
 
 #[test]
 fn a_refusal_ends_with_the_route_to_its_service() {
-    let (mut site, mut event) = (site(), refusal(1, "ct-2", RefusalReason::UpstreamRefused));
+    let mut site = site();
+    let mut event = refusal(1, "ct-2", RefusalReason::UpstreamRefused);
     (event.time_ms, event.refused.as_mut().unwrap().service) = (NOW_MS - 9_000, "down".into());
     site.observed.devices[0].last_refusal = Some(event.into());
     assert_eq!(site.row("ct-2").state, State::Refused);

@@ -160,7 +160,8 @@ fn a_disabled_key_concerns_only_its_device() {
         ("ct-1", 1, State::Active, "Nothing to do"),
         ("ct-1", 2, State::Active, "does not archive some"),
     ] {
-        let (mut site, mut core) = (site(), core("core-1", None));
+        let mut site = site();
+        let mut core = core("core-1", None);
         add_fault(&mut core, "NO_DATA_KEY", "not_archived");
         core.condition.faults[0].devices = affected;
         core.disabled_keys.insert(disabled.into());

@@ -322,7 +322,8 @@ fn a_containment_names_what_stops_and_whom_to_call() {
 fn ten_thousand_devices_are_searched_filtered_and_sorted() {
     let mut site = Site::new();
     for number in 0..10_000 {
-        let (id, place) = (format!("mon-{number}"), format!("Röntgen {}", number % 50));
+        let id = format!("mon-{number}");
+        let place = format!("Röntgen {}", number % 50);
         site.enroll(
             &id,
             &[

@@ -81,7 +81,8 @@ impl Period {
             } else {
                 "; talks to "
             };
-            let (seen, by) = (date(row.last_seen_ms), &row.seen_by);
+            let seen = date(row.last_seen_ms);
+            let by = &row.seen_by;
             let detail = format!("last seen {seen} by {by}{talks}{}", row.talks_to);
             return Vec::from_iter(is_current.then_some((Kind::Unknown, detail)));
         }
@@ -172,8 +173,11 @@ fn changes(events: &[&v1::Event], row: &Row) -> Vec<(Kind, String)> {
         groups.entry(key).or_default().push(event);
     }
     let differences = groups.into_iter().filter_map(|((kind, prefix, _), all)| {
-        let (first, last) = (all.first()?, all.last()?);
-        let (before, after, day) = (&first.before, &last.after, date(last.time_ms));
+        let first = all.first()?;
+        let last = all.last()?;
+        let before = &first.before;
+        let after = &last.after;
+        let day = date(last.time_ms);
         let often = match all.len() {
             1 => String::new(),
             count => format!(", in {count} changes"),

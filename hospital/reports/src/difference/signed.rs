@@ -106,7 +106,8 @@ impl SignedReport {
 ///
 /// `INVALID_ARGUMENT` for a report over 6 MiB; `CONFLICT` if one has its name; `DENIED`.
 pub async fn store(client: &Client, signed: &SignedReport) -> Result<(), Error> {
-    let (kind, name) = (DocumentKind::Report, &signed.report.name);
+    let kind = DocumentKind::Report;
+    let name = &signed.report.name;
     let parts = signed.document.as_bytes().chunks(DOCUMENT_BYTES_MAX);
     if parts.len() > REPORT_PARTS_MAX {
         let message = "the report is too large to keep; retire the devices that are gone, first";

@@ -62,7 +62,8 @@ fn block(block: &Block) -> String {
 }
 
 fn text(text: &Text) -> String {
-    let (strong, mut rest) = (escape_markup(&text.strong), escape_markup(&text.rest));
+    let strong = escape_markup(&text.strong);
+    let mut rest = escape_markup(&text.rest);
     if text.rest.contains('\n') {
         rest = rest.replace("&#10;", "<br>");
     }
@@ -76,11 +77,9 @@ fn text(text: &Text) -> String {
 fn table(table: &Table) -> String {
     let class = |is_number| if is_number { " class=\"number\"" } else { "" };
     let head = table.columns.iter().map(|column| {
-        let (class, percent, title) = (
-            class(column.is_number),
-            column.percent,
-            escape_markup(column.title),
-        );
+        let class = class(column.is_number);
+        let percent = column.percent;
+        let title = escape_markup(column.title);
         format!("<th scope=\"col\"{class} style=\"width:{percent}%\">{title}</th>")
     });
     let rows = table.rows.iter().map(|row| {
@@ -89,13 +88,15 @@ fn table(table: &Table) -> String {
             cells.map(|(cell, it)| format!("<td{}>{}</td>", class(it.is_number), text(cell)));
         format!("<tr>{}</tr>\n", cells.collect::<String>())
     });
-    let (head, rows) = (head.collect::<String>(), rows.collect::<String>());
+    let head = head.collect::<String>();
+    let rows = rows.collect::<String>();
     format!("<table>\n<thead><tr>{head}</tr></thead>\n<tbody>\n{rows}</tbody>\n</table>\n")
 }
 
 fn fields(fields: &[(&str, String)]) -> String {
     let rows = fields.iter().map(|(label, value)| {
-        let (label, value) = (escape_markup(label), escape_markup(value));
+        let label = escape_markup(label);
+        let value = escape_markup(value);
         format!("<tr><th scope=\"row\">{label}</th><td>{value}</td></tr>\n")
     });
     format!("<table>\n{}</table>\n", rows.collect::<String>())
@@ -116,12 +117,20 @@ fn drawing(drawing: &Drawing) -> String {
 }
 
 fn rect(it: &Rect) -> String {
-    let (x, y, width, height, fill) = (it.x, it.y, it.width, it.height, rgb(it.tone));
+    let x = it.x;
+    let y = it.y;
+    let width = it.width;
+    let height = it.height;
+    let fill = rgb(it.tone);
     format!("<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" fill=\"{fill}\"/>\n")
 }
 
 fn label(it: &Label) -> String {
-    let (x, y, size, fill, text) = (it.x, it.y, it.size, rgb(it.tone), escape_markup(&it.text));
+    let x = it.x;
+    let y = it.y;
+    let size = it.size;
+    let fill = rgb(it.tone);
+    let text = escape_markup(&it.text);
     let weight = if it.is_bold { "bold" } else { "normal" };
     let anchor = if it.is_centred { "middle" } else { "start" };
     format!(

@@ -204,7 +204,8 @@ impl Report {
         let steps = self.overview.steps.iter();
         let rows = steps.filter(|step| step.phase == phase).map(|step| {
             let due = step.due_ms.map_or_else(|| "unknown".to_owned(), local);
-            let (what, who) = (cell(&step.text), cell(&step.role));
+            let what = cell(&step.text);
+            let who = cell(&step.role);
             vec![
                 what,
                 who,
@@ -270,10 +271,8 @@ impl Report {
 
     fn lines(&self) -> Section {
         let rows = self.timeline.lines.iter().map(|line| {
-            let (time, source) = (
-                Text::plain(local(line.time_ms)),
-                Text::plain(line.source.as_str()),
-            );
+            let time = Text::plain(local(line.time_ms));
+            let source = Text::plain(line.source.as_str());
             vec![
                 time,
                 source,
@@ -327,7 +326,8 @@ fn evidence(step: &Step) -> Text {
         .collect();
     let mut lines = vec![step.detail.clone()];
     for other in others.iter().take(DEVICES_NAMED_MAX).skip(1) {
-        let (state, detail) = (other.verdict.state.as_str(), &other.verdict.detail);
+        let state = other.verdict.state.as_str();
+        let detail = &other.verdict.detail;
         lines.push(format!("{} ({state}): {detail}", other.device));
     }
     if let more @ 1.. = others.len().saturating_sub(DEVICES_NAMED_MAX) {

@@ -59,7 +59,8 @@ impl Signed {
 ///
 /// `VERIFY_FAILED`.
 pub fn verify(own: &Identity, case: &Case, file: &[u8]) -> Result<Signed, Error> {
-    let (id, sha256) = (&case.id, sha256(file));
+    let id = &case.id;
+    let sha256 = sha256(file);
     let message = format!(
         "case {id} has no report with the SHA-256 {sha256}: the file was changed, or the cluster \
          has no record of it"

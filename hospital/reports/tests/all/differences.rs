@@ -37,7 +37,8 @@ fn change(kind: EventKind, device: &str, before: &str, after: &str) -> v1::Event
 
 /// The first line is the header.
 fn plan(site: &Site, lines: &[&str]) -> Plan {
-    let (text, options) = (lines.join("\n"), Options::default());
+    let text = lines.join("\n");
+    let options = Options::default();
     let sheet = Sheet::read(
         text.as_bytes(),
         &options,
@@ -136,7 +137,8 @@ fn a_report_against_a_file_has_what_only_one_side_has() {
 
 #[test]
 fn a_report_from_before_a_rotation_verifies_with_the_retired_authority() {
-    let (retired, active) = (Authority::new("ward.local"), Authority::new("ward.local"));
+    let retired = Authority::new("ward.local");
+    let active = Authority::new("ward.local");
     let old = signed(&retired.identity(Role::Operator, "alice"));
     let proof = [old.signature, old.certificate, old.public_key];
     let reader = active.identity(Role::Operator, "bob");

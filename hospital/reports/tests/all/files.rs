@@ -104,7 +104,8 @@ fn foreign_text_stays_text() {
 #[test]
 #[ignore = "ci: needs another program"]
 fn the_longest_texts_stay_inside_the_margins() {
-    let (mut hospital, long) = (Hospital::new(), "W".repeat(2_000));
+    let mut hospital = Hospital::new();
+    let long = "W".repeat(2_000);
     long.clone_into(&mut hospital.name);
     for number in 100..150 {
         let mut device = occurrence("ct-1", "none");

@@ -73,7 +73,8 @@ impl Columns {
     /// Reads a row, with all its errors.
     pub(super) fn parse(&self, row: &Row) -> ParsedRow {
         let cell = |index: usize| row.cell(index);
-        let (mut route, mut errors) = (empty_route(), Vec::from_iter(row.problem.clone()));
+        let mut route = empty_route();
+        let mut errors = Vec::from_iter(row.problem.clone());
         for field in Field::all() {
             if let Some(text) = self.fields.cell(row, field)
                 && let Err(error) = set(field, &mut route, text)

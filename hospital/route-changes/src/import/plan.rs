@@ -80,7 +80,8 @@ impl Plan {
 
     /// Plans the service of a row that has an upstream. An existing service is never changed.
     fn add_service(&mut self, list: &RouteList, line: usize, row: &ParsedRow) -> Result<(), Error> {
-        let (name, protocol) = (&row.route.service, &row.route.protocol);
+        let name = &row.route.service;
+        let protocol = &row.route.protocol;
         let Some(upstream) = row.upstream.as_ref().filter(|_| !name.is_empty()) else {
             return Ok(());
         };

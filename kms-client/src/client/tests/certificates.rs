@@ -147,7 +147,8 @@ async fn a_refusal_that_comes_after_a_renewal_is_of_the_certificate_that_was_sho
     folder(&cluster, temporary.path());
     let client = Client::open(temporary.path()).unwrap();
     let nodes = &client.inner.nodes;
-    let (shown, target) = (client.identity(), nodes.targets(Route::AnyNode).remove(0));
+    let shown = client.identity();
+    let target = nodes.targets(Route::AnyNode).remove(0);
     let node = nodes.channel(&target).unwrap();
     client.renew_certificate().await.unwrap();
     nodes.read(&refusal_with(Reason::CertificateExpired), &target, &node);

@@ -30,10 +30,8 @@ async fn former_and_restored() -> (MockNode, MockNode, Client) {
             .await
             .unwrap()
     };
-    let (former, restored) = (
-        node("1", Generation::FIRST).await,
-        node("101", second()).await,
-    );
+    let former = node("1", Generation::FIRST).await;
+    let restored = node("101", second()).await;
     let client = Client::builder()
         .identity(authority.identity(Role::Gateway, "edge"))
         .endpoints(vec![former.endpoint(), restored.endpoint()])

@@ -32,7 +32,8 @@ async fn listener(authority: &Authority) -> Node {
 #[tokio::test]
 async fn a_token_gives_an_identity_that_the_cluster_serves() {
     let authority = Authority::new("ward.test");
-    let (listener, node) = (listener(&authority).await, Node::start(&authority, 1).await);
+    let listener = listener(&authority).await;
+    let node = Node::start(&authority, 1).await;
     let temporary = tempfile::tempdir().unwrap();
     let dir = IdentityDir::new(temporary.path());
     // The test's listener answers with the addresses it is given.
@@ -67,7 +68,8 @@ async fn a_token_gives_an_identity_that_the_cluster_serves() {
 
 #[tokio::test]
 async fn another_clusters_node_never_sees_the_token() {
-    let (ours, theirs) = (Authority::new("ward.test"), Authority::new("ward.test"));
+    let ours = Authority::new("ward.test");
+    let theirs = Authority::new("ward.test");
     let listener = listener(&theirs).await;
     let csr = IdentityDir::new(tempfile::tempdir().unwrap().path())
         .create_csr()

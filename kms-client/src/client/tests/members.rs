@@ -30,7 +30,8 @@ async fn the_calls_of_a_member_share_the_pauses_between_connections() {
     let builder = builder.source_address(source.into());
     let client = builder.deadline(Duration::from_secs(1)).open().unwrap();
     client.set_group_member(true);
-    let (begun, mut connections) = (sys::clock::monotonic(), 0_u32);
+    let begun = sys::clock::monotonic();
+    let mut connections = 0_u32;
     let close_each = async {
         while let Ok((stream, from)) = listener.accept().await {
             drop(stream);

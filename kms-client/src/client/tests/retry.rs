@@ -182,7 +182,8 @@ async fn relay(node: String) -> (String, watch::Sender<bool>) {
     let address = listener.local_addr().unwrap().to_string();
     sys::task::spawn("relay", async move {
         while let Ok((mut near, _)) = listener.accept().await {
-            let (node, mut is_frozen) = (node.clone(), is_frozen.clone());
+            let node = node.clone();
+            let mut is_frozen = is_frozen.clone();
             sys::task::spawn("way", async move {
                 let mut far = TcpStream::connect(&node).await.unwrap();
                 tokio::select! {

@@ -86,7 +86,8 @@ async fn a_leader_that_does_not_answer_is_no_leader() {
 #[tokio::test]
 async fn a_leader_that_is_given_no_time_to_answer_may_still_be_one() {
     let cluster = Cluster::start().await;
-    let (follower, leader) = (cluster.node(1), cluster.node(2));
+    let follower = cluster.node(1);
+    let leader = cluster.node(2);
     follower.behave(Behaviour::PointTo(leader.address.clone()));
     leader.behave(Behaviour::RefuseThenHang(Reason::NoQuorum));
     let client = cluster

@@ -76,7 +76,8 @@ pub(super) fn links(line: &[u8]) -> Result<Links, ChainProblem> {
 
 pub(super) fn follows(links: &Links, head: &ChainHead) -> Result<(), ChainProblem> {
     if Some(links.seq) != head.sequence.checked_add(1) {
-        let (expected, found) = (head.sequence.saturating_add(1), links.seq);
+        let expected = head.sequence.saturating_add(1);
+        let found = links.seq;
         return Err(ChainProblem::Sequence { expected, found });
     }
     if links.prev != head.hash.to_hex() {

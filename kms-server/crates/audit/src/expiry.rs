@@ -36,7 +36,9 @@ impl LineStamp {
 
     /// That of the last line that can be read.
     pub fn last(file: impl Read) -> io::Result<Option<Self>> {
-        let (mut file, mut line, mut last) = (BufReader::new(file), Vec::new(), None);
+        let mut file = BufReader::new(file);
+        let mut line = Vec::new();
+        let mut last = None;
         while read_line(&mut file, &mut line)? > 0 {
             last = Self::parse(&line).or(last);
         }

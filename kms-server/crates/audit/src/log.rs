@@ -100,7 +100,8 @@ impl Log {
             log.write_opening(why)?;
         }
         if found.torn_bytes > 0 {
-            let (now_ms, mut head) = (sys::clock::wall_ms(), log.head);
+            let now_ms = sys::clock::wall_ms();
+            let mut head = log.head;
             let line = line::torn_tail(now_ms, found.torn_bytes, &mut head);
             log.append(&line, head)?;
         }

@@ -270,7 +270,8 @@ mod tests {
 
     #[test]
     fn requests_that_differ_anywhere_have_different_fingerprints() {
-        let (empty, mut context) = (EncryptionContext::new(), EncryptionContext::new());
+        let empty = EncryptionContext::new();
+        let mut context = EncryptionContext::new();
         context.insert("a", "b").unwrap();
         let facts = [
             RequestAttributes::None,
@@ -300,7 +301,8 @@ mod tests {
         let labels = labels.map(|(key, value)| Labels::from([(key.to_owned(), value.to_owned())]));
         let moments = [(0, false), (1_000, false), (0, true)];
         let moments = moments.map(|(now_ms, approved)| RequestEnvironment { now_ms, approved });
-        let (mut seen, mut requests) = (HashSet::new(), 0);
+        let mut seen = HashSet::new();
+        let mut requests = 0;
         for principal in &principals.collect::<Vec<_>>() {
             for action in [Action::Encrypt, Action::Decrypt] {
                 for resource in resources(&labels) {

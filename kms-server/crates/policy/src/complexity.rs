@@ -26,7 +26,8 @@ pub enum TooComplex {
 /// The first limit that the text passes.
 pub(super) fn check(text: &str) -> Result<(), TooComplex> {
     let mut line = 1;
-    let (mut depth, mut operators) = (0_usize, 0_usize);
+    let mut depth = 0_usize;
+    let mut operators = 0_usize;
     let mut rest = text.bytes().peekable();
     let mut token = Vec::new();
     while let Some(byte) = rest.next() {

@@ -116,7 +116,8 @@ impl Engine {
             current.decisions.put(fingerprint, decided.clone());
             decided
         });
-        let (action, policies) = (request.action, decided.policies);
+        let action = request.action;
+        let policies = decided.policies;
         if let Some(because) = decided.denied {
             return Err(Denied {
                 action,

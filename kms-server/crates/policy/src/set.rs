@@ -111,7 +111,8 @@ impl PolicySet {
     fn of(files: Vec<Arc<ParsedFile>>, epoch: u64) -> Result<Self, PolicyError> {
         let built_in = BuiltIn::get()?;
         let mut policies = built_in.policies.clone();
-        let (mut relevance, mut flows) = (built_in.relevance, built_in.flows.clone());
+        let mut relevance = built_in.relevance;
+        let mut flows = built_in.flows.clone();
         for file in &files {
             for policy in file.policies.policies() {
                 file::add(&mut policies, policy.clone(), &file.name)?;

@@ -22,7 +22,8 @@ pub(super) fn read(text: &PolicyText<'_>) -> Result<Arc<ParsedFile>, PolicyError
         Ok(whole) => return Ok(whole),
         Err(why) => why,
     };
-    let (mut policies, mut flow_policies) = (cedar_policy::PolicySet::new(), Vec::new());
+    let mut policies = cedar_policy::PolicySet::new();
+    let mut flow_policies = Vec::new();
     for (number, statement) in (1..).zip(Code::of(text.text).statements()) {
         let part = PolicyText {
             name: text.name,
@@ -92,7 +93,9 @@ struct Code<'a> {
 impl<'a> Code<'a> {
     fn of(text: &'a str) -> Self {
         let mut bare = Vec::with_capacity(text.len());
-        let (mut string, mut comment, mut escaped) = (false, false, false);
+        let mut string = false;
+        let mut comment = false;
+        let mut escaped = false;
         for (at, byte) in text.bytes().enumerate() {
             let begins_comment = !string && text.as_bytes()[at..].starts_with(b"//");
             comment = (comment || begins_comment) && byte != b'\n';

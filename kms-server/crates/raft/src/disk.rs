@@ -45,7 +45,8 @@ impl Disk {
 /// Reserves space for urgent writes, again after they have used it. Runs until it is aborted.
 pub(super) async fn reserve_loop(dir: PathBuf, reserve: Arc<Reserve>) {
     loop {
-        let (dir, reserve) = (dir.clone(), reserve.clone());
+        let dir = dir.clone();
+        let reserve = reserve.clone();
         let reserving = tokio::task::spawn_blocking(move || take_reserve(&dir, &reserve));
         drop(reserving.await);
         tokio::time::sleep(LOG_RESERVE_INTERVAL).await;

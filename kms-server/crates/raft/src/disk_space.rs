@@ -79,7 +79,8 @@ enum Disk {
 /// Without a full disk, Raft finds out whether there is a quorum.
 fn check_quorum(others: &[Disk]) -> Result<(), ProposeError> {
     let count = |disk| others.iter().filter(|other| **other == disk).count();
-    let (full, unknown) = (count(Disk::Full), count(Disk::Unknown));
+    let full = count(Disk::Full);
+    let unknown = count(Disk::Unknown);
     let quorum = others.len().div_ceil(2) + 1;
     let with_space = count(Disk::HasSpace) + 1;
     if full == 0 || with_space >= quorum {
@@ -123,7 +124,8 @@ mod tests {
 
     #[test]
     fn a_write_needs_space_on_a_quorum_of_disks() {
-        let (full, short) = (ProposeError::QuorumFull, ProposeError::QuorumShort);
+        let full = ProposeError::QuorumFull;
+        let short = ProposeError::QuorumShort;
         for (others, expected) in [
             (&[][..], Ok(())),
             (&[Full], Err(full.clone())),

@@ -152,7 +152,8 @@ fn open_state(
     (snapshot, index): (&AppliedPosition, &mut Index),
     log: &LogOpened,
 ) -> Result<Store, OpenError> {
-    let (state, boot) = (dir.join("state"), dir.join("state.boot"));
+    let state = dir.join("state");
+    let boot = dir.join("state.boot");
     let failed = |error| damaged_or_io(&state, error);
     let believable = believable_boot(&boot);
     if !believable {

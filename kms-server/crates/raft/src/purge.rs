@@ -7,7 +7,8 @@ impl Replica {
     /// Writes a snapshot of what is applied, and purges the log up to it. A restart then never
     /// passes through an earlier state. Returns whether that is done.
     pub async fn purge_log(&self) -> bool {
-        let (raft, applied) = (&self.inner.raft, self.applied_index());
+        let raft = &self.inner.raft;
+        let applied = self.applied_index();
         let purging = async {
             // A trigger is ignored while an earlier snapshot is being built.
             while self.status().snapshot_index < applied {

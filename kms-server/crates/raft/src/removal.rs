@@ -255,7 +255,8 @@ mod tests {
     // Mutation: if nodes that are being removed count, the third of these removals is accepted.
     #[test]
     fn nodes_that_are_being_removed_do_not_count() {
-        let (voters, there) = ([1, 2, 3, 4, 5], [1, 2, 3, 4]);
+        let voters = [1, 2, 3, 4, 5];
+        let there = [1, 2, 3, 4];
         check_after(&[], &voters, 4, &there, Ok(()));
         check_after(&[4], &voters, 3, &there, Ok(()));
         check_after(&[3, 4], &voters, 2, &there, Err("node_id 5"));

@@ -78,7 +78,8 @@ impl KeyRingChange {
             self.next_root = Some(Arc::new(next));
         }
         let root = self.next_root.as_ref().unwrap_or(self.ring.root());
-        let (term, term_key) = (self.stored.newest_term() + 1, SecretKey::generate());
+        let term = self.stored.newest_term() + 1;
+        let term_key = SecretKey::generate();
         let terms = (self.stored.oldest_term, Some((term, &term_key)));
         let key_ring = self
             .ring

@@ -41,7 +41,8 @@ impl NewKeyRing {
     /// # Errors
     /// None that a caller could cause.
     pub fn create(seal: &SealSecret, cluster: ClusterId, now_ms: u64) -> Result<Self, RecordError> {
-        let (root, term_key) = (RootKey::generate(cluster), SecretKey::generate());
+        let root = RootKey::generate(cluster);
+        let term_key = SecretKey::generate();
         let erase_key = new_erase_key(cluster, FIRST_ERASABLE_TERM, &term_key)?;
         let record = seal_ring(&root, [(FIRST_ERASABLE_TERM, &term_key)], 1, now_ms)?;
         let wrap = SealWrap {
@@ -97,7 +98,8 @@ impl KeyRing {
         let key = if term < FIRST_ERASABLE_TERM {
             SecretKey::from_slice(term_key.expose())
         } else {
-            let (path, sealed) = (RecordPath::erase_key(term), Sealed::first(erase_key));
+            let path = RecordPath::erase_key(term);
+            let sealed = Sealed::first(erase_key);
             let opened = open(term_key, self.cluster(), &path, &sealed)?;
             SecretKey::from_slice(opened.expose()).map(|it| wrapping_key(term_key, &it))
         };
@@ -311,7 +313,8 @@ mod tests {
 
     #[test]
     fn a_record_opens_at_its_own_revision_alone() {
-        let (ring, path) = (ring(1), RecordPath::policy("p"));
+        let ring = ring(1);
+        let path = RecordPath::policy("p");
         let mut record = seal(&ring, &path, 7, b"text");
         assert_eq!(ring.open(&path, &record).unwrap().expose(), b"text");
         for expected in [0, 6, 8, u64::MAX] {
@@ -370,7 +373,8 @@ mod tests {
             unwrap(&SecretKey::generate(), 1, 1),
             Some(RecordError::Changed)
         );
-        let (found, expected) = (1, 2);
+        let found = 1;
+        let expected = 2;
         assert_eq!(
             unwrap(own, 1, 2),
             Some(RecordError::Revision { found, expected })

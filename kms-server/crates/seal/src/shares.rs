@@ -33,7 +33,8 @@ impl Share {
             return Err(ShareError::Counts);
         }
         let secret = SealSecret::of_shares(SecretKey::generate());
-        let (key, random) = (secret.key().expose(), UnwrapErr(SysRng));
+        let key = secret.key().expose();
+        let random = UnwrapErr(SysRng);
         let points = Gf256::split_bytes(threshold.into(), count.into(), key, random);
         let points = Zeroizing::new(points.map_err(|_| ShareError::Counts)?);
         let shares = points.iter().map(|point| {

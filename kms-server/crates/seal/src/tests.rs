@@ -138,7 +138,8 @@ impl Leader {
             ca_key: new.ring.seal(&RecordPath::ca_key(), 1, 1, b"ca").unwrap(),
             ..genesis()
         };
-        let (index, ring) = (Index::default(), Arc::new(new.ring));
+        let index = Index::default();
+        let ring = Arc::new(new.ring);
         let mut leader = Self {
             dir,
             index,

@@ -8,7 +8,8 @@ use super::secret::hmac_sha256;
 #[test]
 fn every_vector_of_hmac_sha256_gives_the_expected_result() {
     let set = TestSet::load(TestName::HmacSha256).unwrap();
-    let (mut valid, mut refused) = (0, 0);
+    let mut valid = 0;
+    let mut refused = 0;
     for test in set.test_groups.iter().flat_map(|group| &group.tests) {
         let made = hmac_sha256(&test.key, &test.msg);
         // Some groups have tags of half the length: the first bytes of the whole.

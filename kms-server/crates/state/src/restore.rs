@@ -103,7 +103,8 @@ fn withdraw_sessions(index: &mut Index) {
 
 /// The backup lacks the uses of operators' keys since it was saved. Keys that had ended stay so.
 fn restart_unused_periods(index: &mut Index, now_ms: u64) {
-    let (saved_ms, mut writes) = (index.counters().time_ms, Vec::new());
+    let saved_ms = index.counters().time_ms;
+    let mut writes = Vec::new();
     for operator in index.identities(Role::Operator) {
         let mut key = index.operator_key(&operator.id).clone();
         let limit_ms = key.own_unused_ms.unwrap_or_else(|| index.unused_limit_ms());
@@ -179,7 +180,8 @@ fn postpone_destructions(index: &mut Index, now_ms: u64) {
         .cloned()
         .collect();
     for mut destruction in early {
-        let (key_id, version) = (destruction.key_id, destruction.version);
+        let key_id = destruction.key_id;
+        let version = destruction.version;
         let due = |due_ms| RecordId::DestructionDue(due_ms, key_id, version);
         index.put(due(destruction.due_ms), None);
         index.put(due(earliest_ms), Some(Record::DestructionDue));

@@ -44,7 +44,8 @@ pub(crate) async fn approve(
         spki_sha256: call.caller.spki_sha256,
     };
     let made = execute(call, &intent, OnConflict::Refuse, record, |_barrier| {
-        let (own, key) = (call.caller.id.id(), &call.caller.spki_sha256);
+        let own = call.caller.id.id();
+        let key = &call.caller.spki_sha256;
         let is_login = call.node.replica.read(|it| it.session(own, key).is_some());
         let facts = unexpired(call, &approval_id).map_or(RequestAttributes::None, |stored| {
             approval_attributes(&call.node, &stored.proposer, own, [false, is_login])
@@ -139,7 +140,8 @@ fn verify(
         target_revision: stored.target_revision,
         expires_ms: stored.expires_ms,
     };
-    let (key, signature) = (&request.public_key, &request.signature);
+    let key = &request.public_key;
+    let signature = &request.signature;
     signature::verify(Algorithm::EcdsaP256, key, &statement.encode(), signature)
         .map_err(|_| signature_invalid())
 }

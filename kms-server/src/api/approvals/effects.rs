@@ -34,8 +34,10 @@ pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<Strin
 /// Why the rules for invitations and logins would refuse the caller's approval or completion, and
 /// what to do instead.
 pub(super) fn obstacle(call: &RequestContext, request: &ApprovalRecord) -> Option<String> {
-    let (own, key) = (call.caller.id.id(), &call.caller.spki_sha256);
-    let (requester, id) = (&request.proposer, hex::encode(request.approval_id));
+    let own = call.caller.id.id();
+    let key = &call.caller.spki_sha256;
+    let requester = &request.proposer;
+    let id = hex::encode(request.approval_id);
     if requester == own {
         return obstacle_to_completion(call, request);
     }

@@ -75,7 +75,8 @@ fn decide(
 fn prepare(call: &RequestContext) -> Result<AuthorityChange, ApiError> {
     let node = &call.node;
     let number = node.replica.read(Index::all_authorities).len() + 1;
-    let (domain, now_ms) = (call.caller.id.trust_domain(), node.replica.agreed_ms());
+    let domain = call.caller.id.trust_domain();
+    let now_ms = node.replica.agreed_ms();
     let next = Authority::create_next(domain, number, now_ms)?;
     let path = RecordPath::next_ca_key();
     Ok(AuthorityChange::Prepare {
@@ -92,7 +93,8 @@ fn retire(call: &RequestContext) -> Result<AuthorityChange, ApiError> {
     let revision = node
         .replica
         .read(|index| index.cluster().map_or(0, |it| it.ca_key.revision));
-    let (next, path) = (authority::open_newest(node)?, RecordPath::ca_key());
+    let next = authority::open_newest(node)?;
+    let path = RecordPath::ca_key();
     let key = next.key().expose();
     let sealed = node
         .crypto
@@ -102,8 +104,10 @@ fn retire(call: &RequestContext) -> Result<AuthorityChange, ApiError> {
 
 /// Also with `force`: two must be left who can invite the others.
 fn check_two_remain(call: &RequestContext) -> Result<(), ApiError> {
-    let (replica, caller) = (&call.node.replica, &call.caller);
-    let (id, key) = (caller.id.id(), &caller.spki_sha256);
+    let replica = &call.node.replica;
+    let caller = &call.caller;
+    let id = caller.id.id();
+    let key = &caller.spki_sha256;
     let message = if replica.read(|index| index.session(id, key).is_some()) {
         "a login cannot retire, so that an operator with a key remains; let one with a key run it"
     } else if !replica.read(|index| index.has_renewed(caller.role, id, key)) {
@@ -120,7 +124,9 @@ fn check_two_remain(call: &RequestContext) -> Result<(), ApiError> {
 
 /// Whether somebody who can approve for the caller has renewed, or can log in again.
 fn has_remaining_approver(call: &RequestContext) -> bool {
-    let (node, own, now_ms) = (&call.node, call.caller.id.id(), call.now_ms());
+    let node = &call.node;
+    let own = call.caller.id.id();
+    let now_ms = call.now_ms();
     let remaining: Vec<_> = node.replica.read(|index| {
         let all = index.identities(Role::Operator);
         let others = all.filter(|it| it.state == IdentityState::Active && it.id != own);

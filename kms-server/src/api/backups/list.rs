@@ -26,7 +26,8 @@ pub(crate) async fn list(
     call: &RequestContext,
     _: ListBackupsRequest,
 ) -> Result<ListBackupsResponse, ApiError> {
-    let (replica, action) = (&call.node.replica, Action::ReadBackups);
+    let replica = &call.node.replica;
+    let action = Action::ReadBackups;
     call.authorize_read(call.record(action.name(), "cluster"), action)
         .await?;
     let mut backups: Vec<_> = replica.read(|index| index.backups().map(message).collect());
@@ -39,7 +40,8 @@ pub(crate) async fn confirm(
     call: &RequestContext,
     request: ConfirmBackupRequest,
 ) -> Result<ConfirmBackupResponse, ApiError> {
-    let (action, id) = (Action::ConfirmBackup, parse_id(&request.backup_id)?);
+    let action = Action::ConfirmBackup;
+    let id = parse_id(&request.backup_id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let record = call.record(action.name(), &request.backup_id);
     let command = Command::ChangeBackups(ChangeBackups::Verify(id));
@@ -55,7 +57,8 @@ pub(crate) async fn delete(
     call: &RequestContext,
     request: DeleteBackupRequest,
 ) -> Result<DeleteBackupResponse, ApiError> {
-    let (node, action) = (&call.node, Action::DeleteBackup);
+    let node = &call.node;
+    let action = Action::DeleteBackup;
     let backup_id = parse_id(&request.backup_id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &request.backup_id);
@@ -101,7 +104,8 @@ pub(crate) async fn remove_files(
     id: BackupId,
     name: &str,
 ) -> Result<(), ApiError> {
-    let (own, name) = (Arc::clone(node), name.to_owned());
+    let own = Arc::clone(node);
+    let name = name.to_owned();
     let removed = blocking(move || backup::remove(&own.backups.open_target()?, &name)).await;
     removed.map_err(|error| {
         let message = format!(

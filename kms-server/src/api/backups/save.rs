@@ -69,7 +69,8 @@ async fn prepare(
     request: SaveBackupRequest,
     record: &mut AuditRecord,
 ) -> Result<(Prepared, Option<BackupId>, OwnedSemaphorePermit), ApiError> {
-    let (node, stale) = (Arc::clone(&call.node), request.stale);
+    let node = Arc::clone(&call.node);
+    let stale = request.stale;
     if !stale {
         call.barrier().await?;
     }
@@ -99,7 +100,8 @@ async fn prepare(
         .map_err(|_| CryptoError::Sealed)?;
     let ring = node.crypto.ring()?;
     let prepared = blocking(move || {
-        let (replica, erase_keys) = (&node.replica, &node.keys.erase_keys);
+        let replica = &node.replica;
+        let erase_keys = &node.keys.erase_keys;
         Source {
             replica,
             ring: &ring,

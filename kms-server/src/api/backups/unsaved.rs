@@ -158,7 +158,8 @@ mod tests {
 
     #[test]
     fn dates_show_what_a_backup_lacks_only_where_the_changes_are_unknown() {
-        let (now_ms, ahead_ms) = (1_000, 400 * 86_400_000);
+        let now_ms = 1_000;
+        let ahead_ms = 400 * 86_400_000;
         let id = RecordId::Secret("pin".to_owned());
         for (saved_ms, date_ms, is_changed, expected) in [
             (Some(500), 400, Some(true), true),

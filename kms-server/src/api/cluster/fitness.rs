@@ -90,7 +90,8 @@ mod tests {
     // Mutation: if they are queried one after the other, the first waits for the others for ever.
     #[test]
     fn all_candidates_are_queried_at_once() {
-        let (all, fitness) = (Barrier::new(3), [Unable, Unable, Fit]);
+        let all = Barrier::new(3);
+        let fitness = [Unable, Unable, Fit];
         let queries = fitness.into_iter().zip((1..).map(NodeId));
         let queries = queries.map(async |reported| {
             all.wait().await;

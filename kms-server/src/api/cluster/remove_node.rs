@@ -47,7 +47,8 @@ async fn attempt(
     intent: &WriteIntent,
     record: &mut AuditRecord,
 ) -> Result<u64, ApiError> {
-    let (action, replica) = (Action::RemoveNode, &call.node.replica);
+    let action = Action::RemoveNode;
+    let replica = &call.node.replica;
     let _lock = replica.begin_removal().await;
     let is_leaving = replica.is_leaving(node_id);
     if is_leaving || node_id == call.node.id {

@@ -42,7 +42,8 @@ pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityRev
 /// Each operator as policies see its key, unless that has ended, and then as they would see its
 /// next login.
 fn principals(index: &Index, now_ms: u64) -> Vec<Principal> {
-    let (mut all, identities) = (Vec::new(), index.identities(Role::Operator));
+    let mut all = Vec::new();
+    let identities = index.identities(Role::Operator);
     for operator in identities.filter(|it| it.state == IdentityState::Active) {
         let id = operator.id.as_str();
         if index.has_key(id) && !index.has_key_ended(id, now_ms) {
@@ -55,7 +56,8 @@ fn principals(index: &Index, now_ms: u64) -> Vec<Principal> {
 
 /// With the groups and factors of the latest login, under the present settings.
 fn next_login(index: &Index, id: &str, now_ms: u64) -> Option<Principal> {
-    let (settings, person) = (&index.login_provider()?.settings, index.person(id)?);
+    let settings = &index.login_provider()?.settings;
+    let person = index.person(id)?;
     let session = person.sessions.last()?;
     let listed = index.is_listed(id);
     let is_own = match settings.subjects.get(&person.subject) {
@@ -110,7 +112,8 @@ fn alone(node: &NodeContext, operators: &[Principal]) -> Vec<SecurityWarning> {
     let distinct: Vec<_> = distinct.cloned().collect();
     let subjects = node.replica.read(listed_subjects);
     let now_ms = node.replica.agreed_ms();
-    let (mut warnings, mut unknown) = (Vec::new(), Vec::new());
+    let mut warnings = Vec::new();
+    let mut unknown = Vec::new();
     for probes in PROBES.chunk_by(|one, next| one.warning == next.warning) {
         let mut permitted = Vec::new();
         for probe in probes {
@@ -161,7 +164,8 @@ fn administrators(
         };
         node.policies.authorize(&request).is_ok()
     };
-    let (mut all, mut lockouts) = (Vec::<Administrator>::new(), Vec::new());
+    let mut all = Vec::<Administrator>::new();
+    let mut lockouts = Vec::new();
     for requester in operators {
         let is_administrator = matches!(
             requester.kind,
@@ -171,7 +175,8 @@ fn administrators(
         if !is_administrator || all.last().is_some_and(|it| it.id == requester.id) {
             continue;
         }
-        let (mut approvers, mut from_ms) = (Vec::new(), None::<u64>);
+        let mut approvers = Vec::new();
+        let mut from_ms = None::<u64>;
         for other in operators.iter().filter(|it| it.id != requester.id) {
             let by_key = other.login.is_none();
             let may_approve =
@@ -269,7 +274,8 @@ fn data_folders(nodes: &[NodeStatus]) -> Vec<SecurityWarning> {
 }
 
 fn authority_end(end_ms: Option<u64>, now_ms: u64) -> Option<SecurityWarning> {
-    let (id, remedy) = ("authority-ends", "Begin its change with `ward ca prepare`.");
+    let id = "authority-ends";
+    let remedy = "Begin its change with `ward ca prepare`.";
     let Some(end_ms) = end_ms else {
         let text = "It is unknown when the certificate authority ends.".to_owned();
         return Some(unchecked(id, text, "See `ward ca status`."));

@@ -100,8 +100,10 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
     let queries = known.members.iter().map(|member| query(node, member));
     let reports = join_all(queries).await;
     let leader = known.leader.map_or(0, |leader| leader.0);
-    let (mut view, mut backup_failure) = (None, String::new());
-    let (mut nodes, mut gateway_reports) = (Vec::new(), Vec::new());
+    let mut view = None;
+    let mut backup_failure = String::new();
+    let mut nodes = Vec::new();
+    let mut gateway_reports = Vec::new();
     for member in reports {
         if member.status.node_id == leader {
             (view, backup_failure) = (member.leader_view, member.status.backup_failure.clone());
@@ -133,7 +135,8 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         confirmed_time_ms: documents::confirmed_time_ms(node),
         manual_seal: node.replica.read(|index| {
             let seal = index.manual_seal()?;
-            let (by, sealed_ms) = (seal.by.clone(), seal.sealed_ms);
+            let by = seal.by.clone();
+            let sealed_ms = seal.sealed_ms;
             Some(ManualSeal { by, sealed_ms })
         }),
     }

@@ -336,7 +336,8 @@ impl Watcher {
             && self.caller.role == Role::Gateway
         {
             policy_refresh::refresh(&self.node)?;
-            let (replica, policies) = (&self.node.replica, &self.node.policies);
+            let replica = &self.node.replica;
+            let policies = &self.node.policies;
             let own = replica.read(|index| member_scope::devices(index, &self.caller));
             let texts = match &own {
                 Some(own) => policies.with_current(|set| set.flows_of_member(own)),

@@ -36,7 +36,8 @@ pub(crate) async fn authorize(
     let mut record = call.record("AuthorizeArchiveListing", "");
     record.order = (!read.reason.is_empty()).then(|| format!("reason={}", read.reason));
     let permitted = call.audited(record, |barrier, record| {
-        let (action, attributes) = (Action::UnwrapDataKey, single_use(&context));
+        let action = Action::UnwrapDataKey;
+        let attributes = single_use(&context);
         let used = use_key(call, barrier, action, Some(&key), attributes, record)?;
         archive_read::authorize(call, &used, Some(&read))?;
         // Only the state of the whole key counts: objects may be under any of its versions.

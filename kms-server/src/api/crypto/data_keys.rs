@@ -195,7 +195,8 @@ pub(crate) async fn unwrap_data_key(
         .transpose()?
         .map(Box::new);
     let opened = call.audited(record, |barrier, record| {
-        let (action, wrapped) = (Action::UnwrapDataKey, &request.wrapped);
+        let action = Action::UnwrapDataKey;
+        let wrapped = &request.wrapped;
         let used = use_key_of_blob(call, barrier, action, wrapped, single_use(&context), record)?;
         archive_read::authorize(call, &used, record.read.as_deref())?;
         let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
@@ -243,7 +244,8 @@ fn move_all(
     request: &RewrapDataKeysRequest,
     record: &mut AuditRecord,
 ) -> Result<(Vec<RewrapResult>, AuthorizedKey), ApiError> {
-    let (action, key) = (Action::RewrapDataKeys, request.key.as_ref());
+    let action = Action::RewrapDataKeys;
+    let key = request.key.as_ref();
     let used =
         key_lookup::authorize_key(call, barrier, action, key, RequestAttributes::None, record)?;
     record.key_version = Some(used.key.version);

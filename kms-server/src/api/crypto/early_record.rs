@@ -37,7 +37,8 @@ pub(super) fn expect(
     attributes: RequestAttributes<'_>,
     begun: &AuditRecord,
 ) -> Option<Box<AuditRecord>> {
-    let (node, caller) = (&call.node, &call.caller);
+    let node = &call.node;
+    let caller = &call.caller;
     let key = node.replica.read(|index| {
         let has_quota = index.quota_of(caller.role, caller.id.id()).is_some();
         let found = key_lookup::lookup(index, key).ok().filter(|_| !has_quota)?;
@@ -70,7 +71,8 @@ pub(super) async fn finish<T>(
     static NUMBERS: AtomicU64 = AtomicU64::new(1);
     let number = NUMBERS.fetch_add(1, Ordering::Relaxed);
     expected.request_id = format!("{}-{number}", expected.time_ms);
-    let (audit, request_id) = (&call.node.audit, expected.request_id.clone());
+    let audit = &call.node.audit;
+    let request_id = expected.request_id.clone();
     let written = audit.record((*expected).clone());
     let mut early = Unconfirmed(audit, Some(expected));
     let ((mut record, made), durable) = tokio::join!(decided, written);

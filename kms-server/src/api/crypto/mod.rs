@@ -43,7 +43,8 @@ pub(crate) async fn encrypt(
     let context = convert::context(request.context)?;
     let record = begin_record(call, Action::Encrypt, &context);
     let sealed = call.audited(record, |barrier, record| {
-        let (key, attributes) = (request.key.as_ref(), single_use(&context));
+        let key = request.key.as_ref();
+        let attributes = single_use(&context);
         let used = use_key(call, barrier, Action::Encrypt, key, attributes, record)?;
         let usable = used.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?;
         let crypto = &call.node.crypto;
@@ -67,7 +68,8 @@ pub(crate) async fn decrypt(
     let context = convert::context(request.context)?;
     let record = begin_record(call, Action::Decrypt, &context);
     let opened = call.audited(record, |barrier, record| {
-        let (blob, attributes) = (&request.blob, single_use(&context));
+        let blob = &request.blob;
+        let attributes = single_use(&context);
         let used = use_key_of_blob(call, barrier, Action::Decrypt, blob, attributes, record)?;
         let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
         let crypto = &call.node.crypto;
@@ -225,7 +227,8 @@ fn use_key_of_blob(
     record: &mut AuditRecord,
 ) -> Result<AuthorizedKey, ApiError> {
     let header = BlobHeader::parse(blob).map_err(|_| open_failed())?;
-    let (key_id, version) = (header.key_id, header.key_version);
+    let key_id = header.key_id;
+    let version = header.key_version;
     (record.key_id, record.key_version) = (Some(key_id), Some(version));
     let found = call
         .node
@@ -355,7 +358,8 @@ pub(in crate::api) fn charge_quota(
     action: Action,
     attributes: RequestAttributes<'_>,
 ) -> Result<(), ApiError> {
-    let (role, id) = (call.caller.role, call.caller.id.id());
+    let role = call.caller.role;
+    let id = call.caller.id.id();
     if !role.has_quotas() {
         return Ok(());
     }
@@ -364,7 +368,8 @@ pub(in crate::api) fn charge_quota(
         return Ok(());
     };
     let cost = Cost::new(action, attributes.count());
-    let (nodes, now) = (replica.members_count(), sys::clock::boottime());
+    let nodes = replica.members_count();
+    let now = sys::clock::boottime();
     let charged = call
         .node
         .quotas

@@ -56,7 +56,8 @@ async fn open(
     record: &mut AuditRecord,
 ) -> Result<Opened, ApiError> {
     call.barrier().await?;
-    let (name, action) = (request.name.as_str(), Action::ReadSecret);
+    let name = request.name.as_str();
+    let action = Action::ReadSecret;
     let reason = Some(request.reason.trim());
     let facts = RequestAttributes::Secret { name, reason };
     let authorized = call.authorize_recorded(record, action, Resource::Cluster, facts)?;

@@ -26,7 +26,9 @@ pub(crate) async fn schedule(
     call: &RequestContext,
     request: ScheduleDestructionRequest,
 ) -> Result<ScheduleDestructionResponse, ApiError> {
-    let (node, version, wait_s) = (&call.node, request.key_version, request.wait_s);
+    let node = &call.node;
+    let version = request.key_version;
+    let wait_s = request.wait_s;
     if !(node.destruction_wait_min_s..=DESTRUCTION_WAIT_MAX_S).contains(&wait_s) {
         return Err(ApiError::invalid(
             "the waiting period of a destruction has 7 to 30 days",
@@ -124,7 +126,8 @@ pub(crate) async fn cancel(
         on_conflict: OnConflict::Retry,
         revokes: true,
         command: |_: &RequestContext, found: &ResolvedKey| {
-            let (key_id, step) = (found.key_id, DestructionStep::Cancel);
+            let key_id = found.key_id;
+            let step = DestructionStep::Cancel;
             Ok(Command::AdvanceDestruction(AdvanceDestruction {
                 key_id,
                 version,

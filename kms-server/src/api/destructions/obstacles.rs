@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn the_newest_report_of_every_core_must_show_that_the_device_is_not_held() {
-        let (waiting, mut evidence) = (waiting(NOW, &["a", "b"]), Evidence::default());
+        let waiting = waiting(NOW, &["a", "b"]);
+        let mut evidence = Evidence::default();
         for (core, age_ms, holds_known, held, expected) in [
             ("a", 900, true, "mon-10", Some("b has not reported")),
             ("b", 800, false, "mon-2", Some("b cannot read")),

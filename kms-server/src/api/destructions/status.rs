@@ -20,7 +20,8 @@ pub(crate) async fn describe(
     call: &RequestContext,
     request: DescribeDestructionsRequest,
 ) -> Result<DescribeDestructionsResponse, ApiError> {
-    let (node, action) = (&call.node, Action::ReadDestructions);
+    let node = &call.node;
+    let action = Action::ReadDestructions;
     let record = call.record(action.name(), "");
     let found = call.audited(record, |barrier, record| {
         let key = request.key.as_ref();
@@ -89,7 +90,8 @@ pub(crate) fn certified(
 }
 
 pub(super) fn of(index: &Index, stored: &DestructionRecord) -> Option<Destruction> {
-    let (key, ring) = (index.key(&stored.key_id)?, index.key_ring()?);
+    let key = index.key(&stored.key_id)?;
+    let ring = index.key_ring()?;
     let mut status = Destruction {
         key_id: Bytes::copy_from_slice(key.key_id.as_bytes()),
         key_name: key.name.clone(),

@@ -124,8 +124,10 @@ fn next_key(call: &RequestContext, key: &KeyRecord) -> Result<RotateKey, ApiErro
         };
         Err(ApiError::new(Reason::KeyDisabled, message))
     })?;
-    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
-    let (key_type, next) = (KeyType::default(), KeyVersion(version));
+    let crypto = &call.node.crypto;
+    let now_ms = sys::clock::wall_ms();
+    let key_type = KeyType::default();
+    let next = KeyVersion(version);
     let made = crypto.new_key_version(key_type, key_id, next, &key.name, now_ms)?;
     Ok(RotateKey {
         key_id,
@@ -150,8 +152,10 @@ pub(crate) fn decide_enrollment(
     let fields = request.inventory.clone().unwrap_or_default();
     let sealed_inventory = reads::seal(call, &request.device_id, key_id, &fields, 1)?;
     let name = format!("device/{}", request.device_id);
-    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
-    let (key_type, first) = (KeyType::default(), KeyVersion(1));
+    let crypto = &call.node.crypto;
+    let now_ms = sys::clock::wall_ms();
+    let key_type = KeyType::default();
+    let first = KeyVersion(1);
     let made = crypto.new_key_version(key_type, key_id, first, &name, now_ms)?;
     let command = EnrollDevice {
         device_id: request.device_id.clone(),
@@ -176,7 +180,8 @@ pub(crate) async fn move_to(
     if !request.gateway.is_empty() {
         check_id(&request.gateway)?;
     }
-    let (device_id, gateway) = (&request.device_id, &request.gateway);
+    let device_id = &request.device_id;
+    let gateway = &request.gateway;
     let intent = WriteIntent::new(call, VERB, &request, request.write.as_ref())?;
     let mut record = call.record(VERB, device_id);
     record.order = Some(format!("gateway={gateway}"));

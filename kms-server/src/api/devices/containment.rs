@@ -149,7 +149,8 @@ pub(crate) async fn set_allowance(
     call: &RequestContext,
     request: SetOfflineAllowanceRequest,
 ) -> Result<SetOfflineAllowanceResponse, ApiError> {
-    let (action, device_id) = (Action::SetOfflineAllowance, &request.device_id);
+    let action = Action::SetOfflineAllowance;
+    let device_id = &request.device_id;
     let allowance_s = request.offline_allowance_s;
     check_id(device_id)?;
     check_allowance(allowance_s)?;

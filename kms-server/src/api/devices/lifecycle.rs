@@ -19,7 +19,8 @@ pub(crate) async fn update(
     call: &RequestContext,
     request: UpdateDeviceRequest,
 ) -> Result<UpdateDeviceResponse, ApiError> {
-    let (action, id) = (Action::UpdateDevice, &request.device_id);
+    let action = Action::UpdateDevice;
+    let id = &request.device_id;
     check_id(id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), id);
@@ -67,7 +68,8 @@ pub(crate) async fn retire(
     call: &RequestContext,
     request: RetireDeviceRequest,
 ) -> Result<RetireDeviceResponse, ApiError> {
-    let (action, id) = (Action::RetireDevice, &request.device_id);
+    let action = Action::RetireDevice;
+    let id = &request.device_id;
     check_id(id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), id);

@@ -35,7 +35,8 @@ fn find(
     record: &mut AuditRecord,
 ) -> Result<DescribeDeviceResponse, ApiError> {
     let applied = convert::applied(call.node.replica.applied_index());
-    let (action, device) = (Action::DescribeDevice, resource::of(call, device_id));
+    let action = Action::DescribeDevice;
+    let device = resource::of(call, device_id);
     let _authorized = call.authorize_recorded(
         record,
         action,
@@ -116,7 +117,8 @@ pub(super) fn seal(
         ));
     }
     let path = RecordPath::device(device_id, key_id);
-    let (now_ms, text) = (sys::clock::wall_ms(), inventory.encode_to_vec());
+    let now_ms = sys::clock::wall_ms();
+    let text = inventory.encode_to_vec();
     Ok(call
         .node
         .crypto

@@ -54,7 +54,8 @@ pub(crate) async fn on_leader(
     acknowledgement: &Acknowledgement,
 ) -> Result<u64, ApiError> {
     let action = Action::AcknowledgeContainment;
-    let (device_id, gateway_id) = (&acknowledgement.device_id, call.caller.id.id());
+    let device_id = &acknowledgement.device_id;
+    let gateway_id = call.caller.id.id();
     let node = &call.node;
     let known = node
         .replica
@@ -108,7 +109,8 @@ async fn grant(
         return Err(ApiError::new(Reason::VersionNewer, message));
     }
     let duration = call.node.waits.lease();
-    let (gateway, now) = (call.caller.id.id(), sys::clock::monotonic());
+    let gateway = call.caller.id.id();
+    let now = sys::clock::monotonic();
     let replica = &call.node.replica;
     let group = replica.read(|index| index.group_of(gateway).map(str::to_owned));
     if let Some(group) = group.as_ref().filter(|_| !request.knows_groups) {

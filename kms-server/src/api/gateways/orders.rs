@@ -61,7 +61,8 @@ pub(crate) async fn on_leader(
     call: &RequestContext,
     mut command: AdoptOrders,
 ) -> Result<u64, ApiError> {
-    let (node, action) = (&call.node, Action::ReportOrders);
+    let node = &call.node;
+    let action = Action::ReportOrders;
     call.caller.id.id().clone_into(&mut command.gateway_id);
     let permitted = call
         .check_permitted_or_approvable(action, Resource::Cluster)

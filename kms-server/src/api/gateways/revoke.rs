@@ -45,7 +45,8 @@ pub(crate) async fn confirm_off(
     call: &RequestContext,
     request: ConfirmGatewayOffRequest,
 ) -> Result<ConfirmGatewayOffResponse, ApiError> {
-    let (verb, id) = ("ConfirmGatewayOff", &request.gateway_id);
+    let verb = "ConfirmGatewayOff";
+    let id = &request.gateway_id;
     if !is_id(id) {
         return Err(ApiError::invalid("name a gateway by its id"));
     }
@@ -77,7 +78,8 @@ fn statement(index: &Index, id: &str, by: String) -> Result<Command, ApiError> {
         );
         return Err(ApiError::new(Reason::Conflict, message));
     }
-    let (gateway_id, epoch) = (id.to_owned(), former.map_or(0, |former| former.epoch));
+    let gateway_id = id.to_owned();
+    let epoch = former.map_or(0, |former| former.epoch);
     if index.format_version() < FORMAT_GROUPS {
         return Ok(Command::ForgetGateway(ForgetGateway { gateway_id, epoch }));
     }

@@ -41,7 +41,8 @@ fn open_chosen(
     is_next: impl Fn(AuthorityStage) -> bool,
 ) -> Result<OpenedAuthority, ApiError> {
     let stored = node.replica.read(|index| {
-        let (cluster, next) = (index.cluster()?, index.next_authority());
+        let cluster = index.cluster()?;
+        let next = index.next_authority();
         let (path, sealed, own) = match next.filter(|_| is_next(index.authority_stage())) {
             Some(next) => (RecordPath::next_ca_key(), &next.sealed, &next.certificate),
             None => (

@@ -134,7 +134,8 @@ fn invitation(
     roles: Option<OperatorRoles>,
     request: &CreateJoinTokenRequest,
 ) -> Command {
-    let (group, ends_ms) = (request.group.as_str(), request.key_ends_ms);
+    let group = request.group.as_str();
+    let ends_ms = request.key_ends_ms;
     if ends_ms != 0 {
         let replica = &call.node.replica;
         let roles = roles.unwrap_or_else(|| replica.read(|it| it.operator_roles(&request.id)));

@@ -160,7 +160,8 @@ impl Subject {
     }
 
     fn incarnation(&self, call: &RequestContext) -> u32 {
-        let (role, id) = (self.id.role().into(), self.id.id());
+        let role = self.id.role().into();
+        let id = self.id.id();
         call.node
             .replica
             .read(|index| index.incarnation(role, id).current)
@@ -188,7 +189,8 @@ impl Subject {
             return call.authorize(self.action, Resource::Cluster, RequestAttributes::None);
         }
         let device = resource::of(call, self.id.id());
-        let (resource, facts) = (device.as_resource(), RequestAttributes::None);
+        let resource = device.as_resource();
+        let facts = RequestAttributes::None;
         let group = call
             .node
             .replica

@@ -120,7 +120,8 @@ async fn admit(
     };
     // Checked before a proposal, so that guessed tokens add nothing to the log.
     node.replica.read_barrier().await?;
-    let (now_ms, agreed_ms) = (node.replica.now_ms(), node.replica.agreed_ms());
+    let now_ms = node.replica.now_ms();
+    let agreed_ms = node.replica.agreed_ms();
     let replaces = node.replica.read(|index| {
         let token = holder.usable_token(index, now_ms)?;
         // For a repeated join, this was checked the first time.

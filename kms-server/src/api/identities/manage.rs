@@ -77,7 +77,8 @@ pub(crate) async fn revoke(
         )
     })?;
     check_id(&request.id)?;
-    let (action, id) = (Action::RevokeIdentity, request.id.clone());
+    let action = Action::RevokeIdentity;
+    let id = request.id.clone();
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let intent = intent.also_unaudited();
     let mut record = call.record(action.name(), &format!("{role}/{id}"));
@@ -121,7 +122,8 @@ pub(crate) async fn set_roles(
     check_id(&request.id)?;
     let roles = parse_roles(&request.operator_roles)?;
     let roles = roles.ok_or_else(|| ApiError::invalid("name at least one role"))?;
-    let (action, id) = (Action::SetOperatorRoles, request.id.clone());
+    let action = Action::SetOperatorRoles;
+    let id = request.id.clone();
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &format!("operator/{id}"));
     record.order = Some(roles_note(roles));

@@ -164,7 +164,8 @@ pub(super) fn describe(
     if identity.role != Role::Operator || identity.keys.is_empty() {
         return None;
     }
-    let (id, keys) = (identity.id.as_str(), &identity.keys);
+    let id = identity.id.as_str();
+    let keys = &identity.keys;
     let key = index.operator_key(id);
     let declared = key
         .protection

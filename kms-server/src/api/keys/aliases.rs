@@ -167,7 +167,8 @@ fn decide_put(
     gets: &mut AuditRecord,
     loses: &mut AuditRecord,
 ) -> Result<(Authorized, Command), ApiError> {
-    let (action, reference) = (Action::PutAlias, request.key.as_ref());
+    let action = Action::PutAlias;
+    let reference = request.key.as_ref();
     // The first decision becomes the write's precondition: the second was made under the same
     // policies or newer ones.
     let AuthorizedKey { key, authorized } = authorize_key(

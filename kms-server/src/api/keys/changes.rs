@@ -127,12 +127,14 @@ pub(super) fn next_version(
     found: &ResolvedKey,
     now_ms: u64,
 ) -> Result<Command, ApiError> {
-    let (crypto, key_id) = (&node.crypto, found.key_id);
+    let crypto = &node.crypto;
+    let key_id = found.key_id;
     let version = node
         .replica
         .read(|index| index.next_key_version(index.key(&key_id)?));
     let version = version.ok_or(Refusal::TooLarge)?;
-    let (key_type, next) = (found.key_type, KeyVersion(version));
+    let key_type = found.key_type;
+    let next = KeyVersion(version);
     let made = crypto.new_key_version(key_type, key_id, next, &found.name, now_ms)?;
     let rotation = RotateKey {
         key_id,
@@ -191,7 +193,8 @@ pub(crate) async fn set_minimum(
     call: &RequestContext,
     request: SetKeyMinimumRequest,
 ) -> Result<SetKeyMinimumResponse, ApiError> {
-    let (encrypt, decrypt) = (request.encrypt, request.decrypt);
+    let encrypt = request.encrypt;
+    let decrypt = request.decrypt;
     if (encrypt, decrypt) == (0, 0) {
         return Err(ApiError::invalid(
             "name a minimum to encrypt, to decrypt, or both",
@@ -265,7 +268,8 @@ pub(crate) async fn enable(
     call: &RequestContext,
     request: EnableKeyRequest,
 ) -> Result<EnableKeyResponse, ApiError> {
-    let (key, write) = (request.key.as_ref(), request.write.as_ref());
+    let key = request.key.as_ref();
+    let write = request.write.as_ref();
     let (key, index) = set(call, KeyState::Enabled, key, &request, write).await?;
     Ok(EnableKeyResponse {
         key: Some(key),
@@ -277,7 +281,8 @@ pub(crate) async fn disable(
     call: &RequestContext,
     request: DisableKeyRequest,
 ) -> Result<DisableKeyResponse, ApiError> {
-    let (key, write) = (request.key.as_ref(), request.write.as_ref());
+    let key = request.key.as_ref();
+    let write = request.write.as_ref();
     let (key, index) = set(call, KeyState::Disabled, key, &request, write).await?;
     Ok(DisableKeyResponse {
         key: Some(key),
@@ -313,7 +318,8 @@ pub(crate) async fn enable_version(
     call: &RequestContext,
     request: EnableKeyVersionRequest,
 ) -> Result<EnableKeyVersionResponse, ApiError> {
-    let (key, write) = (request.key.as_ref(), request.write.as_ref());
+    let key = request.key.as_ref();
+    let write = request.write.as_ref();
     let named = (key, request.key_version);
     let (key, index) = set_version_state(call, KeyState::Enabled, named, &request, write).await?;
     Ok(EnableKeyVersionResponse {
@@ -326,7 +332,8 @@ pub(crate) async fn disable_version(
     call: &RequestContext,
     request: DisableKeyVersionRequest,
 ) -> Result<DisableKeyVersionResponse, ApiError> {
-    let (key, write) = (request.key.as_ref(), request.write.as_ref());
+    let key = request.key.as_ref();
+    let write = request.write.as_ref();
     let named = (key, request.key_version);
     let (key, index) = set_version_state(call, KeyState::Disabled, named, &request, write).await?;
     Ok(DisableKeyVersionResponse {

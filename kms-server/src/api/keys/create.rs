@@ -104,7 +104,8 @@ fn command(
     key_id: KeyId,
     name: &str,
 ) -> Result<Command, ApiError> {
-    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
+    let crypto = &call.node.crypto;
+    let now_ms = sys::clock::wall_ms();
     let key_type = kind.key_type;
     let made = crypto.new_key_version(key_type, key_id, KeyVersion(1), name, now_ms)?;
     let key = CreateKey {

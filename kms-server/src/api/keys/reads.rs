@@ -128,7 +128,8 @@ fn find_public_key(
     record: &mut AuditRecord,
 ) -> Result<GetPublicKeyResponse, ApiError> {
     let applied = convert::applied(call.node.replica.applied_index());
-    let (action, reference) = (Action::GetPublicKey, request.key.as_ref());
+    let action = Action::GetPublicKey;
+    let reference = request.key.as_ref();
     let found = call.node.replica.read(|index| {
         let key = lookup(index, reference)?;
         let primary = ResolvedKey::of_primary(index, key);

@@ -77,7 +77,8 @@ fn still_due(node: &NodeContext, due: DueRotation) -> Option<ResolvedKey> {
 fn idempotency(due: DueRotation) -> Idempotency {
     let bytes = [&due.due_ms.to_be_bytes()[..], due.key_id.as_bytes()].concat();
     let hash = digest(&SHA256, &bytes);
-    let (mut key, mut request_sha256) = ([0; 16], [0; 32]);
+    let mut key = [0; 16];
+    let mut request_sha256 = [0; 32];
     key.copy_from_slice(&hash.as_ref()[..16]);
     request_sha256.copy_from_slice(hash.as_ref());
     // Callers have SPIFFE URIs, so none has this name.

@@ -238,7 +238,8 @@ async fn admit(
     login: &VerifiedLogin,
     record: &mut AuditRecord,
 ) -> Result<(LoginResult, u64), ApiError> {
-    let (command, session) = (&login.command, &login.command.session);
+    let command = &login.command;
+    let session = &login.command.session;
     let request = CertificateRequest::verify(&login.csr_der)?;
     node.replica.read_barrier().await?;
     let (operator, roles) = node.replica.read(|index| command.decide(index))?;
@@ -279,7 +280,8 @@ async fn admit(
         return Err(ApiError::new(Reason::Conflict, message));
     }
     let opened = authority::open(node, id.role())?;
-    let (marks, now_ms) = (Marks::default(), node.replica.agreed_ms());
+    let marks = Marks::default();
+    let now_ms = node.replica.agreed_ms();
     let issued = opened
         .authority
         .issue_until(&request, &id, &marks, now_ms, session.ends_ms)?;

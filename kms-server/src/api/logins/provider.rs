@@ -121,7 +121,8 @@ fn parse(provider: admin::LoginProvider) -> Result<LoginProvider, ApiError> {
         let roles = former.chain([role]).collect();
         groups.insert(given.group, roles);
     }
-    let (mut subjects, mut operators) = (BTreeMap::new(), BTreeSet::new());
+    let mut subjects = BTreeMap::new();
+    let mut operators = BTreeSet::new();
     for listed in provider.subjects {
         check_id(&listed.operator)?;
         if !operators.insert(listed.operator.clone())
@@ -148,7 +149,8 @@ fn parse(provider: admin::LoginProvider) -> Result<LoginProvider, ApiError> {
 }
 
 fn check_texts(provider: &admin::LoginProvider) -> Result<(), ApiError> {
-    let (groups, subjects) = (&provider.groups, &provider.subjects);
+    let groups = &provider.groups;
+    let subjects = &provider.subjects;
     if groups.is_empty() || groups.len().max(subjects.len()) > ENTRIES_MAX {
         return Err(ApiError::invalid(
             "a provider has 1 to 256 roles of groups, and at most 256 listed subjects",

@@ -19,10 +19,8 @@ pub(crate) async fn list(
     let record = call.record("ListLogins", "cluster");
     call.authorize_read(record, Action::ReadIdentities).await?;
     let replica = &call.node.replica;
-    let (applied, now_ms) = (
-        convert::applied(replica.applied_index()),
-        replica.agreed_ms(),
-    );
+    let applied = convert::applied(replica.applied_index());
+    let now_ms = replica.agreed_ms();
     let people = replica.read(|index| {
         let people = index.people();
         people.map(|it| describe(index, it, now_ms)).collect()
@@ -54,8 +52,10 @@ pub(crate) async fn log_out(
     call: &RequestContext,
     _request: LogoutRequest,
 ) -> Result<LogoutResponse, ApiError> {
-    let (node, caller) = (&call.node, &call.caller);
-    let (operator, spki_sha256) = (caller.id.id().to_owned(), caller.spki_sha256);
+    let node = &call.node;
+    let caller = &call.caller;
+    let operator = caller.id.id().to_owned();
+    let spki_sha256 = caller.spki_sha256;
     let is_session = |index: &Index| index.session(&operator, &spki_sha256).is_some();
     if caller.role != Role::Operator || !node.replica.read(is_session) {
         return Err(ApiError::invalid(

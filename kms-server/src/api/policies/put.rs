@@ -61,7 +61,8 @@ fn decide(
     request: &PutPolicyRequest,
 ) -> Result<(Authorized, Command), ApiError> {
     let mut authorized = call.authorize_on_cluster(Action::PutPolicy)?;
-    let (node, id) = (&call.node, &request.policy_id);
+    let node = &call.node;
+    let id = &request.policy_id;
     let expected_revision = node.replica.read(|index| index.policy_revision(id));
     let set = check_format(id, &request.text, node.replica.read(Index::format_version))?;
     let text = match plaintext::device(id, &set)? {
@@ -100,7 +101,8 @@ pub(crate) async fn delete(
     call: &RequestContext,
     request: DeletePolicyRequest,
 ) -> Result<DeletePolicyResponse, ApiError> {
-    let (action, policy_id) = (Action::DeletePolicy, &request.policy_id);
+    let action = Action::DeletePolicy;
+    let policy_id = &request.policy_id;
     check_id(policy_id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let intent = intent.also_unaudited_if(plaintext::is_order_id(policy_id));

@@ -25,7 +25,8 @@ pub(crate) async fn start(
         let message = "a rate is at most 100 000 data keys a second";
         return Err(ApiError::invalid(message));
     }
-    let (rate, by) = (request.rate, call.caller.id.to_string());
+    let rate = request.rate;
+    let by = call.caller.id.to_string();
     let command = |key: &ResolvedKey| {
         // A key that wraps nothing, or cannot be used, has nothing to rewrap.
         key.usable(KeyUsage::EncryptDecrypt)?;

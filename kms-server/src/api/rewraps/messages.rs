@@ -122,7 +122,9 @@ fn version(version: &VersionRecord, reports: &[(&str, &KeyCensus)]) -> CensusOfV
 }
 
 fn counts(version: u32, reports: &[(&str, &KeyCensus)]) -> CensusOfVersion {
-    let (mut data_keys, mut at_most, mut gateways) = (0_u64, false, Vec::new());
+    let mut data_keys = 0_u64;
+    let mut at_most = false;
+    let mut gateways = Vec::new();
     let covers = |range: &&CensusRange| (range.first..=range.last).contains(&version);
     for (gateway, census) in reports {
         let Some(range) = census.ranges.iter().find(covers) else {

@@ -74,7 +74,8 @@ pub(crate) async fn on_leader(call: &RequestContext, report: Report) -> Result<u
         gateway_id: call.caller.id.id().to_owned(),
         ..report.0
     };
-    let (intent, again) = (WriteIntent::repeatable(), OnConflict::Retry);
+    let intent = WriteIntent::repeatable();
+    let again = OnConflict::Retry;
     let made = propose(call, &intent, again, &mut record, |_barrier| {
         let authorized = call.authorize_on_cluster(action)?;
         Ok((

@@ -289,7 +289,8 @@ impl Checker<'_> {
         all: &BTreeMap<RouteKey, Route>,
         move_devices: bool,
     ) -> Result<(), Error> {
-        let (id, edge) = (&route.device, &route.edge);
+        let id = &route.device;
+        let edge = &route.edge;
         let planned = match self.index.device(id) {
             Some(device) if device.state == DeviceState::Revoked => {
                 return Err(Error::invalid(format!(
@@ -350,7 +351,8 @@ impl Checker<'_> {
 
     fn note(&mut self, entry: &EntryName, checked: Result<(), Error>) {
         if let Err(error) = checked {
-            let (entry, message) = (entry.clone(), error.to_string());
+            let entry = entry.clone();
+            let message = error.to_string();
             self.plan.errors.push(EntryError { entry, message });
         }
     }

@@ -48,7 +48,8 @@ pub(super) fn denied(
 
 /// Checks that the caller may release a contained device; `why` says how a change concerns it.
 pub(super) fn authorize(call: &RequestContext, device_id: &str, why: &str) -> Result<(), ApiError> {
-    let (action, device) = (Action::ReleaseDevice, resource::of(call, device_id));
+    let action = Action::ReleaseDevice;
+    let device = resource::of(call, device_id);
     let Err(mut error) = call.authorize(action, device.as_resource(), RequestAttributes::None)
     else {
         return Ok(());
@@ -75,7 +76,8 @@ fn concerned(
     index: &Index,
     entries: &[ChangedEntry],
 ) -> Result<BTreeMap<String, (EntryName, String)>, ApiError> {
-    let (mut concerned, mut addresses) = (BTreeMap::new(), BTreeSet::new());
+    let mut concerned = BTreeMap::new();
+    let mut addresses = BTreeSet::new();
     let changed: BTreeSet<_> = entries.iter().map(|entry| &entry.key).collect();
     for (key, entry) in index.route_entries(RouteKey::service("")) {
         if key.is_service() || index.containment(&key.device_id).level == ContainLevel::None {

@@ -138,7 +138,8 @@ pub(crate) async fn report(
     mut request: ReportRoutesRequest,
 ) -> Result<ReportRoutesResponse, ApiError> {
     authorize_gateway(call, Action::FollowRoutes).await?;
-    let (replica, gateway_id) = (&call.node.replica, call.caller.id.id());
+    let replica = &call.node.replica;
+    let gateway_id = call.caller.id.id();
     let format = replica.read(|index| index.format_version());
     let progress = request
         .progress
@@ -195,7 +196,8 @@ pub(crate) async fn on_leader(
         }
         None => Command::ReportRoutes(Box::new(routes)),
     };
-    let (intent, action) = (WriteIntent::repeatable(), Action::FollowRoutes);
+    let intent = WriteIntent::repeatable();
+    let action = Action::FollowRoutes;
     let made =
         execute_for_cluster(call, &intent, OnConflict::Refuse, record, action, command).await?;
     Ok(made.index)

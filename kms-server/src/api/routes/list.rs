@@ -113,7 +113,8 @@ pub(super) fn changing_routes(
         .is_some_and(|it| it.role == GatewayRole::Core);
     // A handover follows the reports alone: a gateway without a lease may still forward.
     let absent = BTreeSet::new();
-    let (mut services, mut changing) = (BTreeMap::new(), Vec::new());
+    let mut services = BTreeMap::new();
+    let mut changing = Vec::new();
     for (key, entry) in index.route_entries_of(gateway_id) {
         if key.is_service() {
             let cores = cores_of(index, &decode(&entry.message)?);

@@ -65,7 +65,8 @@ fn decide(
     let facts = SpecialCase::Removal.attributes_if(request.route.is_none());
     let authorized = call.authorize(Action::PutReverseRoutes, Resource::Cluster, facts)?;
     let (key, after) = read(request)?;
-    let (replica, expected) = (&call.node.replica, request.expected_revision);
+    let replica = &call.node.replica;
+    let expected = request.expected_revision;
     let plan = replica.read(|index| Plan::new(index, &key, after.as_ref(), expected))?;
     let before = plan.before.iter().map(|it| describe_reverse('-', it));
     *text = before

@@ -68,7 +68,8 @@ fn gateways(index: &Index, route: &ReverseRoute) -> Result<(), Error> {
 }
 
 fn device(index: &Index, route: &ReverseRoute) -> Result<(), Error> {
-    let (id, edge) = (&route.device, &route.edge);
+    let id = &route.device;
+    let edge = &route.edge;
     match index.device(id) {
         Some(device) if device.state == DeviceState::Revoked => Err(Error::invalid(format!(
             "{id} is retired or revoked; to use its id again: `ward device add {id} --anew`"

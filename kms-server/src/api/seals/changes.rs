@@ -22,7 +22,8 @@ pub(crate) async fn add(
     call: &RequestContext,
     request: AddSealRequest,
 ) -> Result<AddSealResponse, ApiError> {
-    let (intent, action) = (WriteIntent::repeatable_request(&request), Action::AddSeal);
+    let intent = WriteIntent::repeatable_request(&request);
+    let action = Action::AddSeal;
     let new = match call
         .check_permitted_or_approvable(action, Resource::Cluster)
         .await
@@ -72,7 +73,8 @@ async fn new_seal(call: &RequestContext, request: &AddSealRequest) -> Result<New
     let (secret, kind, shares) = match request.kind() {
         proto::SealKind::Shares => {
             let small = |number: u32| u8::try_from(number).map_err(|_| ShareError::Counts);
-            let (threshold, count) = (small(request.threshold)?, small(request.count)?);
+            let threshold = small(request.threshold)?;
+            let count = small(request.count)?;
             let (secret, shares) = Share::split(call.node.cluster_id, threshold, count)?;
             (secret, SealKind::Shares { threshold, count }, shares)
         }
@@ -109,7 +111,8 @@ pub(crate) async fn prove(
     call: &RequestContext,
     request: ProveSealRequest,
 ) -> Result<ProveSealResponse, ApiError> {
-    let (action, name) = (Action::ProveSeal, checked_name(&request.name));
+    let action = Action::ProveSeal;
+    let name = checked_name(&request.name);
     let (secret, trials) = match call
         .check_permitted_or_approvable(action, Resource::Cluster)
         .await
@@ -173,10 +176,8 @@ async fn secret_of(
         shares.add(share)?;
     }
     // A share of a new set that nobody has read back may not exist.
-    let (found, needed) = (
-        shares.shares().len(),
-        if pending.is_some() { count } else { threshold },
-    );
+    let found = shares.shares().len();
+    let needed = if pending.is_some() { count } else { threshold };
     if found < needed.into() {
         return Err(ShareError::TooFew { found, needed }.into());
     }
@@ -229,7 +230,8 @@ pub(crate) async fn remove(
     call: &RequestContext,
     request: RemoveSealRequest,
 ) -> Result<RemoveSealResponse, ApiError> {
-    let (action, name) = (Action::RemoveSeal, checked_name(&request.name));
+    let action = Action::RemoveSeal;
+    let name = checked_name(&request.name);
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let trials = match call
         .check_permitted_or_approvable(action, Resource::Cluster)

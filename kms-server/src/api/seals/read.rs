@@ -16,7 +16,8 @@ pub(crate) async fn list(
     call: &RequestContext,
     _: ListSealsRequest,
 ) -> Result<ListSealsResponse, ApiError> {
-    let (node, action) = (&call.node, Action::ReadSeals);
+    let node = &call.node;
+    let action = Action::ReadSeals;
     call.authorize_read(call.record(action.name(), "cluster"), action)
         .await?;
     let trials = key_peers::statuses(node, true).await;

@@ -185,7 +185,9 @@ impl<'a> Change<'a> {
         action: Action,
         decide: impl Fn() -> Result<Command, ApiError> + Sync,
     ) -> Result<Applied, ApiError> {
-        let (call, name, mut record) = (self.call, self.name, self.record);
+        let call = self.call;
+        let name = self.name;
+        let mut record = self.record;
         let made = propose(call, intent, OnConflict::Retry, &mut record, |_barrier| {
             let facts = RequestAttributes::Secret { name, reason: None };
             Ok((call.authorize(action, Resource::Cluster, facts)?, decide()?))

@@ -37,7 +37,8 @@ impl Node {
     /// Records until `count` more files are closed. The cluster then knows only the new anchors.
     /// Returns a time after that, and before all later lines.
     async fn close_files(&self, count: usize) -> u64 {
-        let (files, mut anchors) = (self.files() + count, Vec::new());
+        let files = self.files() + count;
+        let mut anchors = Vec::new();
         while self.files() < files {
             let record = AuditRecord::new(sys::clock::wall_ms(), "me", "Decrypt", "key");
             self.audit.record(record).await.unwrap();
@@ -50,7 +51,8 @@ impl Node {
                 fork: false,
             });
         }
-        let (cluster_id, node) = (self.name.cluster_id, self.name.node);
+        let cluster_id = self.name.cluster_id;
+        let node = self.name.node;
         let mut document = AnchorsDocument::of(cluster_id, node, &[], std::iter::empty());
         document.logs.push(LogAnchors {
             node,
@@ -67,7 +69,8 @@ impl Node {
     }
 
     fn copier(&self) -> AuditCopier {
-        let (node, dir) = (NodeId(self.name.node), self.dir.path());
+        let node = NodeId(self.name.node);
+        let dir = self.dir.path();
         AuditCopier::new(node, dir.join("audit"), dir.join(ANCHORS))
     }
 
@@ -110,7 +113,8 @@ fn folder() -> (TempDir, Target) {
 }
 
 async fn copies_expire_and_the_rest_is_verified(target: &Target) {
-    let (node, former) = (Node::new(1), Node::new(2));
+    let node = Node::new(1);
+    let former = Node::new(2);
     node.upload(target, 0);
     assert_eq!(
         log_files(node.copy(target).names().unwrap().into_iter()),
@@ -152,7 +156,8 @@ async fn copies_in_a_store_expire_and_the_rest_is_verified() {
 
 #[tokio::test]
 async fn files_that_expired_before_the_first_copy_are_left_out() {
-    let (node, (_dir, target)) = (Node::new(1), folder());
+    let node = Node::new(1);
+    let (_dir, target) = folder();
     let cutoff_ms = node.close_files(2).await;
     node.close_files(2).await;
     node.upload(&target, cutoff_ms);
@@ -161,7 +166,8 @@ async fn files_that_expired_before_the_first_copy_are_left_out() {
 
 #[tokio::test]
 async fn a_removed_copy_is_a_finding_until_it_is_copied_again() {
-    let (node, (_dir, target)) = (Node::new(1), folder());
+    let node = Node::new(1);
+    let (_dir, target) = folder();
     let cutoff_ms = node.close_files(1).await;
     node.close_files(3).await;
     node.upload(&target, cutoff_ms);
@@ -181,8 +187,10 @@ async fn a_removed_copy_is_a_finding_until_it_is_copied_again() {
 
 #[tokio::test]
 async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts() {
-    let (node, (dir, target)) = (Node::new(1), folder());
-    let (copy, mut copier) = (node.copy(&target), node.copier());
+    let node = Node::new(1);
+    let (dir, target) = folder();
+    let copy = node.copy(&target);
+    let mut copier = node.copier();
     let first = node.audit.open_file().name;
     let parts = || {
         Part::among(&copy.names().unwrap())
@@ -222,7 +230,8 @@ async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts(
     assert_eq!(node.verify(&target), (1, vec![]));
     assert_whole(dir.path());
     for (since_ms, whole_files) in [(0, 1), (u64::MAX, 0)] {
-        let (from, out) = (TargetSettings::Folder(dir.path().to_owned()), folder().0);
+        let from = TargetSettings::Folder(dir.path().to_owned());
+        let out = folder().0;
         download_audit_logs(&from, out.path(), since_ms).unwrap();
         assert_whole(out.path());
         assert_eq!(
@@ -236,8 +245,10 @@ async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts(
 
 #[tokio::test]
 async fn what_expires_is_deleted_in_the_next_round() {
-    let (node, (_dir, target)) = (Node::new(1), folder());
-    let (cutoff_ms, mut copier) = (node.close_files(1).await, node.copier());
+    let node = Node::new(1);
+    let (_dir, target) = folder();
+    let cutoff_ms = node.close_files(1).await;
+    let mut copier = node.copier();
     node.close_files(1).await;
     for (cutoff_ms, files) in [(0, 2), (cutoff_ms, 1)] {
         copier
@@ -251,12 +262,15 @@ async fn what_expires_is_deleted_in_the_next_round() {
 
 #[tokio::test]
 async fn a_round_removes_only_some_parts() {
-    let (node, (_dir, target)) = (Node::new(1), folder());
-    let (copy, mut copier) = (node.copy(&target), node.copier());
+    let node = Node::new(1);
+    let (_dir, target) = folder();
+    let copy = node.copy(&target);
+    let mut copier = node.copier();
     let first = node.audit.open_file().name;
     node.close_files(1).await;
     for start in 0..=STEPS_PER_ROUND_MAX as u64 {
-        let (file, end) = (first.clone(), start + 1);
+        let file = first.clone();
+        let end = start + 1;
         write(&copy, &Part { file, start, end }.to_string(), b"x").unwrap();
     }
     for left in [1, 0] {
@@ -286,8 +300,11 @@ async fn hidden_parts_are_removed_and_a_locked_file_is_no_failure() {
     let cutoff_ms = node.close_files(1).await;
     node.close_files(1).await;
 
-    let (target, start, end) = (open(false), 0, 1);
-    let (copy, part) = (node.copy(&target), Part { file, start, end }.to_string());
+    let target = open(false);
+    let start = 0;
+    let end = 1;
+    let copy = node.copy(&target);
+    let part = Part { file, start, end }.to_string();
     write(&copy, &part, b"x").unwrap();
     server.answers(s3_test_server::Answers::Retain);
     copy.remove(&part).unwrap_err();
@@ -296,7 +313,8 @@ async fn hidden_parts_are_removed_and_a_locked_file_is_no_failure() {
     node.upload(&target, 0);
     assert!(copy.versioned_names(&part).unwrap().is_empty());
 
-    let (locked, mut copier) = (open(true), node.copier());
+    let locked = open(true);
+    let mut copier = node.copier();
     for (cutoff_ms, is_retained) in [(0, false), (cutoff_ms, true)] {
         let is_expired = |date_ms: u64| date_ms < cutoff_ms;
         copier

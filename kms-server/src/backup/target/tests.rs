@@ -89,7 +89,8 @@ fn a_missing_folder_is_not_created_and_is_not_empty() {
 #[test]
 fn a_file_whose_sync_failed_replaces_none() {
     let dir = tempfile::tempdir().unwrap();
-    let (target, syncs) = (folder(dir.path()), testkit::Syncs::of(dir.path()));
+    let target = folder(dir.path());
+    let syncs = testkit::Syncs::of(dir.path());
     put(&target, "a", b"old").unwrap();
     let mut upload = target.create("a").unwrap();
     upload.write_all(&large()).unwrap();

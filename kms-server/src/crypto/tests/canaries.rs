@@ -8,7 +8,8 @@ async fn no_secret_reaches_the_audit_file_an_error_or_a_debug_text() {
     const CANARY: &[u8] = b"canary-plaintext-Mustermann";
     let fixture = Fixture::new();
     let secret_context = context(&[("patient", "canary-context-Mustermann")]);
-    let (may, key) = (fixture.may(Action::Encrypt, 0), fixture.key(0, 1));
+    let may = fixture.may(Action::Encrypt, 0);
+    let key = fixture.key(0, 1);
     let blob = fixture
         .crypto
         .encrypt(&may, &key, &secret_context, CANARY)

@@ -73,7 +73,8 @@ fn a_record_of_another_key_or_version_is_no_material() {
         sealed: &later,
         ..key
     };
-    let (found, expected) = (1, 2);
+    let found = 1;
+    let expected = 2;
     assert_eq!(
         material(&rolled_back),
         RecordError::Revision { found, expected }

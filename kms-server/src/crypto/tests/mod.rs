@@ -66,7 +66,8 @@ impl Fixture {
                 (id, vec![version(1), version(2)])
             })
             .to_vec();
-        let (engine, audit) = (Engine::built_in().unwrap(), Audit::open(&config).unwrap());
+        let engine = Engine::built_in().unwrap();
+        let audit = Audit::open(&config).unwrap();
         Self {
             crypto,
             engine,
@@ -137,7 +138,8 @@ impl Fixture {
 
     fn data_key(&self, key: usize) -> WrappedDataKey {
         let may = self.may(Action::GenerateDataKeyWithoutPlaintext, key);
-        let (key, kind) = (self.key(key, 1), DataKeyKind::Object);
+        let key = self.key(key, 1);
+        let kind = DataKeyKind::Object;
         let context = context(&[("study", "7")]);
         let mut made = self
             .crypto

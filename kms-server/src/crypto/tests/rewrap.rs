@@ -15,7 +15,8 @@ fn wrapped<'a>(fixture: &'a Fixture, version: u32, blob: &'a [u8]) -> Wrapped<'a
 async fn a_moved_blob_has_the_same_data_key_and_no_other() {
     let fixture = Fixture::new();
     let may = fixture.may(Action::RewrapDataKeys, DEVICE);
-    let (one, two) = (fixture.data_key(DEVICE), fixture.data_key(DEVICE));
+    let one = fixture.data_key(DEVICE);
+    let two = fixture.data_key(DEVICE);
     let crypto = &fixture.crypto;
     let from = wrapped(&fixture, 1, &one.wrapped);
     let to = fixture.key(DEVICE, 2);

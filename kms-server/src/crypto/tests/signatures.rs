@@ -52,7 +52,8 @@ impl Typed {
 
 /// Uses the key in every way, and answers by which refusal each ended.
 fn uses(fixture: &Fixture, key: &KeyHandle<'_>) -> Vec<(KeyUsage, Option<CryptoError>)> {
-    let (crypto, none) = (&fixture.crypto, context(&[]));
+    let crypto = &fixture.crypto;
+    let none = context(&[]);
     let may = |action| fixture.may(action, 0);
     let kind = DataKeyKind::Object;
     let data_keys = may(Action::GenerateDataKey);
@@ -141,7 +142,8 @@ async fn signatures_are_verified_by_ward_and_by_other_libraries() {
         let may = fixture.may(Action::Sign, 0);
         let made = fixture.crypto.sign(&may, &key.used(), b"message").unwrap();
         let made = made.release(&fixture.durable().await);
-        let (may, used) = (fixture.may(Action::Verify, 0), key.used());
+        let may = fixture.may(Action::Verify, 0);
+        let used = key.used();
         let verify =
             |message: &[u8], made: &[u8]| fixture.crypto.verify(&may, &used, message, made);
         assert_eq!(verify(b"message", &made), Ok(()));
@@ -162,7 +164,8 @@ async fn signatures_are_verified_by_ward_and_by_other_libraries() {
         .generate_mac(&may, &key.used(), b"message")
         .unwrap();
     let made = made.release(&fixture.durable().await);
-    let (may, used) = (fixture.may(Action::VerifyMac, 0), key.used());
+    let may = fixture.may(Action::VerifyMac, 0);
+    let used = key.used();
     let verify =
         |message: &[u8], made: &[u8]| fixture.crypto.verify_mac(&may, &used, message, made);
     assert_eq!(verify(b"message", &made), Ok(()));
@@ -178,7 +181,8 @@ async fn signatures_are_verified_by_ward_and_by_other_libraries() {
 fn messages_are_bounded_and_a_proof_permits_one_verb() {
     let fixture = Fixture::new();
     let key = Typed::new(&fixture, KeyType::Ed25519);
-    let (used, long) = (key.used(), vec![0; MESSAGE_BYTES_MAX + 1]);
+    let used = key.used();
+    let long = vec![0; MESSAGE_BYTES_MAX + 1];
     let sign = |action, message: &[u8]| {
         let may = fixture.may(action, 0);
         fixture.crypto.sign(&may, &used, message).err()

@@ -45,7 +45,8 @@ mod tests {
 
     /// How many requests to the members three pages at once and a later one need.
     async fn requests_sent(ttl: Duration) -> usize {
-        let (cache, requests) = (StatusCache::new(ttl), AtomicUsize::new(0));
+        let cache = StatusCache::new(ttl);
+        let requests = AtomicUsize::new(0);
         let page = || {
             cache.get_or_request(async {
                 requests.fetch_add(1, Ordering::Relaxed);

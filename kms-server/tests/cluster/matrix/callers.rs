@@ -245,7 +245,8 @@ async fn revoked(cluster: &Cluster, edge: &Client, who: Who) -> Identity {
     match who {
         // These end when the identity joins again: the former key is not accepted any more.
         Who::Operator | Who::App => {
-            let (role, dir) = (who.role(), folder(&format!("{}-former", who.name())));
+            let role = who.role();
+            let dir = folder(&format!("{}-former", who.name()));
             enlist(cluster, role, "former").await;
             let former = dir.load().unwrap();
             std::fs::remove_file(dir.path().join("key.pem")).unwrap();

@@ -118,7 +118,9 @@ impl Made {
     /// Uses the first version, makes a second, and brings the key into its state.
     async fn age(&mut self, operator: &Client) {
         let name = self.name.clone();
-        let (name, first, second) = (name.as_str(), KeyVersion(1), KeyVersion(2));
+        let name = name.as_str();
+        let first = KeyVersion(1);
+        let second = KeyVersion(2);
         self.use_first(operator, name).await;
         operator.rotate_key(name, None).await.unwrap();
         match self.target.state {

@@ -15,7 +15,8 @@ pub(super) fn request(method: &str) -> Option<Vec<u8>> {
     };
     match method {
         "SetLoginProvider" => {
-            let (provider, write) = (Some(provider), None);
+            let provider = Some(provider);
+            let write = None;
             Some(
                 admin::SetLoginProviderRequest {
                     provider,

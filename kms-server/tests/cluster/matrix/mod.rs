@@ -71,13 +71,15 @@ async fn every_caller_gets_the_documented_answers() {
     let good =
         |holder: &Holder| holder.who == Who::Operator && holder.credential == Credential::Good;
     let (operator, others): (Vec<_>, Vec<_>) = holders.into_iter().partition(good);
-    let (mut tried, began) = (Tried::default(), sys::clock::monotonic());
+    let mut tried = Tried::default();
+    let began = sys::clock::monotonic();
     // What the operator changes is changed in order, and when all others have been refused it.
     for (round, lanes) in [(others, 8), (operator, 1)] {
         let tasks = round.into_iter().map(Arc::new).flat_map(|holder| {
             let cases = &cases;
             (0..lanes).map(move |lane| {
-                let (cases, holder) = (Arc::clone(cases), Arc::clone(&holder));
+                let cases = Arc::clone(cases);
+                let holder = Arc::clone(&holder);
                 sys::task::spawn("holder", check_all(cases, holder, (lane, lanes)))
             })
         });
@@ -117,7 +119,8 @@ impl Tried {
 /// Gives each row its keys: those that are only used are shared, those that are changed are not.
 async fn cases(cluster: &Cluster) -> Vec<Case> {
     let operator = cluster.operator();
-    let (mut cases, mut used) = (Vec::new(), Vec::new());
+    let mut cases = Vec::new();
+    let mut used = Vec::new();
     for row in Row::all() {
         let mut keys = Vec::new();
         for target in targets(&row) {
@@ -175,7 +178,8 @@ async fn check_all(
     holder: Arc<Holder>,
     (lane, lanes): (usize, usize),
 ) -> Tried {
-    let (mut tried, mut cell) = (Tried::default(), 0);
+    let mut tried = Tried::default();
+    let mut cell = 0;
     for Case { row, keys } in cases.iter() {
         // A caller whose connection is refused sends no request, so one key is enough.
         let keys = if holder.is_let_in() {
@@ -202,7 +206,8 @@ async fn check(row: &Row, holder: &Holder, key: Option<&Made>) -> Option<String>
     let expected = row.expected(holder, target);
     let request = requests::request(row, holder, key);
     let answer = wire::call(holder.channel(row.path), row.path, request).await;
-    let (who, credential) = (holder.who, holder.credential);
+    let who = holder.who;
+    let credential = holder.credential;
     (answer != expected).then(|| {
         format!(
             "{} {} as {who:?} {credential:?} on {target:?}: {answer}, not {expected}",

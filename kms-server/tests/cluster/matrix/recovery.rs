@@ -9,9 +9,11 @@ use ward_proto::v1::key_ref::By;
 pub(super) const SERVICES: [&str; 4] = ["Seal", "Backup", "Destruction", "Authority"];
 
 pub(super) fn request(method: &str) -> Option<Vec<u8>> {
-    let (name, backup_id) = ("shares:0707070707070707".to_owned(), "07".repeat(8));
+    let name = "shares:0707070707070707".to_owned();
+    let backup_id = "07".repeat(8);
     let by = Some(By::Name("device/mon-spare".to_owned()));
-    let (key, write) = (Some(KeyRef { by }), None);
+    let key = Some(KeyRef { by });
+    let write = None;
     Some(match method {
         "AddSeal" => admin::AddSealRequest {
             kind: admin::SealKind::Shares.into(),

@@ -66,11 +66,10 @@ fn by_name(key: &Made) -> Option<KeyRef> {
 }
 
 fn key_use(row: &Row, key: &Made) -> Vec<u8> {
-    let (reference, message) = (by_name(key), Bytes::from_static(MESSAGE));
-    let (made, wrapped) = (
-        Bytes::from(key.made.clone()),
-        Bytes::from(key.wrapped.clone()),
-    );
+    let reference = by_name(key);
+    let message = Bytes::from_static(MESSAGE);
+    let made = Bytes::from(key.made.clone());
+    let wrapped = Bytes::from(key.wrapped.clone());
     let decrypt = v1::DecryptRequest {
         blob: made.clone(),
         context: Vec::new(),
@@ -133,7 +132,8 @@ fn replay() -> Box<v1::ArchiveRead> {
 }
 
 fn rewrap(row: &Row, key: &Made) -> Vec<u8> {
-    let (key_ref, rate) = (by_name(key), 0);
+    let key_ref = by_name(key);
+    let rate = 0;
     match method(row.path) {
         "StartRewrap" => admin::StartRewrapRequest {
             key: key_ref,
@@ -160,7 +160,8 @@ fn rewrap(row: &Row, key: &Made) -> Vec<u8> {
 }
 
 fn signature(row: &Row, key: &Made) -> Vec<u8> {
-    let (reference, message) = (by_name(key), Bytes::from_static(MESSAGE));
+    let reference = by_name(key);
+    let message = Bytes::from_static(MESSAGE);
     let made = Bytes::from(key.made.clone());
     match method(row.path) {
         "Sign" => v1::SignRequest {
@@ -206,7 +207,8 @@ fn one_use(key_use: Use) -> Vec<u8> {
 }
 
 fn change(row: &Row, key: &Made) -> Vec<u8> {
-    let (key_version, reference) = (1, by_name(key));
+    let key_version = 1;
+    let reference = by_name(key);
     let alias = alias(row.path, key.target);
     match method(row.path) {
         "RotateKey" => admin::RotateKeyRequest {
@@ -364,7 +366,8 @@ fn device(row: &Row) -> Vec<u8> {
 }
 
 fn quota(row: &Row) -> Vec<u8> {
-    let (role, id) = ("app".to_owned(), "nobody".to_owned());
+    let role = "app".to_owned();
+    let id = "nobody".to_owned();
     let limit = admin::QuotaLimit {
         class: admin::QuotaClass::Uses.into(),
         amount: 1,
@@ -503,7 +506,8 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
             } else {
                 "core"
             };
-            let (role, address) = (role.to_owned(), "127.0.0.1:3".to_owned());
+            let role = role.to_owned();
+            let address = "127.0.0.1:3".to_owned();
             v1::AnnounceGatewayRequest {
                 role,
                 address,
@@ -565,7 +569,8 @@ fn ledger() -> Vec<u8> {
 fn certificate(device: &str) -> Vec<u8> {
     let dir = tempfile::tempdir().unwrap();
     let csr = IdentityDir::new(dir.path()).create_csr().unwrap();
-    let (csr_der, device_id) = (csr.into(), device.to_owned());
+    let csr_der = csr.into();
+    let device_id = device.to_owned();
     v1::IssueCertificateRequest {
         csr_der,
         device_id,

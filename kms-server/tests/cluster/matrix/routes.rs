@@ -5,7 +5,8 @@ use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
 pub(super) fn request(method: &str, variant: &str) -> Option<Vec<u8>> {
-    let (nobody, write) = ("nobody".to_owned(), None);
+    let nobody = "nobody".to_owned();
+    let write = None;
     Some(match method {
         "ChangeRoutes" => admin::ChangeRoutesRequest {
             changes: Some(changes(variant)),

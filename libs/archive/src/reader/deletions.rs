@@ -216,7 +216,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join(DELETIONS), bytes).unwrap();
         let records = Deletions::open(dir.path()).unwrap();
-        let (mut read, mut damaged) = (Vec::new(), false);
+        let mut read = Vec::new();
+        let mut damaged = false;
         for record in records {
             match record {
                 Ok(record) => read.push(record.sequence),
@@ -229,13 +230,15 @@ mod tests {
     // Mutation: only what is shorter than a record counts as torn.
     #[test]
     fn a_power_cut_tears_the_last_record_in_any_way() {
-        let (first, last) = (record(1, 0), record(2, 50));
+        let first = record(1, 0);
+        let last = record(2, 50);
         let blanked = |from: usize, to: usize| {
             let mut last = last.clone();
             last[from..to].fill(0);
             last
         };
-        let (half, whole) = (last.len() / 2, last.len());
+        let half = last.len() / 2;
+        let whole = last.len();
         let torn = [
             last[..half].to_vec(),
             blanked(0, whole),

@@ -70,7 +70,8 @@ impl HoldOrder {
     fn parse(line: &str) -> Option<Self> {
         let mut fields = line.splitn(5, ' ').map(str::to_owned);
         let mut next = || fields.next().filter(|field| !field.is_empty());
-        let (time, verb) = (next()?, next()?);
+        let time = next()?;
+        let verb = next()?;
         let held = match verb.as_str() {
             "hold" => true,
             "release" => false,

@@ -90,7 +90,8 @@ impl Index {
 
     /// Finds where in the segment object `id` begins.
     pub(super) fn find(&mut self, id: ObjectId) -> io::Result<Option<u64>> {
-        let (mut low, mut high) = (0, self.header.objects());
+        let mut low = 0;
+        let mut high = self.header.objects();
         // Ids are random, so the position of this one can be estimated: one read of a store gets
         // the ids around it.
         let about = guess(id, high);

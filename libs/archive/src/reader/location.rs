@@ -50,7 +50,9 @@ const INDEX: &str = ".idx";
 ///
 /// What the file system answers.
 pub fn segments_in(dir: &Path) -> io::Result<Vec<u64>> {
-    let (mut here, mut indexed, mut stored) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    let mut here = BTreeSet::new();
+    let mut indexed = BTreeSet::new();
+    let mut stored = Vec::new();
     for entry in fs::read_dir(dir)? {
         let name = entry?.file_name();
         let Some(name) = name.to_str() else { continue };

@@ -77,7 +77,8 @@ impl Archive {
         range: Range<u64>,
         out: &mut impl io::Write,
     ) -> Result<u64> {
-        let (mut written, mut open) = (0, None);
+        let mut written = 0;
+        let mut open = None;
         let (first, _) = RandomOpener::chunk_of(range.start);
         for number in first..=last.number {
             let begins = number * CHUNK_BYTES as u64;

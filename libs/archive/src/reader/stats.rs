@@ -65,7 +65,8 @@ impl Archive {
     ///
     /// As `stats`.
     pub fn stats_and_damage(&self) -> Result<(Stats, Option<Error>)> {
-        let (mut stats, mut before) = (Stats::default(), None);
+        let mut stats = Stats::default();
+        let mut before = None;
         let segments = self.files.segments()?;
         let mut damage = self.first_hole(&segments)?;
         for &sequence in &segments {

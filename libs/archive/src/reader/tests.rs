@@ -106,7 +106,8 @@ fn walk_from_first(dir: &Path) -> EntryIterator {
 #[test]
 fn reading_from_a_position_lists_the_folder_only_at_the_end_of_the_segment() {
     let dir = tempfile::tempdir().unwrap();
-    let (here, away) = (dir.path().join("here"), dir.path().join("away"));
+    let here = dir.path().join("here");
+    let away = dir.path().join("away");
     fs::create_dir(&here).unwrap();
     for number in 1..=2 {
         fs::write(here.join(segment_name(number)), segment(&[gap(1), gap(2)])).unwrap();

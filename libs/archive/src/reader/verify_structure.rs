@@ -215,7 +215,8 @@ impl Check {
             };
             let is_keyless = !has_key && !self.side_cars.are_deleted(position.sequence);
             self.found.keyless += u64::from(is_keyless);
-            let (flow, offset) = (begun.info.flow, begun.info.offset);
+            let flow = begun.info.flow;
+            let offset = begun.info.offset;
             let side = match begun.info.direction {
                 Direction::ToService => 0,
                 Direction::ToDevice => 1,

@@ -314,7 +314,8 @@ mod tests {
 
     #[test]
     fn a_device_that_must_lose_nothing_is_blocked_until_there_is_capacity() {
-        let (backpressure, woken) = (backpressure(), Arc::new(Woken::default()));
+        let backpressure = backpressure();
+        let woken = Arc::new(Woken::default());
         let waker = Waker::from(woken.clone());
         let context = Context::from_waker(&waker);
         let of = (FlowId::random(), Direction::ToService);

@@ -73,7 +73,8 @@ mod tests {
             names.add("a", vec![own.to_owned()]);
             names.is_unexpected("a", &framer)
         };
-        let (long, endless) = ("N".repeat(65), "N".repeat(5_000));
+        let long = "N".repeat(65);
+        let endless = "N".repeat(5_000);
         for batch in ["", "FHS|^~\\&\rBHS|^~\\&\r"] {
             let hl7 = |own: &str, name: &str| {
                 let message = format!("\x0b{batch}MSH|^~\\&|{name}||||||ORU^R01\rPID|1\r\x1c\r");

@@ -135,7 +135,8 @@ mod tests {
         }
 
         fn poll(&mut self, answer: Option<usize>) -> Option<usize> {
-            let (flow, mut context) = (FlowId::random(), Context::from_waker(Waker::noop()));
+            let flow = FlowId::random();
+            let mut context = Context::from_waker(Waker::noop());
             let mut come_in =
                 |_: &mut Context<'_>| answer.map_or(Poll::Pending, |it| Poll::Ready(Ok(it)));
             match self.0.poll(&self.1, flow, &mut context, &mut come_in) {

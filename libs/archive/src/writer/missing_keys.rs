@@ -152,7 +152,8 @@ mod tests {
     // Mutation: the KMS records a refused request each second, for ever.
     #[test]
     fn a_missing_data_key_is_requested_less_and_less_often() {
-        let (missing, cache) = (MissingKeys::default(), cache());
+        let missing = MissingKeys::default();
+        let cache = cache();
         missing.add(&cache.refused);
         let day = 24 * 60 * 60;
         assert_eq!(check_until(&missing, &cache, 0, day), day);
@@ -165,7 +166,8 @@ mod tests {
     // Mutation: each check requests all keys, and the cache drops them before the next one.
     #[test]
     fn more_devices_than_the_cache_holds_have_data_keys_again() {
-        let (missing, cache) = (MissingKeys::default(), cache());
+        let missing = MissingKeys::default();
+        let cache = cache();
         let count = 2 * CACHED + 100;
         (0..count).for_each(|number| missing.add(&device(number)));
         let seconds = check_until(&missing, &cache, 1, 600);

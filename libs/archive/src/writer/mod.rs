@@ -207,7 +207,8 @@ impl ArchiveWriter {
         &self,
         is_revoked: F,
     ) -> impl Future<Output = ()> + use<F> {
-        let (backpressure, keys) = (self.segments.backpressure.clone(), self.keys.clone());
+        let backpressure = self.segments.backpressure.clone();
+        let keys = self.keys.clone();
         async move { backpressure.watch(&*keys, is_revoked).await }
     }
 

@@ -219,7 +219,9 @@ impl QueueSender {
         let Some(waiting) = budget.take(&source.load, bytes.len(), must) else {
             return false;
         };
-        let (bytes, budget, load) = (bytes.into(), budget.clone(), source.load.clone());
+        let bytes = bytes.into();
+        let budget = budget.clone();
+        let load = source.load.clone();
         let sent = self.send(Event::Piece(CapturedBytes {
             flow: source.flow,
             direction: source.direction,
@@ -396,7 +398,8 @@ impl QueueReceiver {
 impl Budget {
     /// Reserves capacity for a piece of this device and returns how many bytes wait now.
     fn take(&self, device: &QueueUsage, bytes: usize, must: bool) -> Option<usize> {
-        let (all, own) = (self.all.add(bytes), device.add(bytes));
+        let all = self.all.add(bytes);
+        let own = device.add(bytes);
         if !must && (all.0 + own.0 > self.bytes_max || all.1 + own.1 > QUEUE_PIECES_MAX) {
             self.release(device, bytes);
             return None;

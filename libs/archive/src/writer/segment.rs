@@ -400,7 +400,8 @@ impl SegmentWriter {
         for (flow, opened) in open_flows.flows {
             append(&mut entries, &Entry::FlowOpened(flow, opened));
         }
-        let (mut keys, mut ids) = (self.pending_keys.clone(), self.pending_key_ids.clone());
+        let mut keys = self.pending_keys.clone();
+        let mut ids = self.pending_key_ids.clone();
         keys.extend(open_flows.keys.into_iter().filter(|key| {
             // Each once, whether it came with an entry or with an open object.
             ids.insert(key.data_key_id)

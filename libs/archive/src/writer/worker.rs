@@ -112,7 +112,8 @@ impl Worker {
     /// Takes events until there are none, or a commit is due; whether there were any.
     fn drain(&mut self) -> bool {
         metrics::waiting(self.receiver.waiting_bytes());
-        let (mut busy, mut is_empty) = (false, false);
+        let mut busy = false;
+        let mut is_empty = false;
         while !self.writer.is_full() && !self.stalled {
             let Some(event) = self.deferred.next(&mut self.receiver) else {
                 self.storage_loss = false;
@@ -288,7 +289,8 @@ impl Worker {
     }
 
     fn commit(&mut self) {
-        let (now_ms, until_ms) = (sys::clock::wall_ms(), self.written_until_ms());
+        let now_ms = sys::clock::wall_ms();
+        let until_ms = self.written_until_ms();
         let flows = &self.flows;
         let committed = self.writer.commit(now_ms, until_ms, || OpenFlows {
             flows: flows

@@ -73,9 +73,11 @@ impl ConfirmedClock {
 
     /// Looks for jumps and writes the file, for as long as the process runs.
     pub async fn run(&self, on_error: impl Fn(io::Error)) -> Infallible {
-        let (mut saved, mut due) = (Vec::new(), sys::clock::monotonic());
+        let mut saved = Vec::new();
+        let mut due = sys::clock::monotonic();
         loop {
-            let (former, now) = (self.read().former, sys::clock::monotonic());
+            let former = self.read().former;
+            let now = sys::clock::monotonic();
             if now >= due || former != saved {
                 (saved, due) = (former, now + SAVE_INTERVAL);
                 let clock = self.clone();

@@ -92,7 +92,8 @@ impl ClockReading {
     /// How much of the age of something with one of these dates is not confirmed.
     #[must_use]
     pub fn unconfirmed_ms(&self, dates: &RangeInclusive<u64>) -> u64 {
-        let (first_ms, last_ms) = (*dates.start(), *dates.end());
+        let first_ms = *dates.start();
+        let last_ms = *dates.end();
         let has_one = |it: &Interval| it.dates().start <= last_ms && first_ms < it.dates().end;
         let leads = self.intervals().filter(has_one).map(|it| it.lead_ms);
         let lead_ms = leads.max().or_else(|| {

@@ -131,7 +131,8 @@ fn small_steps_add_up_to_a_jump() {
 
 #[test]
 fn after_many_jumps_nothing_is_older_than_it_really_is() {
-    let (mut host, mut dates) = (Host::new(), Vec::new());
+    let mut host = Host::new();
+    let mut dates = Vec::new();
     for day in 0..200_u64 {
         dates.push((day, host.wall_ms));
         host.run(1);

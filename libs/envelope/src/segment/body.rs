@@ -139,7 +139,8 @@ impl Trailer {
 
     pub(super) fn decode(body: &[u8]) -> Result<Self, FormatError> {
         let mut reader = Reader::new(TRAILER, body);
-        let (plaintext_bytes, ended_ms) = (reader.u64()?, reader.u64()?);
+        let plaintext_bytes = reader.u64()?;
+        let ended_ms = reader.u64()?;
         let complete = match reader.u8()? {
             0 => false,
             1 => true,
@@ -173,7 +174,8 @@ impl FlowOpened {
     pub(super) fn decode(body: &[u8], continued: bool) -> Result<Self, FormatError> {
         let mut reader = Reader::new(FLOW, body);
         let at_ms = reader.u64()?;
-        let (mut covered, mut open) = ([0; 2], [None; 2]);
+        let mut covered = [0; 2];
+        let mut open = [None; 2];
         for side in 0..2 {
             covered[side] = reader.u64()?;
             let id = reader.array()?;
@@ -245,7 +247,8 @@ impl Gap {
             5 => GapCause::Shutdown,
             _ => return Err(unknown(GAP, "cause")),
         };
-        let (from_ms, to_ms) = (reader.u64()?, reader.u64()?);
+        let from_ms = reader.u64()?;
+        let to_ms = reader.u64()?;
         let mut ranges = [Range::EMPTY; 2];
         for range in &mut ranges {
             *range = Range {
@@ -256,7 +259,8 @@ impl Gap {
                 return Err(unknown(GAP, "offsets"));
             }
         }
-        let (flows, device) = (reader.u32()?, text(&mut reader)?);
+        let flows = reader.u32()?;
+        let device = text(&mut reader)?;
         reader.end()?;
         Ok(Self {
             cause,

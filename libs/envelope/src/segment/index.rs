@@ -68,7 +68,8 @@ impl IndexHeader {
         reader.magic(&MAGIC)?;
         reader.version(VERSION)?;
         super::header::zeros(&mut reader, WHAT)?;
-        let (summary_bytes, objects) = (reader.u32()? as usize, reader.u32()? as usize);
+        let summary_bytes = reader.u32()? as usize;
+        let objects = reader.u32()? as usize;
         let outline_bytes = usize::try_from(reader.u64()?).unwrap_or(usize::MAX);
         let all = objects
             .saturating_mul(INDEX_ID_BYTES)

@@ -145,7 +145,8 @@ impl IndexBuilder {
         let mut prologue_bytes = 0;
         if fragment.first {
             let parsed = Prologue::parse(fragment.bytes).ok().flatten();
-            let (mut flow, mut device) = (NO_FLOW, String::new());
+            let mut flow = NO_FLOW;
+            let mut device = String::new();
             if let Some((prologue, used)) = parsed {
                 prologue_bytes = used;
                 let context = &prologue.context;

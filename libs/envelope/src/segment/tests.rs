@@ -86,7 +86,8 @@ fn encode(entries: &[Entry<'_>]) -> Vec<u8> {
 
 /// Takes as many whole entries off as there are; the rest is the torn tail.
 fn decode_all(mut bytes: &[u8]) -> (Vec<Entry<'_>>, usize, Option<FormatError>) {
-    let (mut entries, mut used) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut used = 0;
     loop {
         match decode(bytes) {
             Ok(Some((entry, length))) => {

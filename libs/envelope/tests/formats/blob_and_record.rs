@@ -167,10 +167,8 @@ fn sealing_twice_gives_different_bytes() {
         seal_blob(&key, b"x").unwrap()
     );
     let header = record_header();
-    let (one, other) = (
-        record::seal(&key, &header, b"x"),
-        record::seal(&key, &header, b"x"),
-    );
+    let one = record::seal(&key, &header, b"x");
+    let other = record::seal(&key, &header, b"x");
     assert_ne!(one.unwrap(), other.unwrap());
 }
 

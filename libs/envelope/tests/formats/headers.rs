@@ -15,7 +15,8 @@ use crate::prologue;
 
 fn wrapped(purpose: Purpose) -> Vec<u8> {
     let context = EncryptionContext::new();
-    let (key, version) = (KeyId::random(), KeyVersion(1));
+    let key = KeyId::random();
+    let version = KeyVersion(1);
     blob::seal(
         &SecretKey::generate(),
         key,

@@ -46,7 +46,8 @@ fn python_opens_the_objects_sealed_here() {
 fn objects_sealed_by_python_open_here() {
     let Some(python) = Python::find() else { return };
     for size in SIZES {
-        let (data_key, written) = (SecretKey::generate(), prologue().encode());
+        let data_key = SecretKey::generate();
+        let written = prologue().encode();
         let keys = python.data_keys(&data_key, &written);
         let prologue = hex::encode(&written);
         let sealed = python.run(&["seal-object", &keys, &prologue], &plaintext(size));
@@ -123,7 +124,9 @@ fn seal_stream(key: &KeyOfStreams, plaintext: &[u8]) -> Vec<u8> {
     context.insert_reserved(reserved::KIND, "stream").unwrap();
     context.insert("purpose", "test").unwrap();
     prologue.context = context.clone();
-    let (secret, id, version) = (&key.secret, key.id, KEY_VERSION);
+    let secret = &key.secret;
+    let id = key.id;
+    let version = KEY_VERSION;
     let purpose = Purpose::WrappedDataKey;
     let wrapped = blob::seal(secret, id, version, purpose, &context, data_key.expose());
     let wrapped = wrapped.unwrap();

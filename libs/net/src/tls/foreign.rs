@@ -36,7 +36,8 @@ impl PinnedCertificate {
     #[must_use]
     pub fn read(der: &CertificateDer<'_>) -> Option<Self> {
         let (_, parsed) = X509Certificate::from_der(der).ok()?;
-        let (info, validity) = (parsed.public_key(), parsed.validity());
+        let info = parsed.public_key();
+        let validity = parsed.validity();
         let (_, sequence) = Sequence::from_der(info.raw).ok()?;
         let (_, algorithm) = Sequence::from_der(&sequence.content).ok()?;
         Some(Self {

@@ -26,7 +26,8 @@ fn shake(
 ) {
     let mut client = ClientConnection::new(Arc::new(client), server_name()).unwrap();
     let mut server = ServerConnection::new(Arc::new(server)).unwrap();
-    let (mut client_result, mut server_result) = (Ok(()), Ok(()));
+    let mut client_result = Ok(());
+    let mut server_result = Ok(());
     for _ in 0..6 {
         let mut wire = Vec::new();
         while client.wants_write() {
@@ -127,7 +128,8 @@ fn without_a_certificate_there_is_no_identity() {
 
 #[test]
 fn a_client_of_another_authority_is_refused() {
-    let (ours, theirs) = (Authority::new("ward.test"), Authority::new("ward.test"));
+    let ours = Authority::new("ward.test");
+    let theirs = Authority::new("ward.test");
     let untrusted = theirs.identity(Role::App, "reader");
     // It even trusts our authority; only its own certificate is foreign.
     let key_of_theirs = connect(&ours, &ours.identity(Role::App, "x"));
@@ -232,7 +234,8 @@ fn a_clock_that_is_behind_refuses_no_certificate() {
 
 #[test]
 fn nodes_know_each_other_by_key_whatever_the_dates_and_the_authority() {
-    let (one, two) = (Authority::new("ward.test"), Authority::new("ward.test"));
+    let one = Authority::new("ward.test");
+    let two = Authority::new("ward.test");
     let first = one.identity_for(Role::Node, "1", Validity::OVER);
     let second = two.identity_for(Role::Node, "2", Validity::OVER);
     let only = |identity: &Identity| -> TrustedKeys {
@@ -253,10 +256,8 @@ fn nodes_know_each_other_by_key_whatever_the_dates_and_the_authority() {
 #[test]
 fn a_stolen_certificate_without_its_key_does_not_pass_the_pin() {
     let authority = Authority::new("ward.test");
-    let (node, thief) = (
-        authority.identity(Role::Node, "1"),
-        authority.identity(Role::Node, "2"),
-    );
+    let node = authority.identity(Role::Node, "1");
+    let thief = authority.identity(Role::Node, "2");
     let key = thief.certified().key.clone();
     let stolen = rustls::sign::CertifiedKey::new(node.certified().cert.clone(), key);
     let trusted: TrustedKeys = {
@@ -275,7 +276,8 @@ fn a_stolen_certificate_without_its_key_does_not_pass_the_pin() {
 
 #[test]
 fn a_joiner_trusts_only_a_node_of_the_pinned_authority() {
-    let (ours, theirs) = (Authority::new("ward.test"), Authority::new("ward.test"));
+    let ours = Authority::new("ward.test");
+    let theirs = Authority::new("ward.test");
     let pin = spki_sha256(&ours.certificate()).unwrap();
     let node = ours.identity_for(Role::Node, "1", Validity::OVER);
     let listener = |identity: &Identity| join_server_config(identity).unwrap();

@@ -19,7 +19,9 @@ pub(super) enum Set {
 
 /// The set of each byte. Until an escape sequence, bytes beyond ASCII are of the table `g1`.
 pub(super) fn sets(text: &[u8], mut g1: Table) -> impl Iterator<Item = Set> {
-    let (mut g0, mut is_shifted, mut switch_end) = (Set::Ascii, false, 0);
+    let mut g0 = Set::Ascii;
+    let mut is_shifted = false;
+    let mut switch_end = 0;
     (0..text.len()).map(move |at| {
         let length;
         match text[at..] {
@@ -44,7 +46,8 @@ pub(super) fn sets(text: &[u8], mut g1: Table) -> impl Iterator<Item = Set> {
 }
 
 pub(super) fn decode(bytes: &[u8], g1: Table) -> String {
-    let (mut text, mut rest) = (String::new(), bytes);
+    let mut text = String::new();
+    let mut rest = bytes;
     let mut sets = sets(bytes, g1).peekable();
     while let Some(set) = sets.next() {
         let length = 1 + std::iter::from_fn(|| sets.next_if_eq(&set)).count();

@@ -171,7 +171,9 @@ impl Table {
 /// The text; a byte that is no part of a letter is written as `\xfc`.
 pub(crate) fn decode(encoding: &'static Encoding, bytes: &[u8]) -> String {
     let mut decoder = encoding.new_decoder_without_bom_handling();
-    let (mut text, mut piece, mut at) = (String::new(), String::with_capacity(1024), 0);
+    let mut text = String::new();
+    let mut piece = String::with_capacity(1024);
+    let mut at = 0;
     loop {
         piece.clear();
         let (result, read) =

@@ -29,7 +29,8 @@ impl DimseMessage {
     /// Reads as far as it can, also into a message; and whether the bytes are whole messages.
     #[must_use]
     pub fn parse_beginning(bytes: &[u8]) -> (Vec<Self>, bool) {
-        let (mut open, mut messages) = (Vec::new(), Vec::new());
+        let mut open = Vec::new();
+        let mut messages = Vec::new();
         let is_read = Self::read(bytes, &mut open, &mut messages).is_some();
         let are_whole = is_read && open.is_empty() && !messages.is_empty();
         messages.append(&mut open);

@@ -107,8 +107,10 @@ impl Dicom {
 
     /// Reads a command set from its first fragment to its last.
     fn command<'a>(&mut self, bytes: &[u8]) -> Result<FilterStep<'a>, ParseStop> {
-        let (mut at, mut pdu_left) = (0, self.pdu_left);
-        let (mut command, mut context) = (Command::default(), None);
+        let mut at = 0;
+        let mut pdu_left = self.pdu_left;
+        let mut command = Command::default();
+        let mut context = None;
         let context = loop {
             let fragment = Fragment::read(&bytes[at..], pdu_left)?;
             let known = *context.get_or_insert(fragment.header.context);

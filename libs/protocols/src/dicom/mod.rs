@@ -92,7 +92,8 @@ impl Framer for Dicom {
             State::Fragment(fragment, left) => {
                 let used = bytes.len().min(*left as usize);
                 *left -= used as u32;
-                let (fragment, left) = (*fragment, *left);
+                let fragment = *fragment;
+                let left = *left;
                 if fragment.is_command {
                     self.messages.command(fragment.context, &bytes[..used]);
                 }

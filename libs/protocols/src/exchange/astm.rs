@@ -12,7 +12,8 @@ pub(super) struct Astm;
 impl Grammar for Astm {
     fn step(&mut self, bytes: &[u8], exchange: &mut Exchange<'_>) -> Step {
         for byte in bytes {
-            let (sends, answers) = (exchange.role != Role::Server, exchange.role != Role::Client);
+            let sends = exchange.role != Role::Server;
+            let answers = exchange.role != Role::Client;
             match (*byte, *exchange.awaited) {
                 (ENQ, _) => exchange.request(Awaited::Probe),
                 (STX, _) => exchange.request(Awaited::Frame),

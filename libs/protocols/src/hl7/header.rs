@@ -141,8 +141,11 @@ impl Header {
 impl<'a> Fields<'a> {
     /// Reads the first segments of a message.
     pub(super) fn read(text: &'a [u8]) -> Self {
-        let (mut msh, mut msa, mut separator) = (None, None, None);
-        let (mut charset, mut is_ambiguous) = (Charset::default(), false);
+        let mut msh = None;
+        let mut msa = None;
+        let mut separator = None;
+        let mut charset = Charset::default();
+        let mut is_ambiguous = false;
         for segment in text.split(|byte| matches!(byte, b'\r' | b'\n')) {
             let blanks = segment.iter().take_while(|byte| is_blank(**byte)).count();
             let segment = &segment[blanks..];

@@ -151,7 +151,8 @@ impl Mqtt {
         fields.properties(self.version.unwrap_or_default())?;
         let mut filters = Vec::new();
         while filters.is_empty() || fields.left > 0 {
-            let (request, _options) = (fields.text()?, fields.byte()?);
+            let request = fields.text()?;
+            let _options = fields.byte()?;
             // A group of subscribers shares what one filter brings.
             let filter = match request.strip_prefix("$share/") {
                 Some(shared) => shared.split_once('/').map(|(_group, filter)| filter),

@@ -69,7 +69,8 @@ impl Framer for Mqtt {
     fn step(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
         match &mut self.state {
             State::Header { held, have } => {
-                let (held, have) = (*held, *have);
+                let held = *held;
+                let have = *have;
                 if have == 0
                     && let Some(step) = self.first(bytes[0], notes)
                 {
@@ -80,7 +81,8 @@ impl Framer for Mqtt {
             State::Hello { held, have, left } => {
                 held[*have] = bytes[0];
                 (*have, *left) = (*have + 1, *left - 1);
-                let (known, left) = (is_known(&held[..*have]), *left);
+                let known = is_known(&held[..*have]);
+                let left = *left;
                 match known {
                     Some(true) => self.body(left, 1),
                     None if left > 0 => FramerStep::On(1),
@@ -167,7 +169,8 @@ impl Mqtt {
         };
         match held[0] {
             CONNECT if left > 0 => {
-                let (held, have) = ([0; HELLO_BYTES_MAX], 0);
+                let held = [0; HELLO_BYTES_MAX];
+                let have = 0;
                 self.state = State::Hello { held, have, left };
                 FramerStep::On(1)
             }

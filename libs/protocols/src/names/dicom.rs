@@ -135,7 +135,8 @@ impl Dicom {
 fn describe(is_request: bool, body: &[u8], found: &mut dyn FnMut(Disclosure<'_>)) -> Option<()> {
     let (fixed, variable) = body.split_at_checked(FIXED_BYTES)?;
     item(variable, APPLICATION_CONTEXT).and_then(uid)?;
-    let (called, calling) = (padded(&fixed[4..20]), padded(&fixed[20..36]));
+    let called = padded(&fixed[4..20]);
+    let calling = padded(&fixed[20..36]);
     let (own, called) = if is_request {
         (calling, called)
     } else {

@@ -23,7 +23,8 @@ impl Grammar for Ftp {
             return Step::Short;
         };
         let mut parts = bytes[..end].trim_ascii_end().splitn(2, |it| *it == b' ');
-        let (command, argument) = (parts.next().unwrap_or_default(), parts.next());
+        let command = parts.next().unwrap_or_default();
+        let argument = parts.next();
         let had_user = std::mem::take(&mut self.has_user);
         // Also with a protected login: the data connections are others.
         if is_one_of(command, &["USER"])

@@ -144,7 +144,8 @@ fn listen(listen: SocketAddr) -> Result<(), Error> {
 
 fn user_timeout(seconds: Option<u64>) -> Result<(), Error> {
     if seconds.is_some_and(|seconds| !is_user_timeout(seconds)) {
-        let (min, max) = (USER_TIMEOUT_SECONDS_MIN, USER_TIMEOUT_SECONDS_MAX);
+        let min = USER_TIMEOUT_SECONDS_MIN;
+        let max = USER_TIMEOUT_SECONDS_MAX;
         return Err(Error::invalid(format!(
             "tcp_user_timeout_seconds is {min} to {max}"
         )));

@@ -126,7 +126,8 @@ fn write_out(entries: &Receiver<Entry>, counts: &Counts, out: impl Write) {
     // It never splits what it is given in one call.
     let mut out = BufWriter::with_capacity(WRITE_BYTES_MAX, out);
     let mut reported = 0;
-    let (mut period_began, mut lines) = (crate::clock::monotonic(), 0);
+    let mut period_began = crate::clock::monotonic();
+    let mut lines = 0;
     while let Ok(first) = entries.recv() {
         if period_began.elapsed() > BUSY_PERIOD {
             (period_began, lines) = (crate::clock::monotonic(), 0);

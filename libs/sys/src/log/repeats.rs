@@ -99,7 +99,8 @@ mod tests {
 
     #[test]
     fn what_is_left_out_is_counted_in_the_next_line() {
-        let (repeats, began) = (Repeats::new(2, MINUTE), crate::clock::monotonic());
+        let repeats = Repeats::new(2, MINUTE);
+        let began = crate::clock::monotonic();
         let written = |key, seconds| {
             let line = repeats.next_at(key, began + Duration::from_secs(seconds));
             line.map(|line| line.left_out)
@@ -118,7 +119,8 @@ mod tests {
 
     #[test]
     fn it_remembers_a_bounded_number() {
-        let (repeats, now) = (Repeats::new(1, MINUTE), crate::clock::monotonic());
+        let repeats = Repeats::new(1, MINUTE);
+        let now = crate::clock::monotonic();
         for key in 0..3 * KEYS_MAX {
             assert!(repeats.next_at(key, now).is_some());
             assert!(repeats.seen.lock().unwrap().len() <= KEYS_MAX);

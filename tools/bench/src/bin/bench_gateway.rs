@@ -186,7 +186,8 @@ fn main() -> io::Result<()> {
 /// Measures each product in each round, and prints the tables.
 fn compare(runtime: &Runtime, args: &Args, home: &Path) -> io::Result<()> {
     let upstreams = Upstreams::start(runtime, home)?;
-    let (mut columns, mut disks) = (args.columns(), Vec::new());
+    let mut columns = args.columns();
+    let mut disks = Vec::new();
     let has_archive = columns.iter().any(|(column, _)| column.peer.has_archive());
     for round in 1..=args.common.rounds {
         for (index, (column, ward)) in columns.iter_mut().enumerate() {
@@ -217,7 +218,8 @@ fn compare(runtime: &Runtime, args: &Args, home: &Path) -> io::Result<()> {
     if !disks.is_empty() {
         println!("Each archive passed `ward archive verify`, and none has a gap.");
     }
-    let (classical, hybrid) = (handshake::X25519.name, handshake::HYBRID.name);
+    let classical = handshake::X25519.name;
+    let hybrid = handshake::HYBRID.name;
     println!("Key exchange: {hybrid} for \"hybrid\", {classical} for all others with TLS.");
     if let Some(path) = &args.plot {
         let svg = plot::svg(&columns).map_err(|error| io::Error::other(error.to_string()))?;
@@ -329,7 +331,8 @@ impl Bench<'_> {
     }
 
     fn requests(&self, figures: &mut Figures) -> io::Result<()> {
-        let (runtime, length) = (self.runtime, self.args.common.duration());
+        let runtime = self.runtime;
+        let length = self.args.common.duration();
         let pair = self.pair("requests", &self.args.protocol, self.upstreams.echo.address)?;
         let mut connections = Vec::new();
         for (count, figures) in CONNECTIONS.into_iter().zip(&mut figures.requests) {
@@ -352,14 +355,16 @@ impl Bench<'_> {
     }
 
     fn mixed(&self, figures: &mut Figures) -> io::Result<()> {
-        let (server, length) = (&self.upstreams.mixed, self.args.common.duration());
+        let server = &self.upstreams.mixed;
+        let length = self.args.common.duration();
         let pair = self.pair("mixed", &self.args.protocol, server.address)?;
         server.measure(self.runtime, &pair, length, figures)?;
         pair.finish()
     }
 
     fn new_connections(&self, figures: &mut Figures) -> io::Result<()> {
-        let (runtime, length) = (self.runtime, self.args.common.duration());
+        let runtime = self.runtime;
+        let length = self.args.common.duration();
         let pair = self.pair("new", &self.args.protocol, self.upstreams.echo.address)?;
         let warm_up = || runtime.block_on(load::new_flows(pair.address, 16, WARM_UP));
         if self.peer.has_tls() {
@@ -400,14 +405,16 @@ impl Bench<'_> {
     /// On a pair that has just started. Ward has neither tunnels nor data keys then, and makes a
     /// full handshake for each device; the others resume sessions of their one certificate.
     fn storm(&self, figures: &mut Figures) -> io::Result<()> {
-        let (runtime, devices) = (self.runtime, self.args.storm);
+        let runtime = self.runtime;
+        let devices = self.args.storm;
         let storm = |address| runtime.block_on(load::reconnect_all(address, devices));
         let seen = match self.peer {
             Peer::Ward | Peer::WardHybrid | Peer::WardObserve => {
                 let dir = self.dir.join("storm");
                 std::fs::create_dir_all(&dir)?;
                 let mut site = Site::start(runtime.handle(), self.ward, &dir);
-                let (server, archives) = (self.upstreams.echo.address, self.peer.has_archive());
+                let server = self.upstreams.echo.address;
+                let archives = self.peer.has_archive();
                 let seen = storm(site.many_devices(runtime.handle(), devices, server, archives));
                 if archives {
                     site.stop_gateways();
@@ -449,7 +456,9 @@ impl Bench<'_> {
     }
 
     fn counts(&self, figures: &mut Figures) -> io::Result<()> {
-        let (upstreams, mebibytes, messages) = (self.upstreams, 200, 2000);
+        let upstreams = self.upstreams;
+        let mebibytes = 200;
+        let messages = 2000;
         let pair = self.pair("mebibytes", "tcp", upstreams.sink)?;
         let work = || load::send_mebibytes(pair.address, &upstreams.received, mebibytes);
         figures.mebibyte = Some(self.counted(&pair, mebibytes, work)?);

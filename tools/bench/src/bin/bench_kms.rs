@@ -176,7 +176,8 @@ impl Args {
 impl Systems {
     fn start(runtime: &Runtime, args: &Args, dir: PathBuf) -> io::Result<Self> {
         let pki = Pki::create(&dir.join("pki"))?;
-        let (mut vault, mut etcd) = (None, None);
+        let mut vault = None;
+        let mut etcd = None;
         if !args.no_peers {
             if Vault::installed() {
                 vault = Some(Vault::start(runtime, &dir.join("vault"), &pki)?);

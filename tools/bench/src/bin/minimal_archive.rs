@@ -88,7 +88,8 @@ fn main() -> io::Result<()> {
         let (two, two_cpu) = measure(&args, steps, 2)?;
         println!("| {name} | {one:.1} | {one_cpu:.2} | {two:.1} | {two_cpu:.2} |");
     }
-    let (cost, bytes) = (message_us()?, MESSAGE_BYTES);
+    let cost = message_us()?;
+    let bytes = MESSAGE_BYTES;
     println!("\nSealing, CRC-32 and SHA-256 of a message of {bytes} bytes: {cost:.1} µs of CPU.");
     let wait = durable_us(&args.dir)?;
     println!("Waiting until another thread has appended and synced two of them: {wait:.0} µs.");
@@ -99,7 +100,8 @@ fn main() -> io::Result<()> {
 fn durable_us(dir: &Path) -> io::Result<f64> {
     const EXCHANGES: usize = 2_000;
     let mut file = tempfile::tempfile_in(dir)?;
-    let ((request, requested), (answer, answered)) = (mpsc::channel(), mpsc::channel());
+    let (request, requested) = mpsc::channel();
+    let (answer, answered) = mpsc::channel();
     std::thread::spawn(move || {
         for () in requested {
             let written = file.write_all(&[0x5a; 2 * (MESSAGE_BYTES + LABEL_BYTES)]);
@@ -120,10 +122,12 @@ fn durable_us(dir: &Path) -> io::Result<f64> {
 /// A request and its answer are two messages.
 fn message_us() -> io::Result<f64> {
     const MESSAGES: u32 = 200_000;
-    let (key, mut prologue) = (SecretKey::generate(), prologue()?);
+    let key = SecretKey::generate();
+    let mut prologue = prologue()?;
     let labels = prologue.context.insert("labels", "x".repeat(LABEL_BYTES));
     labels.map_err(io::Error::other)?;
-    let (mut tree, mut entry) = (MerkleTree::default(), Vec::new());
+    let mut tree = MerkleTree::default();
+    let mut entry = Vec::new();
     let cpu_before = cpu_seconds();
     for _ in 0..MESSAGES {
         prologue.object_id = ObjectId::random();
@@ -145,13 +149,15 @@ fn message_us() -> io::Result<f64> {
 fn measure(args: &Args, steps: &[Step], threads: usize) -> io::Result<(f64, f64)> {
     let dir = tempfile::tempdir_in(&args.dir)?;
     let run = || (0..args.segments).try_for_each(|_| segment(dir.path(), steps));
-    let (begun, cpu_before) = (sys::clock::monotonic(), cpu_seconds());
+    let begun = sys::clock::monotonic();
+    let cpu_before = cpu_seconds();
     std::thread::scope(|scope| {
         let running: Vec<_> = (0..threads).map(|_| scope.spawn(run)).collect();
         let mut running = running.into_iter();
         running.try_for_each(|thread| thread.join().expect("it does not panic"))
     })?;
-    let (seconds, cpu) = (begun.elapsed().as_secs_f64(), cpu_seconds() - cpu_before);
+    let seconds = begun.elapsed().as_secs_f64();
+    let cpu = cpu_seconds() - cpu_before;
     // Otherwise the next row would wait for the removal.
     dir.close()?;
     sys::file::sync_dir(&args.dir)?;
@@ -162,7 +168,8 @@ fn measure(args: &Args, steps: &[Step], threads: usize) -> io::Result<(f64, f64)
 /// Without [`Seal`], the other steps get the entries of the first write again and again.
 fn segment(dir: &Path, steps: &[Step]) -> io::Result<()> {
     let mut file = create(dir, steps)?;
-    let (mut sealer, mut tree) = (sealer()?, MerkleTree::default());
+    let mut sealer = sealer()?;
+    let mut tree = MerkleTree::default();
     let piece = vec![0x5a; PIECE_BYTES];
     // It never grows, so `start` stays at an address that direct I/O accepts.
     let mut buffer = Vec::<u8>::with_capacity(2 * WRITE_BYTES);
@@ -219,7 +226,8 @@ fn sealer() -> io::Result<Sealer> {
 }
 
 fn prologue() -> io::Result<Prologue> {
-    let (mut context, data_key_id) = (EncryptionContext::new(), DataKeyId::random());
+    let mut context = EncryptionContext::new();
+    let data_key_id = DataKeyId::random();
     let named = context.write_reserved(reserved::DATA_KEY, &data_key_id);
     named.map_err(io::Error::other)?;
     Ok(Prologue {

@@ -79,7 +79,8 @@ pub fn run(arguments: &BenchArguments, dir: &Path) -> io::Result<String> {
 fn start_server() -> io::Result<(SocketAddr, Arc<AtomicU64>)> {
     let socket = UdpSocket::bind("127.0.0.1:0")?;
     rustix::net::sockopt::set_socket_recv_buffer_size(&socket, 8 << 20)?;
-    let (address, received) = (socket.local_addr()?, Arc::new(AtomicU64::new(0)));
+    let address = socket.local_addr()?;
+    let received = Arc::new(AtomicU64::new(0));
     let counter = Arc::clone(&received);
     std::thread::Builder::new().spawn(move || {
         let mut datagram = [0; MESSAGE_BYTES];
@@ -104,7 +105,8 @@ fn connect(address: SocketAddr) -> io::Result<UdpSocket> {
 }
 
 fn round_trip(device: &UdpSocket) -> io::Result<Duration> {
-    let (mut datagram, start) = ([ECHOED; MESSAGE_BYTES], sys::clock::monotonic());
+    let mut datagram = [ECHOED; MESSAGE_BYTES];
+    let start = sys::clock::monotonic();
     device.send(&datagram)?;
     device.recv(&mut datagram)?;
     Ok(start.elapsed())
@@ -127,7 +129,8 @@ fn load(
     duration: Duration,
 ) -> io::Result<(u64, f64, u64)> {
     received.store(0, Ordering::Relaxed);
-    let (start, turns) = (sys::clock::monotonic(), duration.div_duration_f64(INTERVAL));
+    let start = sys::clock::monotonic();
+    let turns = duration.div_duration_f64(INTERVAL);
     for turn in 1..=turns as u32 {
         for device in devices {
             device.send(&[0; MESSAGE_BYTES])?;

@@ -142,7 +142,8 @@ pub async fn requests(
             io::Result::Ok((latencies, stream))
         })
     });
-    let (mut all, mut connections) = (histogram(), Vec::new());
+    let mut all = histogram();
+    let mut connections = Vec::new();
     for worker in join_all(workers).await {
         let (latencies, stream) = worker.expect("a worker does not panic")?;
         for latency in latencies {
@@ -161,7 +162,8 @@ pub async fn requests(
 pub async fn new_flows(address: SocketAddr, workers: usize, length: Duration) -> (u64, u64) {
     let workers = (0..workers).map(|_| {
         sys::task::spawn("new flows", async move {
-            let (mut done, mut cut) = (0, 0);
+            let mut done = 0;
+            let mut cut = 0;
             let end = sys::clock::monotonic() + length;
             while sys::clock::monotonic() < end {
                 match complete_flow(address).await {

@@ -26,7 +26,8 @@ impl Server {
     /// When no port is free.
     pub fn start() -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let (address, received) = (listener.local_addr()?, Arc::new(AtomicU64::new(0)));
+        let address = listener.local_addr()?;
+        let received = Arc::new(AtomicU64::new(0));
         let counter = Arc::clone(&received);
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {

@@ -96,7 +96,8 @@ impl Table {
         arguments: &BenchArguments,
         dir: &Path,
     ) -> io::Result<String> {
-        let (echo, mixed) = (Echo::start(runtime.handle()), mixed::Server::start()?);
+        let echo = Echo::start(runtime.handle());
+        let mixed = mixed::Server::start()?;
         let mut file = tempfile::tempfile_in(dir)?;
         let syncing = echo_after(move || {
             file.write_all(&[0x5a; EXCHANGE_BYTES])?;
@@ -231,7 +232,8 @@ fn minimal_archive(
 ) -> io::Result<()> {
     sys::scheduling::set_batch()?;
     let mut file = tempfile::tempfile_in(dir)?;
-    let (key, data_key_id) = (SecretKey::generate(), DataKeyId::random());
+    let key = SecretKey::generate();
+    let data_key_id = DataKeyId::random();
     let mut context = EncryptionContext::new();
     let named = context.write_reserved(reserved::DATA_KEY, &data_key_id);
     let filled = named.and_then(|()| context.insert("other", "x".repeat(CONTEXT_BYTES)));
@@ -241,9 +243,11 @@ fn minimal_archive(
         data_key_id,
         context,
     };
-    let (mut sealed, mut since) = (Vec::new(), sys::clock::monotonic());
+    let mut sealed = Vec::new();
+    let mut since = sys::clock::monotonic();
     let mut bulk = Sealer::new(&key, &prologue).map_err(io::Error::other)?;
-    let (piece, mut tree) = (vec![0; 1 << 20], MerkleTree::default());
+    let piece = vec![0; 1 << 20];
+    let mut tree = MerkleTree::default();
     for _ in 0..backlog_mib {
         sealed.clear();
         bulk.update(&piece, &mut sealed).map_err(io::Error::other)?;

@@ -41,7 +41,8 @@ const ROWS: [&str; 5] = [
 /// # Errors
 /// When a flow is cut.
 pub fn run(runtime: &Runtime, arguments: &BenchArguments, dir: &Path) -> io::Result<String> {
-    let (echo, (sink, received)) = (Echo::start(runtime.handle()), sink_server()?);
+    let echo = Echo::start(runtime.handle());
+    let (sink, received) = sink_server()?;
     let pairs = [false, true].map(|collector| {
         let mut plan = Plan::new(&arguments.ward, dir.join(format!("{collector}"))).nodes(1);
         (plan.archive, plan.collector) = (false, collector);
@@ -110,7 +111,8 @@ impl Pair {
     fn timed<T>(&self, work: impl FnOnce() -> T) -> (T, f64, f64) {
         let pids = [self.stack.pid("edge"), self.stack.pid("core")];
         let seconds = || {
-            let (mut all, mut reporting) = (0.0, 0.0);
+            let mut all = 0.0;
+            let mut reporting = 0.0;
             for (name, time) in thread_times(&pids) {
                 all += time.as_secs_f64();
                 if name == "ward-observer" || name == "ward-reporter" {

@@ -19,13 +19,16 @@ const SESSIONS: usize = 5_000;
 /// When a handshake fails.
 pub fn memory_kib(dir: &Path) -> Result<f64, Box<dyn Error>> {
     let pki = Pki::create(dir)?;
-    let (client, server) = (pki.client(), pki.server());
-    let (own, mut sessions) = ([rustix::process::getpid()], Vec::with_capacity(SESSIONS));
+    let client = pki.client();
+    let server = pki.server();
+    let own = [rustix::process::getpid()];
+    let mut sessions = Vec::with_capacity(SESSIONS);
     let before = memory_bytes(&own);
     for _ in 0..SESSIONS {
         let mut edge = UnbufferedClientConnection::new(client.clone(), "127.0.0.1".try_into()?)?;
         let mut core = UnbufferedServerConnection::new(server.clone())?;
-        let (mut to_edge, mut to_core) = (Vec::new(), Vec::new());
+        let mut to_edge = Vec::new();
+        let mut to_core = Vec::new();
         while edge.is_handshaking() || core.is_handshaking() {
             let used = step(edge.process_tls_records(&mut to_edge), &mut to_core)?;
             to_edge.drain(..used);

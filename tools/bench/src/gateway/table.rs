@@ -110,20 +110,23 @@ fn installed_goals(columns: &[Column], disk: Disk) -> String {
     };
     for (label, figure, goal, reference) in INSTALLED {
         let own = median_of(columns, Peer::WardObserve, figure);
-        let (best, limit) = (best_peer(columns, figure, goal), DISK_SHARE * disk.gbit);
+        let best = best_peer(columns, figure, goal);
+        let limit = DISK_SHARE * disk.gbit;
         // Not `min`, which would take the disk where no peer was measured.
         let is_limited = reference == PeerOrDisk && limit < best;
         row(label, own, if is_limited { limit } else { best }, goal);
     }
     let p50 = |peer| median_of(columns, peer, |f| f.on(1).p50_us);
-    let (durable, floor) = (p50(Peer::WardDurable), p50(Peer::Ward) + disk.sync_us);
+    let durable = p50(Peer::WardDurable);
+    let floor = p50(Peer::Ward) + disk.sync_us;
     row(
         "durable, 1 connection: p50, µs",
         durable,
         floor,
         AtMost(1.25),
     );
-    let (gbit, sync_us) = (cell(disk.gbit), cell(disk.sync_us));
+    let gbit = cell(disk.gbit);
+    let sync_us = cell(disk.sync_us);
     format!(
         "{text}\nThe disk writes and syncs {gbit} Gbit/s, and one record in {sync_us} µs.\n\
          The reference is the best other TLS proxy; for bulk at most {DISK_SHARE} × the disk; \

@@ -25,11 +25,13 @@ impl Agent {
     /// # Panics
     /// When the cluster refuses a step, or the agent does not start.
     pub fn start(ward: &Ward) -> io::Result<Self> {
-        let (tool, dir) = (&ward.cluster.tool, ward.cluster.root());
+        let tool = &ward.cluster.tool;
+        let dir = ward.cluster.root();
         let identity = path_text(&dir.join("application"));
         tool.enroll(&["--role", "app", "--id", "bench"], &["--out", &identity]);
         tool.run_as_operator(&["key", "add", "app/bench/bench"], None);
-        let (address, token_file) = (free_address(), dir.join("agent.token"));
+        let address = free_address();
+        let token_file = dir.join("agent.token");
         let service = Service {
             name: "agent".to_owned(),
             program: tool.program.clone(),

@@ -67,7 +67,8 @@ impl Echo {
         let channel = channel.map_err(|error| error.to_string())?;
         let data = Bytes::from(vec![7; MESSAGE_BYTES]);
         Ok(Box::new(move || {
-            let (channel, data) = (channel.clone(), data.clone());
+            let channel = channel.clone();
+            let data = data.clone();
             Box::pin(async move {
                 let answer = channel::unary::<Payload, Payload>(channel, PATH, Payload { data });
                 answer.await.map(drop)

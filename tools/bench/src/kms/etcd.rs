@@ -91,7 +91,8 @@ impl Etcd {
         let value = Bytes::from(vec![7; VALUE_BYTES]);
         let count = Arc::new(AtomicU64::new(0));
         Ok(Box::new(move || {
-            let (channel, value) = (channel.clone(), value.clone());
+            let channel = channel.clone();
+            let value = value.clone();
             let turn = match op {
                 Op::Put => count.fetch_add(1, Ordering::Relaxed),
                 Op::Get => 0,

@@ -41,7 +41,8 @@ pub async fn run(callers: Vec<Caller>, length: Duration) -> LoadResult {
         })
     });
     let clients: Vec<_> = clients.collect();
-    let (mut latencies, mut failures) = (histogram(), Vec::new());
+    let mut latencies = histogram();
+    let mut failures = Vec::new();
     for client in clients {
         let (own, failed) = client.await.expect("no client panics");
         latencies.add(own).expect("the same bounds");

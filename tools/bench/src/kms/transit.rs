@@ -79,7 +79,8 @@ impl Transit {
             Op::DecryptBatch(count) => json!({"batch_input": vec![one; count]}),
         };
         let connection = Arc::new(Mutex::new(connection));
-        let (body, calls) = (Bytes::from(body.to_string()), Arc::clone(&self.calls));
+        let body = Bytes::from(body.to_string());
+        let calls = Arc::clone(&self.calls);
         let samples = Arc::clone(&self.samples);
         Ok(Box::new(move || {
             let number = calls.fetch_add(1, Ordering::Relaxed);
@@ -89,7 +90,8 @@ impl Transit {
                 Op::Decrypt | Op::DecryptBatch(_) => DECRYPT.to_owned(),
                 Op::CreateKey => format!("transit/keys/{number}"),
             };
-            let (connection, body) = (Arc::clone(&connection), body.clone());
+            let connection = Arc::clone(&connection);
+            let body = body.clone();
             let is_sample =
                 matches!(op, Op::DataKey | Op::Encrypt) && number.is_multiple_of(CALLS_PER_SAMPLE);
             let samples = is_sample.then(|| Arc::clone(&samples));

@@ -49,7 +49,8 @@ impl Vault {
             nodes: Vec::new(),
         };
         for (number, own) in addresses.chunks(2).enumerate() {
-            let (dir, api) = (dir.join(number.to_string()), own[0]);
+            let dir = dir.join(number.to_string());
+            let api = own[0];
             let child = start(&dir, &settings(&dir, pki, [api, own[1]], addresses[0]))?;
             vault.nodes.push(Node { api, child });
         }

@@ -110,7 +110,8 @@ impl Ward {
             self.leader % self.cluster.numbers().count() + 1
         };
         let client = self.cluster.client(node, DEADLINE);
-        let (blob, made) = (self.blob.clone(), Arc::clone(&self.made));
+        let blob = self.blob.clone();
+        let made = Arc::clone(&self.made);
         let stream = self.streams[usize::from(!at_leader)].clone();
         let proxy = self
             .cluster
@@ -143,7 +144,8 @@ impl Ward {
 
 fn data_keys(client: Client, count: u32) -> CallFuture {
     Box::pin(async move {
-        let (context, kind) = (EncryptionContext::new(), DataKeyKind::Stream);
+        let context = EncryptionContext::new();
+        let kind = DataKeyKind::Stream;
         let made = client.generate_data_keys(KEY, &context, kind, count).await;
         made.map(drop).map_err(|error| error.to_string())
     })
@@ -151,7 +153,8 @@ fn data_keys(client: Client, count: u32) -> CallFuture {
 
 fn stream_data_key(stream: KeyStream) -> CallFuture {
     Box::pin(async move {
-        let (context, kind) = (EncryptionContext::new(), DataKeyKind::Stream);
+        let context = EncryptionContext::new();
+        let kind = DataKeyKind::Stream;
         let made = stream.generate_data_keys(KEY, &context, kind, 1).await;
         made.map(drop).map_err(|error| error.to_string())
     })

@@ -87,7 +87,8 @@ pub(super) async fn follow(
 }
 
 async fn first_attempt(collector: &CollectorClient, name: &str) -> Result<v1::Feed, Failure> {
-    let (began, mut notes) = (sys::clock::monotonic(), 0);
+    let began = sys::clock::monotonic();
+    let mut notes = 0;
     while began.elapsed() < WAIT_MAX {
         tokio::time::sleep((began.elapsed() / 4).clamp(POLL_MIN, POLL_MAX)).await;
         let feeds = collector.list_feeds(v1::ListFeedsRequest {}).await?.feeds;

@@ -94,7 +94,8 @@ pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failu
 
 /// The catalog, and how many files were refused. Without any advisory there is no answer.
 fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
-    let (mut documents, mut refused) = (Vec::new(), 0);
+    let mut documents = Vec::new();
+    let mut refused = 0;
     for path in paths {
         for (shown, file) in files(path)? {
             let parse = |content: Vec<u8>| advisories::parse(&content).map_err(|it| it.to_string());
@@ -131,7 +132,9 @@ fn files(path: &Path) -> Result<Vec<(PathBuf, FolderFile)>, Failure> {
 }
 
 fn list_entries(format: Format, catalog: &Catalog, files: &str) -> Result<(), Failure> {
-    let (mut decided, mut by_model, mut open) = (0_usize, 0, 0);
+    let mut decided = 0_usize;
+    let mut by_model = 0;
+    let mut open = 0;
     for advisory in catalog.advisories().iter().filter(|it| !it.withdrawn) {
         for EntrySummary {
             entry,
@@ -145,7 +148,8 @@ fn list_entries(format: Format, catalog: &Catalog, files: &str) -> Result<(), Fa
                 Reading::ByModel => &mut by_model,
                 Reading::Ask => &mut open,
             } += 1;
-            let (advisory, branch) = (advisory.id.to_lowercase(), entry);
+            let advisory = advisory.id.to_lowercase();
+            let branch = entry;
             output::print(
                 format,
                 &Entry {

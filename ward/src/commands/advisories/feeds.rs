@@ -60,7 +60,8 @@ struct Removed {
 
 impl Output for Removed {
     fn text(&self) -> String {
-        let (feed, content) = (&self.feed, content_text(&self.content));
+        let feed = &self.feed;
+        let content = content_text(&self.content);
         match &self.advisory {
             Some(id) => format!("{id} is removed from the feed {feed}.\n"),
             None => format!("The feed {feed} is removed, with {content}.\n"),
@@ -103,7 +104,8 @@ impl Output for v1::ListFeedsResponse {
                 proxy => format!("{} through {proxy}", feed.origin),
             };
             let content = content_text(&feed.content.unwrap_or_default());
-            let (name, kind) = (feed.name.clone(), feed.kind.clone());
+            let name = feed.name.clone();
+            let kind = feed.kind.clone();
             table.row([
                 name,
                 kind,

@@ -71,7 +71,8 @@ impl Summary {
 
     /// Adds what the collector has made of some files.
     pub(super) fn add(&mut self, content: Option<v1::FeedContent>, remarks: Vec<v1::FileRemark>) {
-        let (own, more) = (&mut self.content, content.unwrap_or_default());
+        let own = &mut self.content;
+        let more = content.unwrap_or_default();
         own.advisories += more.advisories;
         own.newest_advisory_ms = own.newest_advisory_ms.max(more.newest_advisory_ms);
         own.kev_ms = own.kev_ms.max(more.kev_ms);
@@ -169,7 +170,8 @@ impl Summary {
     }
 
     fn updates(&self) -> Option<String> {
-        let (feed, origin) = (&self.feed, visible_value(&self.origin));
+        let feed = &self.feed;
+        let origin = visible_value(&self.origin);
         match self.kind {
             Kind::File => None,
             Kind::Copy => Some(format!(
@@ -187,14 +189,16 @@ impl Summary {
 
 impl Output for Summary {
     fn text(&self) -> String {
-        let (content, refused) = (content_text(&self.content), grouped(self.refused));
+        let content = content_text(&self.content);
+        let refused = grouped(self.refused);
         let mut lines = vec![format!("{content} read, {refused} refused")];
         let content = &self.content;
         let has_only_indicators = content.indicators.is_some()
             && (content.advisories, content.kev_ms, content.epss_ms) == (0, None, None);
         let totals = self.totals.as_ref().filter(|_| !has_only_indicators);
         if let Some(totals) = totals {
-            let (affected, questions) = (totals.affected_devices, totals.question_devices);
+            let affected = totals.affected_devices;
+            let questions = totals.question_devices;
             lines[0] += &format!(
                 ": {} of your devices {} concerned, {} more {} your answer",
                 grouped(affected),

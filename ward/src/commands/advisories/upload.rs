@@ -25,7 +25,9 @@ pub(super) async fn send(
     } else {
         vec![FolderFile::single(path)]
     };
-    let (mut hashes, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut hashes = Vec::new();
+    let mut batch = Vec::new();
+    let mut bytes = 0;
     for (position, file) in (1..).zip(&files) {
         let content = file.read();
         hashes.push(file.hash(content.as_deref().ok()));
@@ -37,7 +39,8 @@ pub(super) async fn send(
                 batch.push(v1::FeedFile { name, content });
             }
             Err(error) => {
-                let (refused, message) = (true, error.to_string());
+                let refused = true;
+                let message = error.to_string();
                 summary.add(
                     None,
                     vec![v1::FileRemark {
@@ -61,7 +64,8 @@ pub(super) async fn send(
         }
     }
     if is_folder && summary.has_documents() {
-        let (feed, files) = (name.to_owned(), hashes);
+        let feed = name.to_owned();
+        let files = hashes;
         let request = v1::FollowFolderRequest { feed, files };
         summary.kind = if collector.follow_folder(request).await?.followed {
             Kind::Folder

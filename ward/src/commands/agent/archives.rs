@@ -43,7 +43,8 @@ impl ArchiveSource for NamedArchives {
             let time = text.map(str::parse::<TypedTime>).transpose();
             time.map_err(|why| Error::invalid(format!("{name}: {why}; in an address, + is %2B")))
         };
-        let (from, to) = (parse("from", from)?, parse("to", to)?);
+        let from = parse("from", from)?;
+        let to = parse("to", to)?;
         let period = Period::new(from.as_ref(), to.as_ref(), sys::clock::wall_ms());
         Ok(period.map_err(|it| Error::invalid(it.sentence()))?.range())
     }

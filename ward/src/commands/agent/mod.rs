@@ -61,7 +61,8 @@ async fn serve(global: &GlobalOptions, arguments: AgentArguments) -> Result<(), 
             tracing::error!(%error, "cannot handle signals");
         }
     };
-    let (client, address) = (client::client(global)?, arguments.listen);
+    let client = client::client(global)?;
+    let address = arguments.listen;
     let (token, is_new) = token_file::read_or_generate(&arguments.token_file)?;
     let archives = NamedArchives::of(global);
     let settings = Settings {

@@ -95,7 +95,8 @@ fn range(range: Range) -> Option<RangeView> {
 impl GapView {
     fn cells(self) -> [String; 5] {
         let flow = self.flow.unwrap_or_else(|| "whole flows".to_owned());
-        let (from, to) = (shown_again(&self.from), shown_again(&self.to));
+        let from = shown_again(&self.from);
+        let to = shown_again(&self.to);
         [from, to, self.device, self.cause.to_owned(), flow]
     }
 

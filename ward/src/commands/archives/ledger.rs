@@ -83,7 +83,8 @@ impl LedgerView {
         client: Option<&Client>,
         arguments: &VerifyArchiveArguments,
     ) -> Result<Option<Self>, Failure> {
-        let (id, gateway) = (archive.id()?, arguments.gateway.as_deref());
+        let id = archive.id()?;
+        let gateway = arguments.gateway.as_deref();
         let Some(client) = client.filter(|_| id.is_some() || gateway.is_some()) else {
             return Self::alone(archive);
         };
@@ -265,7 +266,8 @@ impl AnchorView {
 
     /// The worst finding of the comparison.
     fn finding(&self, found: &LedgerView) -> Option<String> {
-        let (anchored, here) = (self.entries, found.entries);
+        let anchored = self.entries;
+        let here = found.entries;
         let at = self.at.as_deref().unwrap_or("never");
         match self.ledger {
             AnchorComparison::Shorter => Some(format!(

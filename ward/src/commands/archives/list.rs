@@ -138,7 +138,8 @@ impl ObjectView {
     fn line(&self) -> String {
         let whole = if self.complete { "whole" } else { "part" };
         let label_value = |name| self.label.get(name).map_or("", String::as_str);
-        let (message, status) = (label_value("message"), label_value("status"));
+        let message = label_value("message");
+        let status = label_value("status");
         let time = formatted(self.time_ms, "%Y-%m-%dT%H:%M:%S%.3f%:z");
         let line = format!(
             "{:<32}  {:<29}  {:<16} {:<5} {:<10} {:>9}  {whole:<5}  {message} {status}",

@@ -51,7 +51,8 @@ impl OrderArguments {
         if self.sort.is_none() && !self.reverse {
             return Ok(Box::new(objects));
         }
-        let (mut held, mut damage) = (Vec::new(), None);
+        let mut held = Vec::new();
+        let mut damage = None;
         for found in objects {
             match found {
                 Ok(_) if held.len() as u64 >= objects_max => return Err(too_many(objects_max)),

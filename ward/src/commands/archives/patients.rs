@@ -59,7 +59,8 @@ pub(super) async fn run(
     arguments: &PatientsArguments,
 ) -> Result<(), Failure> {
     let period = period(arguments.from.as_ref(), arguments.to.as_ref())?;
-    let (merged, client) = (Merged::open(global, &arguments.partial)?, client(global)?);
+    let merged = Merged::open(global, &arguments.partial)?;
+    let client = client(global)?;
     let mut devices: BTreeSet<_> = arguments.device.iter().map(ToString::to_string).collect();
     if let Some(id) = &arguments.case {
         let case = cases::load(&client, id).await?;

@@ -26,7 +26,8 @@ pub(super) async fn run(
     dir: &Path,
 ) -> Result<(), Failure> {
     let (query, period) = arguments.selection.query()?;
-    let (archive, client) = (archive(global)?, client(global)?);
+    let archive = archive(global)?;
+    let client = client(global)?;
     let selection = Selection::read(std::slice::from_ref(&archive), &query)?;
     warn_of_unknown_kinds(&selection.kinds);
     selection.kinds.require_match()?;
@@ -94,8 +95,9 @@ struct ReadableView {
 
 impl Output for ReadableView {
     fn text(&self) -> String {
-        let (objects, period, folder) =
-            (counted(self.objects, "object"), &self.period, &self.folder);
+        let objects = counted(self.objects, "object");
+        let period = &self.period;
+        let folder = &self.folder;
         format!("{objects}{period} exported to {folder}, NOT encrypted; index.csv lists them\n")
     }
 }

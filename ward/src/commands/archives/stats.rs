@@ -111,7 +111,8 @@ impl Output for StatsView {
             let CountsView {
                 segments, objects, ..
             } = self.deleted;
-            let (objects, segments) = (count(objects, "object"), count(segments, "segment"));
+            let objects = count(objects, "object");
+            let segments = count(segments, "segment");
             let line = format!("deleted: {objects} in {segments}, up to {up_to}\n");
             text.push_str(&line);
         }

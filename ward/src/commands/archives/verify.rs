@@ -28,7 +28,8 @@ pub(crate) async fn run(
     arguments: &VerifyArchiveArguments,
 ) -> Result<(), Failure> {
     let begun_ms = sys::clock::wall_ms();
-    let (archive, client) = (archive(global)?.snapshot()?, client(global)?);
+    let archive = archive(global)?.snapshot()?;
+    let client = client(global)?;
     let mut lost = LostObjects::default();
     let decrypts = decrypts(&client, arguments).await;
     let (structure, report) = if decrypts {

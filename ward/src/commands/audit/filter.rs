@@ -72,7 +72,8 @@ impl Filter {
 
     pub(super) fn examine(&mut self, record: &Value) -> Matched {
         let field = |name: &str| record[name].as_str().unwrap_or_default();
-        let (action, principal) = (field("action"), field("principal"));
+        let action = field("action");
+        let principal = field("principal");
         // A login is anonymous, and its resource is the identity that it gives.
         let is_login = action == "Login" && field("resource").starts_with("spiffe://");
         let typed = identity(if is_login {
@@ -181,7 +182,8 @@ fn suggestion(typed: &str, known: &BTreeSet<String>) -> String {
     if has(known, typed) {
         return String::new();
     }
-    let (part, names) = (typed.to_lowercase(), known.iter().map(String::as_str));
+    let part = typed.to_lowercase();
+    let names = known.iter().map(String::as_str);
     let mut meant: Vec<_> = names
         .clone()
         .filter(|it| part.len() >= PART_BYTES_MIN && it.to_lowercase().contains(&part))

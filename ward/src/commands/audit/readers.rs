@@ -56,8 +56,11 @@ pub(super) async fn run(
     let names = NodeNames::load(&global.data_dir)?;
     let name = |node: u64| format!("node-{}", names.number_of(node).unwrap_or(node));
     let resource = format!("device/{}", arguments.device);
-    let (range, needle) = (period.range(), format!("\"resource\":\"{resource}\""));
-    let (mut readings, mut is_known, mut unreadable) = (Vec::new(), false, 0);
+    let range = period.range();
+    let needle = format!("\"resource\":\"{resource}\"");
+    let mut readings = Vec::new();
+    let mut is_known = false;
+    let mut unreadable = 0;
     let searched = search(&source, &range, &needle, |node, line| {
         is_known = true;
         match serde_json::from_slice::<Call>(line) {
@@ -167,7 +170,8 @@ impl Call {
 /// only if they declare the same and follow each other closely: none hides behind an earlier one.
 fn merged(mut calls: Vec<ReadingView>) -> Vec<ReadingView> {
     calls.sort_by_key(|call| call.first_ms);
-    let (mut readings, mut newest) = (Vec::<ReadingView>::new(), HashMap::new());
+    let mut readings = Vec::<ReadingView>::new();
+    let mut newest = HashMap::new();
     for call in calls {
         let key = (
             &call.reader,

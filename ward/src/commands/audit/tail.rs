@@ -44,7 +44,9 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Res
         None => None,
     };
     let mut filter = Filter::new(arguments.filter, reader);
-    let (mut tails, mut shown, mut extents) = (Vec::new(), Vec::new(), Vec::new());
+    let mut tails = Vec::new();
+    let mut shown = Vec::new();
+    let mut extents = Vec::new();
     let mut missing = Ok(());
     for node in members(global).await? {
         let number = names.number_of(node).unwrap_or(node);
@@ -154,7 +156,8 @@ impl Tail {
             progress::report(format!("searching {searched} of the log of node-{number}"));
             // Reading may begin in the middle of a line.
             let mut is_cut = tail.offset > 0;
-            let (mut found, mut oldest) = (VecDeque::new(), None);
+            let mut found = VecDeque::new();
+            let mut oldest = None;
             let mut requests = Requests::default();
             let examine = |record: Shown| {
                 if std::mem::take(&mut is_cut) {
@@ -444,7 +447,8 @@ mod tests {
         ];
         for option in ["--device=mon-1", "--by=ada", "--device=mon-1 --by=ada"] {
             let line = <Line as clap::Parser>::parse_from(format!("tail {option}").split(' '));
-            let (mut filter, mut requests) = (Filter::new(line.filter, None), Requests::default());
+            let mut filter = Filter::new(line.filter, None);
+            let mut requests = Requests::default();
             let mut selected = Vec::new();
             for (seq, fields) in records.iter().enumerate() {
                 let record = Shown::new(1, format!(r#"{{"seq":{seq},{fields}}}"#).as_bytes());

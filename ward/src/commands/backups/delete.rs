@@ -51,7 +51,8 @@ struct DeletedView {
 
 impl Output for DeletedView {
     fn text(&self) -> String {
-        let (id, location) = (&self.backup_id, &self.location);
+        let id = &self.backup_id;
+        let location = &self.location;
         if self.files_deleted {
             format!("backup {id} is deleted from {location}; delete any copies of it yourself\n")
         } else {

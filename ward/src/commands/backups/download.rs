@@ -85,7 +85,8 @@ struct DownloadView {
 
 impl Output for DownloadView {
     fn text(&self) -> String {
-        let (files, out) = (counted(self.files.len() as u64, "file"), self.out.display());
+        let files = counted(self.files.len() as u64, "file");
+        let out = self.out.display();
         format!(
             "copied {files} to {out}; the cluster does not know these copies, so delete them after \
              use\nTo restore the newest backup: ward init --restore {out} --out DIR --host HOST\n"

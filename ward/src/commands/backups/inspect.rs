@@ -96,7 +96,8 @@ struct SealView {
 
 impl FileView {
     pub(super) fn of(backup: &Backup) -> Result<Self, Failure> {
-        let (header, manifest) = (&backup.full.header, &backup.full.manifest);
+        let header = &backup.full.header;
+        let manifest = &backup.full.manifest;
         let seal = |seal: &SealSummary| SealView {
             name: seal.name.clone(),
             threshold: seal.shares.map(|(threshold, _)| threshold),
@@ -122,8 +123,10 @@ impl FileView {
 
     /// `index 48 211, 1 204 keys, 812 devices, 3.1 MB`.
     pub(super) fn contents(&self) -> String {
-        let (keys, devices) = (counted(self.keys, "key"), counted(self.devices, "device"));
-        let (index, size) = (grouped(self.index), size(self.bytes));
+        let keys = counted(self.keys, "key");
+        let devices = counted(self.devices, "device");
+        let index = grouped(self.index);
+        let size = size(self.bytes);
         format!("index {index}, {keys}, {devices}, {size}")
     }
 
@@ -135,7 +138,8 @@ impl FileView {
 
     /// A line, unless there are no increments.
     pub(super) fn increments(&self) -> String {
-        let (index, time) = (grouped(self.through_index), shown_again(&self.through));
+        let index = grouped(self.through_index);
+        let time = shown_again(&self.through);
         match self.increments as u64 {
             0 => String::new(),
             count => format!(

@@ -24,7 +24,8 @@ impl NewFile {
         if path.symlink_metadata().is_ok() {
             return Err(exists(path));
         }
-        let (process, now_ms) = (std::process::id(), sys::clock::wall_ms());
+        let process = std::process::id();
+        let now_ms = sys::clock::wall_ms();
         let temporary = path.with_file_name(format!(".ward-backup-{process}-{now_ms}.partial"));
         let mut options = OpenOptions::new();
         let file = options
@@ -54,7 +55,8 @@ impl NewFile {
 
     /// Renames the file, durably.
     pub(super) fn persist(self) -> Result<(), Failure> {
-        let (from, to) = (&self.temporary, &self.path);
+        let from = &self.temporary;
+        let to = &self.path;
         let renamed = match renameat_with(CWD, from, CWD, to, RenameFlags::NOREPLACE) {
             // NFS does not support the flag; a link does not replace a file either.
             Err(Errno::INVAL | Errno::NOSYS | Errno::NOTSUP) => std::fs::hard_link(from, to),

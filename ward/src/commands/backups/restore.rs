@@ -38,7 +38,8 @@ pub(crate) async fn run(
         secret_on_this_host(&home, &backup, &arguments.node)?
     };
     let undone = Undone::find(&backup, &arguments.audit);
-    let (marker, undone_file) = (home.join(MARKER), home.join("undone.txt"));
+    let marker = home.join(MARKER);
+    let undone_file = home.join("undone.txt");
     let second = IdentityDir::new(home.join("second-operator"));
     let (node, config) = FirstNode::prepare(home, &arguments.node)?;
     let with_key = |id| second.create_csr().map(|csr_der| Operator { id, csr_der });
@@ -218,7 +219,8 @@ impl Output for RestoredView {
         if let Some(file) = &self.undone_file {
             text += &format!("This account is saved in {}.\n", file.display());
         }
-        let (operator, address) = (self.node.operator.display(), &self.node.address);
+        let operator = self.node.operator.display();
+        let address = &self.node.address;
         text + &format!(
             "\n{}\
              Make a backup:    ward --data-dir {operator} backup save --out FILE\n\

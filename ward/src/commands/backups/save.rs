@@ -27,7 +27,8 @@ pub(crate) struct SaveArguments {
 }
 
 pub(crate) async fn run(global: &GlobalOptions, arguments: SaveArguments) -> Result<(), Failure> {
-    let (client, begun) = (client(global)?, sys::clock::monotonic());
+    let client = client(global)?;
+    let begun = sys::clock::monotonic();
     let typed = arguments.out.path();
     let path = std::path::absolute(typed)
         .map_err(|error| Failure::io(format!("cannot use {}", typed.display()), &error))?;
@@ -123,8 +124,10 @@ struct SavedView {
 
 impl Output for SavedView {
     fn text(&self) -> String {
-        let (contents, opens_with) = (self.file.contents(), self.file.opens_with());
-        let (seconds, tenths) = (self.duration_ms / 1_000, self.duration_ms % 1_000 / 100);
+        let contents = self.file.contents();
+        let opens_with = self.file.opens_with();
+        let seconds = self.duration_ms / 1_000;
+        let tenths = self.duration_ms % 1_000 / 100;
         let mut text = format!(
             "{contents}, {seconds}.{tenths} s; {opens_with}\n\
              Archive segments are not included. Check the backup with `ward backup verify`.\n"

@@ -148,7 +148,8 @@ pub(super) fn secret_of_shares(backup: &Backup) -> Result<SealSecret, Failure> {
 async fn record(global: &GlobalOptions, backup: &Backup) -> Result<(), Failure> {
     let builder = Client::builder().dir(identity_dir(global)?.path());
     let client = builder.deadline(RECORD_DEADLINE).open()?;
-    let (backup_id, reaches) = (&backup.full.header.backup_id, backup.last().index);
+    let backup_id = &backup.full.header.backup_id;
+    let reaches = backup.last().index;
     let mut listed = client.list_backups().await?.into_iter();
     if let Some(longer) =
         listed.find(|listed| listed.id == *backup_id && listed.through_index > reaches)

@@ -193,7 +193,8 @@ pub(super) async fn open(global: &GlobalOptions, arguments: OpenArguments) -> Re
 pub(super) async fn run(global: &GlobalOptions, verb: ChangeVerb) -> Result<(), Failure> {
     let (id, changes) = changes(verb)?;
     let client = client(global)?;
-    let (mut latest, mut lines) = (None, Vec::new());
+    let mut latest = None;
+    let mut lines = Vec::new();
     for change in &changes {
         match Box::pin(cases::change::apply(&client, &id, change)).await {
             Ok(case) => {
@@ -282,7 +283,8 @@ fn edits(edit: EditArguments) -> Result<Vec<Change>, Failure> {
         let devices = edit.without_device;
         changes.push(Change::Remove { devices, reason });
     }
-    let (findings, devices) = (edit.scope.finding, edit.scope.device);
+    let findings = edit.scope.finding;
+    let devices = edit.scope.device;
     if !(findings.is_empty() && devices.is_empty()) {
         changes.push(Change::Add { findings, devices });
     }

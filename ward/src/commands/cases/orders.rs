@@ -83,7 +83,8 @@ pub(super) async fn contain(
     if let Some(problem) = arguments.level.conflict(&arguments.service) {
         return Err(Failure::new(Reason::INVALID_ARGUMENT, problem).into_wrong_usage());
     }
-    let (client, format) = (&client(global)?, global.format());
+    let client = &client(global)?;
+    let format = global.format();
     let proposal = Box::pin(propose(client, &arguments)).await?;
     print_notices(&proposal.notices, format);
     let ids = Vec::from_iter(proposal.devices.iter().cloned());
@@ -191,7 +192,8 @@ fn require_complete(contained: &Contained) -> Result<(), Failure> {
         let sentence = "nothing was ordered: every device is left out";
         return Err(Failure::new(Reason::CHECK_FAILED, sentence));
     }
-    let (mut reason, mut clauses) = (Reason::DEADLINE, Vec::new());
+    let mut reason = Reason::DEADLINE;
+    let mut clauses = Vec::new();
     for (progress, own, what) in [
         (
             Progress::Incomplete,
@@ -248,7 +250,8 @@ pub(super) async fn release(
         return Err(Failure::new(Reason::UNAVAILABLE, sentence));
     }
     let sentence = if !released.held.is_empty() {
-        let (count, id) = (counted(released.held.len() as u64, "device"), &case.id);
+        let count = counted(released.held.len() as u64, "device");
+        let id = &case.id;
         format!(
             "{count} cannot go on yet; do the steps of `ward case show {id}`, skip those that do \
              not apply, or add --anyway --reason TEXT"
@@ -288,7 +291,8 @@ impl Output for Contained {
 }
 
 fn with_left_out(mut text: String, proposal: &Proposal) -> String {
-    let (unnamed, others) = (&proposal.unnamed, &proposal.left_out);
+    let unnamed = &proposal.unnamed;
+    let others = &proposal.left_out;
     let is_cutting = !proposal.is_drill;
     let left_out = unnamed.iter().filter(|_| is_cutting).chain(others);
     text += &match with_reasons(left_out) {

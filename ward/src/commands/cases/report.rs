@@ -176,7 +176,8 @@ pub(super) async fn verify(
 }
 
 async fn record(client: &Client, file: &SignedFile) -> Result<(), Failure> {
-    let (path, signed) = (Path::new(&file.file), &file.signed);
+    let path = Path::new(&file.file);
+    let signed = &file.signed;
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let Err(error) = signed.record(client, &name).await else {
         return Ok(());

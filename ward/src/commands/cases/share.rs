@@ -178,7 +178,8 @@ fn parse_digest(text: &str) -> Result<[u8; 32], &'static str> {
 
 impl Output for Shared {
     fn text(&self) -> String {
-        let (case, destination) = (&self.case, visible_value(&self.destination));
+        let case = &self.case;
+        let destination = visible_value(&self.destination);
         format!("the approved bundle of case {case} went to {destination}\n")
     }
 }

@@ -25,7 +25,8 @@ pub(crate) struct ShowArguments {
 }
 
 pub(super) async fn run(global: &GlobalOptions, arguments: ShowArguments) -> Result<(), Failure> {
-    let (client, format) = (client(global)?, global.format());
+    let client = client(global)?;
+    let format = global.format();
     let overview = match Box::pin(Overview::load(&client, &arguments.case)).await {
         Err(error) if error.reason() == KmsReason::Denied && arguments.step.is_none() => {
             let all = cases::list(&client).await?;
@@ -73,7 +74,8 @@ impl Output for OneStep<'_> {
         }
         let mut table = Table::new(&["DEVICE", "STATE", "DETAIL"]);
         for row in &step.devices {
-            let (state, detail) = (row.verdict.state.as_str(), &row.verdict.detail);
+            let state = row.verdict.state.as_str();
+            let detail = &row.verdict.detail;
             table.row([
                 row.device.clone(),
                 state.to_owned(),
@@ -106,7 +108,8 @@ impl Output for WholeCase {
                 ("", role) => format!("{role}: {}", step.text),
                 (detail, _) => with_shown_times(detail),
             };
-            let (phase, state) = (step.phase.as_str(), step.state.as_str());
+            let phase = step.phase.as_str();
+            let state = step.state.as_str();
             table.row([phase.to_owned(), step.id.clone(), state.to_owned(), detail]);
         }
         let mut end: Vec<_> = case
@@ -217,7 +220,8 @@ impl WholeCase {
         let Some(step) = self.0.unsettled().next() else {
             return format!("`ward case close {id}`");
         };
-        let (name, level) = (&step.id, if case.is_drill { "observe" } else { "isolate" });
+        let name = &step.id;
+        let level = if case.is_drill { "observe" } else { "isolate" };
         let is_due = |action| case.entries_of(action).next().is_none();
         let command = match name.parse::<Check>() {
             Ok(_) if case.devices.is_empty() => format!("edit {id} --device ID"),

@@ -56,7 +56,8 @@ pub(super) async fn export(client: &Client, arguments: ExportArguments) -> Resul
     arguments
         .out
         .write(&format!("{:#}\n", serde_json::json!(file)))?;
-    let (classes, answers) = (file.classes.len(), file.answers.len());
+    let classes = file.classes.len();
+    let answers = file.answers.len();
     print_note(format_args!("classes: {classes}, answers: {answers}"));
     Ok(())
 }
@@ -66,7 +67,8 @@ pub(super) async fn import(
     format: Format,
     arguments: ImportArguments,
 ) -> Result<(), Failure> {
-    let (path, mut bytes) = (&arguments.file, Vec::new());
+    let path = &arguments.file;
+    let mut bytes = Vec::new();
     let limit = FILE_BYTES_MAX as u64 + 1;
     let read = File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes));
     read.map_err(|error| Failure::io(format!("cannot read {}", path.display()), &error))?;
@@ -84,7 +86,8 @@ pub(super) async fn import(
         );
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
-    let (mut accepted, mut result) = (Vec::new(), Ok(()));
+    let mut accepted = Vec::new();
+    let mut result = Ok(());
     for proposal in open {
         let number = proposal.number;
         let is_included = arguments.accept_all && proposal.caution.is_empty();
@@ -118,10 +121,13 @@ impl Output for Imported<'_> {
             } else {
                 format!("only by number: {}", proposal.caution)
             };
-            let (number, devices) = (proposal.number.to_string(), first_of(&proposal.devices, 3));
+            let number = proposal.number.to_string();
+            let devices = first_of(&proposal.devices, 3);
             table.row([number, proposal.proposed.clone(), devices, state]);
         }
-        let (table, accepted, unrelated) = (table.text(), self.accepted.len(), self.unrelated);
+        let table = table.text();
+        let accepted = self.accepted.len();
+        let unrelated = self.unrelated;
         format!(
             "{table}Accepted: {accepted}. Not about your devices: {unrelated}. --accept N or \
              --accept-all stores proposals.\n"

@@ -66,7 +66,8 @@ pub(crate) struct SetArguments {
 }
 
 pub(super) async fn run(global: &GlobalOptions, verb: ClassVerb) -> Result<(), Failure> {
-    let (client, format) = (&client(global)?, global.format());
+    let client = &client(global)?;
+    let format = global.format();
     match verb {
         ClassVerb::List => {
             let (declared, snapshot) = load(client, format).await?;
@@ -232,7 +233,8 @@ struct ClassView<'a> {
 
 impl Output for ClassView<'_> {
     fn text(&self) -> String {
-        let (fingerprint, name) = (self.fingerprint, visible_value(&self.class.name));
+        let fingerprint = self.fingerprint;
+        let name = visible_value(&self.class.name);
         let count = counted(self.devices.len() as u64, "device");
         let colon = if self.devices.is_empty() { "" } else { ": " };
         let devices = format!("{count}{colon}{}", first_of(&self.devices, 5));

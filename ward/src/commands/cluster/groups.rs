@@ -28,7 +28,8 @@ pub(super) fn views(report: &ClusterReport) -> Vec<GroupView> {
     let mut views = Vec::new();
     for name in report.groups.names() {
         let ids = report.groups.edges_named(name);
-        let (mut healthy, mut states) = (0, Vec::new());
+        let mut healthy = 0;
+        let mut states = Vec::new();
         for id in &ids {
             let state = State::of(health.get(id).copied());
             healthy += usize::from(state.is_healthy() == Some(true));

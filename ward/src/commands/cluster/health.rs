@@ -46,7 +46,8 @@ impl fmt::Display for State {
             Self::NoLeader => out.write_str("without a leader"),
             Self::CatchingUp => out.write_str("catching up"),
             Self::CaughtUp(caught_up, needed) => {
-                let (caught_up, needed) = (caught_up.as_secs(), needed.as_secs());
+                let caught_up = caught_up.as_secs();
+                let needed = needed.as_secs();
                 write!(out, "caught up for {caught_up} of {needed} s")
             }
             Self::Failing(problems) => out.write_str(&problems.join(", ")),

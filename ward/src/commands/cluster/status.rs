@@ -149,7 +149,8 @@ impl StatusView {
         let health = report.status.health;
         let state = |node| State::of(node, report.problems_of(node), health.as_ref());
         let states: Vec<_> = report.status.nodes.iter().map(state).collect();
-        let (status, mut seal_hints) = (report.status, report.seal_hints);
+        let status = report.status;
+        let mut seal_hints = report.seal_hints;
         let name = |node: &NodeStatus| name(names.number_of(node.id.0), node.id.0);
         let ids = status.gateways.iter().map(|gateway| gateway.id.as_str());
         let gateway_status = gateway_health::summary(ids, &report.gateways);
@@ -283,7 +284,8 @@ impl StatusView {
         let mut text = String::new();
         text.extend(self.seal_status.iter().map(|status| line("seals", status)));
         if let Some(seal) = &self.manual_seal {
-            let (by, at) = (&seal.by, shown(seal.sealed_ms));
+            let by = &seal.by;
+            let at = shown(seal.sealed_ms);
             text +=
                 &format!("sealed by hand by {by} at {at}: no key is used until `ward unseal`\n");
         }
@@ -333,7 +335,9 @@ impl Output for StatusView {
                 gateway.state.clone(),
             ]);
         }
-        let (id, nodes, gateways) = (&self.cluster_id, nodes.text(), gateways.text());
+        let id = &self.cluster_id;
+        let nodes = nodes.text();
+        let gateways = gateways.text();
         let other_generation = self
             .generation_status
             .iter()
@@ -353,7 +357,8 @@ impl Output for StatusView {
         };
         let backups = self.backups.as_ref();
         let backups = backups.map(|status| backups::summary(status, sys::clock::wall_ms()));
-        let (seals, backups) = (self.seals(), backups.unwrap_or_default());
+        let seals = self.seals();
+        let backups = backups.unwrap_or_default();
         let postponed = self.postponed.iter().map(|it| format!("postponed: {it}\n"));
         let postponed: String = postponed.collect();
         let groups = groups::text(&self.groups);

@@ -66,7 +66,8 @@ pub(super) async fn run(
         before_id: 0,
         limit: PAGE,
     };
-    let (limit, mut events) = (arguments.limit as usize, Vec::new());
+    let limit = arguments.limit as usize;
+    let mut events = Vec::new();
     while events.len() <= limit {
         let page = collector.list_events(request.clone()).await?;
         let last_id = page.events.last().map(|event| event.id);

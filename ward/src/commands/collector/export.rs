@@ -76,10 +76,12 @@ impl Printer {
     /// The collector lists the newest first, so this requests one range of numbers after the other.
     async fn stored(&mut self, from: &CollectorClient, of_findings: bool) -> Result<(), Failure> {
         let newest = page(from, of_findings, 0, 1).await?;
-        let (mut done, last) = (self.after, newest.first().map_or(0, Record::number));
+        let mut done = self.after;
+        let last = newest.first().map_or(0, Record::number);
         while done < last {
             let end = last.min(done + u64::from(PAGE));
-            let (mut records, mut before) = (Vec::new(), end + 1);
+            let mut records = Vec::new();
+            let mut before = end + 1;
             // A page of large records is shorter than its limit.
             while before > done + 1 {
                 let more = page(from, of_findings, before, PAGE).await?;

@@ -105,7 +105,8 @@ pub(super) async fn revoke(
         impact::announce(client, ids, &ContainOrder::of(ContainLevel::Revoke)).await;
         confirm::confirm_devices(global, client, ids).await?;
     }
-    let (case, wait) = (case(&arguments.order), Wait::of(arguments.order.wait));
+    let case = case(&arguments.order);
+    let wait = Wait::of(arguments.order.wait);
     let order_one = async |id: &str| {
         Ok(client
             .revoke_device_with_statements(id, case.as_deref())
@@ -190,7 +191,8 @@ pub(super) struct ContainmentView {
 pub(super) async fn describe(client: &Client, id: &str) -> Result<ContainmentView, Failure> {
     let (device, detail) =
         futures::join!(client.describe_device(id), client.containment_detail(id));
-    let (device, mut warnings) = (device?, Vec::new());
+    let device = device?;
+    let mut warnings = Vec::new();
     if device.containment.level >= ContainLevel::Restrict && !device.is_retired() {
         warnings = route_checks::notes(client, &[id.to_owned()]).await;
     }

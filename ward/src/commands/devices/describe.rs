@@ -93,7 +93,8 @@ fn is_named(row: &Row, name: &str) -> bool {
 
 pub(super) async fn run(client: &Client, format: Format, name: &AnyName) -> Result<(), Failure> {
     let (detail, plain) = futures::join!(Box::pin(name.load(client)), client.list_policies());
-    let (detail, plain) = (detail?, plaintext::orders(plain));
+    let detail = detail?;
+    let plain = plaintext::orders(plain);
     if !detail.row.is_enrolled() {
         print_notices(&detail.notices, format);
         let diagnosis = DiagnosisView::from(&detail);
@@ -199,7 +200,8 @@ fn reverse_routes(row: &Row) -> String {
             (None, []) => "in force".to_owned(),
             (None, pending) => format!("pending at {}", pending.join(", ")),
         };
-        let (listen, target) = (route.listeners_text(), route.target.to_string());
+        let listen = route.listeners_text();
+        let target = route.target.to_string();
         [
             route.service.clone(),
             route.from.join(" "),
@@ -292,10 +294,8 @@ fn alarms(detail: &Detail) -> String {
 fn comparison(detail: &Detail) -> String {
     let compared = detail.comparison.iter();
     let rows = compared.filter(|it| !it.observed.is_empty()).map(|value| {
-        let (name, note) = (
-            value.field.as_str(),
-            if value.differs { "differs" } else { "" },
-        );
+        let name = value.field.as_str();
+        let note = if value.differs { "differs" } else { "" };
         [
             &*name.replace('_', " "),
             &value.declared,
@@ -353,7 +353,8 @@ fn conversations(detail: &Detail) -> String {
 
 fn facts(detail: &Detail) -> String {
     let rows = detail.facts.iter().map(|fact| {
-        let (first, last) = (minute(fact.first_seen_ms), minute(fact.last_seen_ms));
+        let first = minute(fact.first_seen_ms);
+        let last = minute(fact.last_seen_ms);
         [&fact.name, &fact.value, &fact.source, &first, &last].map(String::clone)
     });
     table(["FACT", "VALUE", "SOURCE", "FIRST SEEN", "LAST SEEN"], rows)

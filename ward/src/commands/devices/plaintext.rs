@@ -102,7 +102,8 @@ fn text(policy: &str, device: &str, reason: &str) -> String {
 
 impl Output for PlainView {
     fn text(&self) -> String {
-        let (device, until) = (&self.device_id, &self.until);
+        let device = &self.device_id;
+        let until = &self.until;
         if until.is_empty() {
             format!("connections of {device} go in plain text no longer\n")
         } else {
@@ -127,14 +128,13 @@ mod tests {
             let id = plain_order_id(device);
             assert!(id.len() <= 64, "{id}");
             let text = text(&id, device, "core \"west\"\nis down");
-            let (name, text) = (&*id, &*text);
+            let name = &*id;
+            let text = &*text;
             let set = PolicySet::with(&[PolicyText { name, text }], 1).unwrap();
             assert_eq!(set.in_plain(), [device]);
         }
-        let (one, other) = (
-            format!("{}1", "x".repeat(63)),
-            format!("{}2", "x".repeat(63)),
-        );
+        let one = format!("{}1", "x".repeat(63));
+        let other = format!("{}2", "x".repeat(63));
         assert_ne!(plain_order_id(&one), plain_order_id(&other));
     }
 }

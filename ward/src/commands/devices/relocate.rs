@@ -152,7 +152,8 @@ async fn with_routes(
 
 /// The device's routes as they are after the move.
 fn moved_routes(list: &RouteList, arguments: &MoveArguments) -> Result<Vec<Route>, Failure> {
-    let (id, edge) = (&arguments.device.id, &arguments.gateway);
+    let id = &arguments.device.id;
+    let edge = &arguments.gateway;
     if edge.is_empty() {
         return Err(Failure::new(
             Reason::INVALID_ARGUMENT,
@@ -213,7 +214,8 @@ fn only_address(list: &RouteList, edge: &str) -> Result<Listen, Failure> {
             (Ok(it), 1)
                 if it.prefix_len() == it.max_prefix_len() && !it.addr().is_unspecified() =>
             {
-                let (ip, port) = (it.addr(), None);
+                let ip = it.addr();
+                let port = None;
                 return Ok(Listen { ip, port });
             }
             _ => format!(
@@ -235,7 +237,8 @@ fn listen(text: &str) -> Result<Listen, Error> {
 
 impl From<SocketAddr> for Listen {
     fn from(address: SocketAddr) -> Self {
-        let (ip, port) = (address.ip(), Some(address.port()));
+        let ip = address.ip();
+        let port = Some(address.port());
         Self { ip, port }
     }
 }
@@ -252,7 +255,9 @@ struct MoveView {
 impl Output for MoveView {
     fn text(&self) -> String {
         let lines = self.routes.iter().map(|route| {
-            let (name, edge, from) = (route.name(), &route.edge, route.from.join(" "));
+            let name = route.name();
+            let edge = &route.edge;
+            let from = route.from.join(" ");
             format!("{name} is at {edge} {} from {from}\n", route.listen)
         });
         lines.chain([self.rollout.text()]).collect()

@@ -139,7 +139,8 @@ async fn make(
         }
         _ => History::default(),
     };
-    let (mut against, mut account) = (None, None);
+    let mut against = None;
+    let mut account = None;
     if let Some(path) = &arguments.against {
         let file = DeviceFile::read(client, path, &arguments.map, &arguments.read).await?;
         file.mapped.check_readable(&declared)?;

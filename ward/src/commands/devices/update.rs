@@ -129,7 +129,8 @@ pub(super) async fn run(
     client: &Client,
     arguments: &UpdateArguments,
 ) -> Result<(DeviceView, String), Failure> {
-    let (id, changes) = (arguments.device.id.as_str(), arguments.inventory.changes());
+    let id = arguments.device.id.as_str();
+    let changes = arguments.inventory.changes();
     let Edited {
         mut device,
         before,
@@ -149,10 +150,8 @@ pub(super) async fn run(
     let mut changed: Vec<_> = changes.keys().filter_map(of_field).collect();
     if let Some(seconds) = arguments.offline_allowance {
         let allowance = Duration::from_secs(seconds.into());
-        let (former, new) = (
-            written(device.offline_allowance, "hm"),
-            written(allowance, "hm"),
-        );
+        let former = written(device.offline_allowance, "hm");
+        let new = written(allowance, "hm");
         device = match client.set_offline_allowance(id, allowance).await {
             Ok(device) => device,
             Err(error) if changed.is_empty() => return Err(error.into()),

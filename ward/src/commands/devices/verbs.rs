@@ -139,7 +139,8 @@ impl DeviceVerb {
 
 pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), Failure> {
     let client = client(global)?;
-    let (client, format) = (&client, global.format());
+    let client = &client;
+    let format = global.format();
     match verb {
         DeviceVerb::List(arguments) => list::run(client, format, &arguments).await,
         DeviceVerb::Show(device) => describe::run(client, format, &device).await,
@@ -185,7 +186,8 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
 /// Enrols a device. Warns if its gateway does not exist yet, since any other one is refused.
 async fn enroll(client: &Client, arguments: EnrollArguments) -> Result<DeviceView, Failure> {
     let replace_revoked = arguments.replace_revoked;
-    let (changes, fields) = (arguments.inventory.changes(), arguments.inventory.fields());
+    let changes = arguments.inventory.changes();
+    let fields = arguments.inventory.fields();
     edit::check(&changes)?;
     arguments.inventory.warn_of_unknown_values();
     let device = new_device(arguments, fields.inventory());

@@ -51,10 +51,8 @@ pub(super) async fn run(
     format: Format,
     arguments: &VexArguments,
 ) -> Result<(), Failure> {
-    let (name, namespace) = (
-        arguments.publisher.as_deref(),
-        arguments.namespace.as_deref(),
-    );
+    let name = arguments.publisher.as_deref();
+    let namespace = arguments.namespace.as_deref();
     let publisher = Publisher::new(client.id().trust_domain(), name, namespace)?;
     let id = arguments.id.as_ref().map(DeviceName::as_str);
     let loading = Box::pin(vex::load(client, id));

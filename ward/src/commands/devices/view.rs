@@ -122,7 +122,8 @@ impl Output for AnswerView {
         let ReportView {
             device, progress, ..
         } = &self.0;
-        let (id, order) = (&device.device_id, &device.containment);
+        let id = &device.device_id;
+        let order = &device.containment;
         let action = action(order);
         let headline = match progress.as_ref().map(ProgressView::status) {
             None if order.ordered_ms == 0 => format!("{id} was not contained; nothing has changed"),
@@ -201,7 +202,8 @@ pub(super) struct AbsenceView {
 
 impl From<&Absence> for AbsenceView {
     fn from(Absence { period_ms, reason }: &Absence) -> Self {
-        let (from, to) = (local(period_ms.start), local(period_ms.end));
+        let from = local(period_ms.start);
+        let to = local(period_ms.end);
         let colon = if reason.is_empty() { "" } else { ": " };
         Self {
             from: rfc3339_or_unknown(period_ms.start),

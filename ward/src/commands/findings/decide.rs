@@ -179,7 +179,8 @@ impl Output for Decided {
             Outcome::Withdrawn => "has no decision any more on".to_owned(),
         };
         let ids = &self.devices;
-        let (count, ids) = (counted(ids.len() as u64, "device"), first_of(ids, 5));
+        let count = counted(ids.len() as u64, "device");
+        let ids = first_of(ids, 5);
         let later = if self.applies_to_later_devices {
             "; also later ones of the same kind and version"
         } else {

@@ -57,7 +57,8 @@ impl Output for DecisionList {
         }
         let mut table = Table::new(&["DAY", "BY", "DECISION", "FINDING", "FOR", "OWNER", "REASON"]);
         for Named { stored, .. } in &self.0 {
-            let (it, outcome) = (&stored.value, stored.value.outcome.as_str());
+            let it = &stored.value;
+            let outcome = stored.value.outcome.as_str();
             let targets: Vec<_> = it.targets.iter().map(target).collect();
             table.row([
                 day(stored.written_ms),

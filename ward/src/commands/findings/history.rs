@@ -50,7 +50,8 @@ pub(super) async fn run(
         limit: arguments.limit,
         ..ListFindingChangesRequest::default()
     };
-    let (mut changes, mut more) = (Vec::new(), true);
+    let mut changes = Vec::new();
+    let mut more = true;
     while more && request.limit > 0 {
         let page = collector
             .collector

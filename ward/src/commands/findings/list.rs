@@ -188,7 +188,8 @@ impl FindingList {
         let totals = &self.totals;
         let mut notes = String::new();
         if totals.ending_findings > 0 && self.is_only_open {
-            let (count, days) = (counted(totals.ending_findings, "finding"), REMINDER_DAYS[0]);
+            let count = counted(totals.ending_findings, "finding");
+            let days = REMINDER_DAYS[0];
             notes += &format!(
                 "The acceptance of {count} ends within {days} days: ward finding list --ending \
                  {days}d\n"

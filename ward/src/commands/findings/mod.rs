@@ -53,7 +53,8 @@ pub(super) async fn run(global: &GlobalOptions, verb: FindingVerb) -> Result<(),
     if let FindingVerb::Simulate(arguments) = &verb {
         return simulate::run(global.format(), arguments);
     }
-    let (client, format) = (&client(global)?, global.format());
+    let client = &client(global)?;
+    let format = global.format();
     let collector = || Findings::connect(client);
     match verb {
         FindingVerb::List(arguments) => {

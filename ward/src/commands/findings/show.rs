@@ -85,7 +85,8 @@ fn decisions(occurrences: &[Occurrence]) -> impl Iterator<Item = String> {
     decisions.map(|decision| {
         let outcome = decision.outcome.replace('_', " ");
         let until = (decision.until_ms != 0).then(|| format!(" until {}", day(decision.until_ms)));
-        let (until, when) = (until.unwrap_or_default(), day(decision.written_ms));
+        let until = until.unwrap_or_default();
+        let when = day(decision.written_ms);
         format!(
             "{outcome}{until}, by {} on {when}, owner {}: {}",
             decision.author, decision.owner, decision.reason

@@ -240,10 +240,8 @@ impl Output for Added {
             text += &format!("  {}\n", visible_value(effect));
         }
         for open in &self.advisories {
-            let (advisory, devices) = (
-                visible_value(&open.advisory),
-                counted(open.devices, "device"),
-            );
+            let advisory = visible_value(&open.advisory);
+            let devices = counted(open.devices, "device");
             let advice = if open.names_version {
                 "names"
             } else {

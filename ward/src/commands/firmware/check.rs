@@ -167,7 +167,8 @@ impl Output for Checked {
                 [] => "unknown".to_owned(),
                 versions => series(versions, "or"),
             };
-            let (id, to) = (&device.device_id, &self.image.version);
+            let id = &device.device_id;
+            let to = &self.image.version;
             let reason = device
                 .downgrade
                 .as_ref()

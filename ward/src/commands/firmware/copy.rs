@@ -89,7 +89,8 @@ mod tests {
     #[test]
     fn only_a_file_with_the_same_bytes_is_replaced() {
         let [source, served] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (path, name) = (source.path().join("p3.bin"), OsStr::new("p3.bin"));
+        let path = source.path().join("p3.bin");
+        let name = OsStr::new("p3.bin");
         for (content, is_copied) in [("4.1", true), ("4.1", true), ("4.2", false)] {
             std::fs::write(&path, content).unwrap();
             let copied = copy(&ImageFile::open(&path).unwrap(), served.path(), name);
@@ -101,7 +102,8 @@ mod tests {
     #[test]
     fn a_file_that_changes_after_its_check_replaces_nothing() {
         let [source, served] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (path, name) = (source.path().join("p3.bin"), OsStr::new("p3.bin"));
+        let path = source.path().join("p3.bin");
+        let name = OsStr::new("p3.bin");
         std::fs::write(&path, "genuine").unwrap();
         let image = ImageFile::open(&path).unwrap();
         copy(&image, served.path(), name).unwrap();

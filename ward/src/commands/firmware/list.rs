@@ -52,7 +52,8 @@ struct Removed {
 }
 
 pub(super) fn list(format: Format, approved: &Approved) -> Result<(), Failure> {
-    let (images, keys) = (approved.images(), approved.keys());
+    let images = approved.images();
+    let keys = approved.keys();
     print(format, &List { images, keys })
 }
 
@@ -176,7 +177,8 @@ impl Output for List {
         }
         let mut keys = Table::new(&["ID", "VENDOR", "ALGORITHM", "IMAGES"]);
         for key in &self.keys {
-            let (algorithm, signed) = (key.algorithm.to_owned(), key.images.to_string());
+            let algorithm = key.algorithm.to_owned();
+            let signed = key.images.to_string();
             keys.row([key.id.clone(), key.vendor.clone(), algorithm, signed]);
         }
         format!("{images}\n{}", keys.text())
@@ -203,8 +205,10 @@ impl Output for Found {
                 )
             }
         };
-        let (id, time) = (self.document().0, local(written_ms));
-        let (what, detail) = (visible_value(&what), visible_value(&detail));
+        let id = self.document().0;
+        let time = local(written_ms);
+        let what = visible_value(&what);
+        let detail = visible_value(&detail);
         format!("{id}\n  {what}\n  {detail}\n  added by operator {author}, {time}\n")
     }
 }

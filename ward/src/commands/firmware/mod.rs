@@ -40,7 +40,8 @@ pub(crate) enum FirmwareVerb {
 }
 
 pub(super) async fn run(global: &GlobalOptions, verb: FirmwareVerb) -> Result<(), Failure> {
-    let (client, format) = (&client(global)?, global.format());
+    let client = &client(global)?;
+    let format = global.format();
     let approved = &Approved::load(client).await?;
     if approved.unreadable > 0 {
         let count = approved.unreadable;

@@ -365,7 +365,8 @@ fn core_line(core: &CoreState, all: &[CoreState]) -> String {
         (None, None) => "was not probed yet".to_owned(),
     };
     let flows: usize = all.iter().map(|core| core.flows).sum();
-    let (id, address) = (&core.id, &core.address);
+    let id = &core.id;
+    let address = &core.address;
     format!(
         "core {id} at {address} {is}, and carries {} of {flows} flows\n",
         core.flows

@@ -62,7 +62,8 @@ fn follow(arguments: &RulesArguments, mut file: Config, mut loader: Loader) -> R
     let mut logged = Vec::new();
     let mut port = PortTable::new(&file, arguments.out.as_deref());
     loop {
-        let (began, lock) = (sys::clock::monotonic(), loader.lock());
+        let began = sys::clock::monotonic();
+        let lock = loader.lock();
         let mut failures = Vec::new();
         // As in the gateway, the former settings stay while the file has an error.
         match load(&arguments.config) {

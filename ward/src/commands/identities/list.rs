@@ -57,7 +57,8 @@ pub(super) async fn run(
     format: Format,
     arguments: &ListArguments,
 ) -> Result<(), Failure> {
-    let (mut listed, now_ms) = (client.describe_identities().await?, sys::clock::wall_ms());
+    let mut listed = client.describe_identities().await?;
+    let now_ms = sys::clock::wall_ms();
     // Older nodes describe no keys, and know no logins.
     let logins = if listed.keys.is_empty() {
         Vec::new()

@@ -44,7 +44,8 @@ pub(super) async fn run(
                         token add NAME --role administrator`, and enrol with --protect";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
-    let (present, new) = (global.passphrase_file.as_deref(), arguments.file.as_deref());
+    let present = global.passphrase_file.as_deref();
+    let new = arguments.file.as_deref();
     protected_key::set_passphrase(&dir, present, new)?;
     let key = dir.path().join("key.pem");
     print(global.format(), &PassphraseView { key })?;

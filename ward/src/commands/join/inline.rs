@@ -142,7 +142,8 @@ impl Plan {
     }
 
     fn install(&self, arguments: &BoxArguments, out: &Path) -> Result<(), Failure> {
-        let (root, home) = (&arguments.system_root, ProcessFolder::create(out)?);
+        let root = &arguments.system_root;
+        let home = ProcessFolder::create(out)?;
         let path = home.join("gateway.toml");
         let text = std::fs::read_to_string(&path);
         let text = text.map_err(|error| Failure::io(path.display(), &error))?;
@@ -181,7 +182,8 @@ impl Plan {
 
 impl Output for Plan {
     fn text(&self) -> String {
-        let (bridge, port) = (&self.interfaces.bridge, &self.interfaces.device_port);
+        let bridge = &self.interfaces.bridge;
+        let port = &self.interfaces.device_port;
         let mut text = format!(
             "This host becomes a box: the device is at {port}, the wall socket at {}.\n\
              From the next boot on, the bridge {bridge} has its address.\n\n\

@@ -65,7 +65,8 @@ impl Replacement<'_> {
 
     /// Returns what is left to do, if settings wait for a decision.
     async fn decide(&self) -> Result<Option<String>, Failure> {
-        let (settings, stored) = (self.home.join("gateway.toml"), self.home.join(STORED));
+        let settings = self.home.join("gateway.toml");
+        let stored = self.home.join(STORED);
         let is_new = std::fs::read_to_string(&settings).is_ok_and(|text| text == self.new_text);
         if !is_new && self.accepted.is_none() && !stored.exists() {
             return Ok(None);
@@ -310,7 +311,8 @@ fn file_names(value: &mut Value) -> Vec<&mut String> {
 }
 
 fn print_copy(copy: &Document, text: &str, files: &[PathBuf]) {
-    let (author, time) = (&copy.author, local(copy.written_ms));
+    let author = &copy.author;
+    let time = local(copy.written_ms);
     let now_ms = sys::clock::wall_ms();
     let mut shown = format!(
         "The gateway {author} stored these settings at {time}. They are fitted to this host and \
@@ -376,7 +378,8 @@ mod tests {
             settings(text, &inline, &cores).parse().unwrap()
         };
         let mut copy = of_box("bounds.ports = ['104']", "eth1", "core-1");
-        let (new, plain) = (of_box(NEW, "enp2s0", "core-2"), NEW.parse().unwrap());
+        let new = of_box(NEW, "enp2s0", "core-2");
+        let plain = NEW.parse().unwrap();
         assert_eq!(other_kind(&copy, &new), None);
         assert!(other_kind(&copy, &plain).is_some() && other_kind(&plain, &new).is_some());
         fit_to_host(&mut copy, &new, false);

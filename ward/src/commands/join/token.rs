@@ -131,7 +131,8 @@ pub(crate) async fn create(
     check_options(joiner, &arguments)?;
     let client = client(global)?;
     let endpoint = join_endpoint(&client).await?;
-    let (id, ttl) = (name.as_deref(), arguments.ttl);
+    let id = name.as_deref();
+    let ttl = arguments.ttl;
     let (created, roles) = match (id.filter(|_| role == Role::Operator), &*arguments.roles) {
         (None, _) => match id.zip(arguments.group.as_deref()) {
             Some((id, group)) => (
@@ -282,7 +283,9 @@ impl Output for TokenView<'_> {
         let group: String = group.collect();
         let end = self.key_ends.iter().map(|it| shown_again(it));
         let end: String = end.map(|it| format!("key ends   {it}\n")).collect();
-        let (endpoint, ca_sha256, token) = (&self.endpoint, &self.ca_sha256, self.token);
+        let endpoint = &self.endpoint;
+        let ca_sha256 = &self.ca_sha256;
+        let token = self.token;
         format!(
             "endpoint   {endpoint}\n\
              ca sha256  {ca_sha256}\n\

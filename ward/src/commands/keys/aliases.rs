@@ -116,7 +116,8 @@ pub(super) async fn run(client: &Client, format: Format, verb: AliasVerb) -> Res
         }
         AliasVerb::Add(arguments) => client.create_alias(&arguments.alias, arguments.key).await?,
         AliasVerb::Move(arguments) => {
-            let (alias, key) = (arguments.to.alias, arguments.to.key);
+            let alias = arguments.to.alias;
+            let key = arguments.to.key;
             let revision = revision(client, &alias, arguments.revision).await?;
             client.move_alias(&alias, key, revision).await?
         }

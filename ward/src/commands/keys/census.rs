@@ -38,7 +38,8 @@ impl Output for CensusView {
     fn text(&self) -> String {
         let mut text = self.census.text();
         for lost in &self.lost_versions {
-            let (name, version) = (&lost.name, lost.version);
+            let name = &lost.name;
+            let version = lost.version;
             let data_keys = counted(lost.data_keys, "archived data key");
             text +=
                 &format!("version {version} of {name} was lost in a restore, with {data_keys}\n");

@@ -57,7 +57,8 @@ pub(super) async fn destroy(
     client: &Client,
     arguments: DestroyArguments,
 ) -> Result<(), Failure> {
-    let (name, version) = (arguments.name, arguments.version.map(KeyVersion));
+    let name = arguments.name;
+    let version = arguments.version.map(KeyVersion);
     let Some(wait) = arguments.wait else {
         client.cancel_destruction(name.as_str(), version).await?;
         let version = arguments.version;
@@ -135,7 +136,8 @@ fn check_signature(
     authorities: &[CertificateDer<'_>],
     certificate: &DestructionCertificate,
 ) -> Result<(), Failure> {
-    let (text, signature) = (certificate.document.as_bytes(), &certificate.signature);
+    let text = certificate.document.as_bytes();
+    let signature = &certificate.signature;
     if authorities
         .iter()
         .any(|it| Statement::Destruction.is_signed(it, text, signature))
@@ -229,8 +231,10 @@ impl DestructionView {
 impl Output for DestructionView {
     fn text(&self) -> String {
         let destruction = &self.destruction;
-        let (name, version) = (&destruction.key_name, destruction.version.map(|it| it.0));
-        let (subject, by) = (subject(name, version), &destruction.scheduled_by);
+        let name = &destruction.key_name;
+        let version = destruction.version.map(|it| it.0);
+        let subject = subject(name, version);
+        let by = &destruction.scheduled_by;
         if destruction.stage == DestructionStage::Scheduled {
             let postponed = destruction.postponed.iter();
             let postponed: String = postponed.map(|it| format!("  postponed: {it}\n")).collect();
@@ -247,7 +251,8 @@ impl Output for DestructionView {
         } else {
             Status::unknown("copies may still exist")
         };
-        let (stages, exceptions) = (self.stages(), self.exceptions());
+        let stages = self.stages();
+        let exceptions = self.exceptions();
         format!("{subject} is destroyed, {state}; scheduled by {by}\n{stages}{exceptions}")
     }
 }

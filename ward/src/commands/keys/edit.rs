@@ -51,10 +51,12 @@ fn schedule(text: &str) -> Result<Schedule, &'static str> {
 
 /// Minimum, rotation and labels are a write each, which is permitted by itself.
 pub(super) async fn run(client: &Client, arguments: EditArguments) -> Result<Key, Failure> {
-    let (name, labels) = (arguments.name, gather_labels(&arguments.label)?);
+    let name = arguments.name;
+    let labels = gather_labels(&arguments.label)?;
     let encrypt = arguments.minimum_encrypt.map(KeyVersion);
     let decrypt = arguments.minimum_decrypt.map(KeyVersion);
-    let (mut key, mut done) = (None, Vec::new());
+    let mut key = None;
+    let mut done = Vec::new();
     if encrypt.or(decrypt).is_some() {
         key = Some(
             client

@@ -55,13 +55,12 @@ pub(super) async fn run(
     format: Format,
     arguments: &ListKeysArguments,
 ) -> Result<(), Failure> {
-    let (prefix, labels) = (
-        arguments.prefix.as_deref(),
-        gather_labels(&arguments.label)?,
-    );
+    let prefix = arguments.prefix.as_deref();
+    let labels = gather_labels(&arguments.label)?;
     let keys = client.list_labelled_keys(prefix.unwrap_or_default(), &labels);
     let mut keys = keys.await?;
-    let (all, now_ms) = (keys.len(), sys::clock::wall_ms());
+    let all = keys.len();
+    let now_ms = sys::clock::wall_ms();
     keys.retain(|key| {
         arguments.older_than.is_none_or(|it| age(key, now_ms) > it)
             && (arguments.state.as_deref()).is_none_or(|it| it == key.state.as_str())

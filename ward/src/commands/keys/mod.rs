@@ -175,7 +175,8 @@ impl KeyVerb {
 }
 
 pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Failure> {
-    let (client, format) = (client(global)?, global.format());
+    let client = client(global)?;
+    let format = global.format();
     let is_new = matches!(
         verb,
         KeyVerb::Add(_) | KeyVerb::Import(_) | KeyVerb::ImportWrapped(_)
@@ -340,7 +341,8 @@ impl Output for Key {
         }
         text.push_str(&rotation::text(self, sys::clock::wall_ms()));
         for version in &self.versions {
-            let (state, created) = (version.state.as_str(), local(version.created_ms));
+            let state = version.state.as_str();
+            let created = local(version.created_ms);
             let version = version.version.0;
             text.push_str(&format!("version {version:<8} {state}, made {created}\n"));
         }

@@ -53,7 +53,8 @@ pub(super) async fn rotate(
     arguments: &RotateArguments,
 ) -> Result<(), Failure> {
     let prefix = arguments.prefix.as_deref().unwrap_or_default();
-    let (mut keys, now_ms) = (client.list_keys(prefix).await?, sys::clock::wall_ms());
+    let mut keys = client.list_keys(prefix).await?;
+    let now_ms = sys::clock::wall_ms();
     keys.retain(|key| age(key, now_ms) > older_than);
     let job = Job {
         client,

@@ -91,7 +91,8 @@ async fn last(client: &Client, name: &str) -> Result<Rewrap, Failure> {
 
 /// Shows a job's progress until it ends: in one line on a terminal, else a line for each change.
 async fn watch(client: &Client, name: &str, mut rewrap: Rewrap) -> Result<Rewrap, Failure> {
-    let (mut shown, mut silent) = (String::new(), false);
+    let mut shown = String::new();
+    let mut silent = false;
     while rewrap.state == RewrapState::Running {
         let line = waits_for(&rewrap);
         let counts = format!("{} done, {} left; {line}", rewrap.done(), rewrap.left());
@@ -157,7 +158,8 @@ pub(super) fn summary(rewrap: &Rewrap, key: &str) -> String {
     let when = match rewrap.ended_ms {
         Some(ended_ms) => format!("ended {}", shown(ended_ms)),
         None => {
-            let (started, rate) = (shown(rewrap.started_ms), rewrap.rate);
+            let started = shown(rewrap.started_ms);
+            let rate = rewrap.rate;
             format!("since {started}, at most {rate} a second")
         }
     };
@@ -174,7 +176,9 @@ impl Output for JobView {
     fn text(&self) -> String {
         let mut text = summary(&self.rewrap, &self.name);
         for gateway in &self.rewrap.gateways {
-            let (id, done, remaining) = (&gateway.gateway_id, gateway.done, remaining(gateway));
+            let id = &gateway.gateway_id;
+            let done = gateway.done;
+            let remaining = remaining(gateway);
             let remaining = remaining.as_deref().unwrap_or("nothing left");
             text.push_str(&format!("gateway {id}: {done} moved, {remaining}\n"));
         }

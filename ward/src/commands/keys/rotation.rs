@@ -124,8 +124,10 @@ mod tests {
 
     #[test]
     fn the_next_and_the_last_rotation_are_shown() {
-        let (enabled, disabled) = (KeyState::Enabled, KeyState::Disabled);
-        let (due, last) = (local(9_000), local(2_000));
+        let enabled = KeyState::Enabled;
+        let disabled = KeyState::Disabled;
+        let due = local(9_000);
+        let last = local(2_000);
         assert_eq!(
             text(&key(1, enabled), 8_999),
             format!("rotation         every 1h, next {due}, last never\n")

@@ -76,7 +76,8 @@ impl LoginFolder {
 
     /// A client of the stored login, unless that has expired. It does not use the folder again.
     pub(super) fn running_session(&self, deadline: Duration) -> Option<Client> {
-        let (identity, endpoints) = (self.0.load().ok()?, self.0.load_endpoints().ok()?);
+        let identity = self.0.load().ok()?;
+        let endpoints = self.0.load_endpoints().ok()?;
         if identity.facts().is_expired(sys::clock::wall_ms()) {
             return None;
         }

@@ -279,7 +279,8 @@ impl Output for ProviderView {
             "stored in the cluster"
         };
         let nonce = if self.require_nonce { "required" } else { "" };
-        let (scopes, mut text) = (oidc::scope(&self.scopes), String::new());
+        let scopes = oidc::scope(&self.scopes);
+        let mut text = String::new();
         for (name, value, default) in [
             ("issuer", self.issuer.as_str(), ""),
             ("ca", ca, "each host's"),

@@ -125,14 +125,16 @@ pub(super) async fn import(
 ) -> Result<(), Failure> {
     let invalid =
         |problem| Failure::new(Reason::INVALID_ARGUMENT, problem).of(arguments.file.display());
-    let (bytes, options) = (table_file::read(&arguments.file)?, arguments.read.options());
+    let bytes = table_file::read(&arguments.file)?;
+    let options = arguments.read.options();
     let order = arguments.date_order.map(|order| match order {
         Order::Dmy => DateOrder::DayFirst,
         Order::Mdy => DateOrder::MonthFirst,
     });
     let (plan, account) =
         read_answers(list, &bytes, &options, order).map_err(|error| invalid(error.to_string()))?;
-    let (plan, dry_run) = (&plan, arguments.dry_run);
+    let plan = &plan;
+    let dry_run = arguments.dry_run;
     if !dry_run {
         let stored = Box::pin(plan.store(client)).await;
         stored.map_err(|it| Failure::from(it).and("the file can be imported again"))?;
@@ -164,7 +166,8 @@ impl Output for PlanView<'_> {
         let changes = plan.changes.iter().map(|change| {
             let it = &change.entry;
             let due = if it.due.is_empty() { "" } else { ", due " };
-            let (before, after) = (&change.before, it.state.as_str());
+            let before = &change.before;
+            let after = it.state.as_str();
             format!(
                 "{} {}: {before} → {after}{due}{}",
                 it.device, it.advisory, it.due

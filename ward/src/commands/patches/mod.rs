@@ -41,7 +41,8 @@ pub(crate) enum PatchVerb {
 }
 
 pub(crate) async fn run(global: &GlobalOptions, verb: PatchVerb) -> Result<(), Failure> {
-    let (client, format) = (client(global)?, global.format());
+    let client = client(global)?;
+    let format = global.format();
     match verb {
         PatchVerb::List(filter) => list::list(format, load(&client).await?, &filter),
         PatchVerb::Export { filter, write } => {

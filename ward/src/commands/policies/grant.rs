@@ -90,7 +90,8 @@ fn text(id: &str, grant: &GrantArguments) -> Result<String, Failure> {
         None => "resource".to_owned(),
     };
     let pairs = grant.context.iter().map(|(key, value)| {
-        let (key, value) = (quoted(key), quoted(value));
+        let key = quoted(key);
+        let value = quoted(value);
         format!("context.encryption.hasTag({key}) && context.encryption.getTag({key}) == {value}")
     });
     let pairs: Vec<_> = pairs.collect();
@@ -150,7 +151,8 @@ mod tests {
 
     #[test]
     fn two_grants_to_one_identity_have_two_ids_and_the_same_one_has_one() {
-        let (lab, other) = (grant(Some("lab"), &[]), grant(Some("other"), &[]));
+        let lab = grant(Some("lab"), &[]);
+        let other = grant(Some("other"), &[]);
         let id = own_id(&lab).unwrap();
         assert_eq!(own_id(&grant(Some("lab"), &[])).unwrap(), id);
         assert_ne!(own_id(&other).unwrap(), id);

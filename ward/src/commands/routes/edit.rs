@@ -163,14 +163,17 @@ pub(crate) struct RemoveArguments {
 /// boxes if its edge has since reported that it is one.
 pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<(), Failure> {
     if arguments.reverse {
-        let (target, listen, from) = (arguments.target, arguments.listen, arguments.from);
+        let target = arguments.target;
+        let listen = arguments.listen;
+        let from = arguments.from;
         let options = arguments.options.into_reverse(target, listen, from)?;
         let name = [arguments.device, arguments.service];
         return Box::pin(reverse::add(editor, name, options, arguments.wait)).await;
     }
     let listen = (!arguments.listen.is_empty()).then(|| edge_listener(&arguments.listen));
     let listen = listen.transpose()?;
-    let (device, service) = (&arguments.device, &arguments.service);
+    let device = &arguments.device;
+    let service = &arguments.service;
     let named = arguments.options.edge.as_deref();
     let list = lookup::list_for_edge(editor.client, Some(device), named).await?;
     let edge = match &arguments.options.edge {
@@ -202,7 +205,8 @@ pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<
 
 /// Changes the fields that were given.
 pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Result<(), Failure> {
-    let (device, service) = (&arguments.route.device, &arguments.route.service);
+    let device = &arguments.route.device;
+    let service = &arguments.route.service;
     let listed = editor.client.list_routes_with_reverse(Some(device)).await?;
     let is_reverse = arguments.route.reverse || arguments.target.is_some();
     if let Some(before) = find_reverse(&listed, device, service.as_deref(), is_reverse)? {
@@ -251,7 +255,9 @@ async fn edit_reverse(
         let sentence = "a reverse route cannot be renamed: remove it, and add it again";
         return Err(Error::invalid(sentence).into());
     }
-    let (target, listen, from) = (arguments.target, arguments.listen, arguments.from);
+    let target = arguments.target;
+    let listen = arguments.listen;
+    let from = arguments.from;
     let options = arguments.options.into_reverse(target, listen, from)?;
     let changes = (options, &arguments.unset[..]);
     reverse::edit(editor, stored, changes, arguments.wait).await
@@ -268,7 +274,8 @@ fn edge_listener(typed: &[Listener]) -> Result<SocketAddr, Failure> {
 
 /// Removes a route; its device stays enrolled.
 pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> Result<(), Failure> {
-    let (device, service) = (&arguments.route.device, &arguments.route.service);
+    let device = &arguments.route.device;
+    let service = &arguments.route.service;
     let listed = editor.client.list_routes_with_reverse(Some(device)).await?;
     let before = find_reverse(&listed, device, service.as_deref(), arguments.route.reverse)?;
     if before.is_some() {

@@ -161,7 +161,8 @@ async fn learned_rows(client: &Client, routes: &[&Route]) -> Result<Vec<Vec<Stri
 /// Prints the routes of one device.
 pub(super) async fn show(client: &Client, format: Format, name: &RouteName) -> Result<(), Failure> {
     let listed = client.list_routes_with_reverse(Some(&name.device)).await?;
-    let (list, stored) = (&listed.0, listed.1.iter());
+    let list = &listed.0;
+    let stored = listed.1.iter();
     let named = stored.filter(|it| is(&name.service, &it.route.service));
     let reverse: ReverseRoutes = named.map(with_status).collect();
     if reverse.is_empty() {
@@ -330,7 +331,8 @@ struct RouteTable<'a> {
 
 impl Output for RouteTable<'_> {
     fn text(&self) -> String {
-        let (Both { routes, reverse }, [all, all_reverse]) = (&self.routes, self.all);
+        let Both { routes, reverse } = &self.routes;
+        let [all, all_reverse] = self.all;
         let mut table = Table::new(&[
             "DEVICE", "PROTOCOL", "EDGE", "LISTEN", "FROM", "SERVICE", "STATE",
         ]);

@@ -64,7 +64,8 @@ pub(crate) enum RouteVerb {
 }
 
 pub(super) async fn run(global: &GlobalOptions, verb: RouteVerb) -> Result<(), Failure> {
-    let (client, format) = (&client(global)?, global.format());
+    let client = &client(global)?;
+    let format = global.format();
     let editor = &Editor { client, format };
     match verb {
         RouteVerb::Add(arguments) => edit::add(editor, arguments).await,

@@ -69,7 +69,8 @@ pub(super) async fn add(
     };
     let before = reverse.iter().find(|it| it.route.service == route.service);
     if let Some(before) = before.filter(|it| it.route != route) {
-        let (device, service) = (&route.device, &route.service);
+        let device = &route.device;
+        let service = &route.service;
         let fields = fields::joined(&before.route.differences(&route));
         let sentence = format!(
             "{device} has a reverse route {service} already, and this one differs ({fields}): \
@@ -208,13 +209,18 @@ impl Output for ChangeView<'_> {
     fn text(&self) -> String {
         let route = self.reverse_route;
         let detail = if self.differences.is_empty() {
-            let (listeners, from) = (route.listeners_text(), route.from.join(" "));
-            let (protocol, target, edge) = (&route.protocol, route.target, &route.edge);
+            let listeners = route.listeners_text();
+            let from = route.from.join(" ");
+            let protocol = &route.protocol;
+            let target = route.target;
+            let edge = &route.edge;
             format!("{protocol} from {from} at {listeners}, through {edge} to {target}")
         } else {
             fields::joined(&self.differences)
         };
-        let (name, result, device) = (route.name(), self.result, &route.device);
+        let name = route.name();
+        let result = self.result;
+        let device = &route.device;
         let mut text = format!("reverse {name} is {result}: {}\n", visible_value(&detail));
         if self.enrolled > 0 {
             text += &format!(

@@ -125,7 +125,8 @@ pub(crate) struct RemoveArguments {
 }
 
 pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(), Failure> {
-    let (client, format) = (&client(global)?, global.format());
+    let client = &client(global)?;
+    let format = global.format();
     let list = client.list_routes(None).await?;
     let find = |which: &ServiceName| lookup::service(&list, &which.name);
     let editor = Editor { client, format };

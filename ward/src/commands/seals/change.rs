@@ -208,7 +208,8 @@ struct ProvedView {
 
 impl Output for ProvedView {
     fn text(&self) -> String {
-        let (name, description) = (&self.seal.name, description(&self.seal));
+        let name = &self.seal.name;
+        let description = description(&self.seal);
         if self.added {
             format!(
                 "{name} is added and proved: {description}\n\

@@ -105,7 +105,8 @@ impl OldBackups {
         let count = counted(self.old_backups.len() as u64, "backup");
         let mut text = format!("A removed seal still opens {count}:\n");
         for backup in &self.old_backups {
-            let (id, created) = (&backup.id, shown(backup.created_ms));
+            let id = &backup.id;
+            let created = shown(backup.created_ms);
             text += &format!("  {id}  {created}  {}\n", backup.location);
         }
         text

@@ -14,7 +14,8 @@ use crate::progress;
 /// Shows the progress until the rotation has ended, or waits only for members that do not answer:
 /// in one line on a terminal, else as a line for each stage.
 pub(super) async fn wait(client: &Client, names: &NodeNames) -> Result<KeyRingStatus, Failure> {
-    let (mut shown, mut is_failing) = (None, false);
+    let mut shown = None;
+    let mut is_failing = false;
     // One missed answer of a busy member does not end the wait.
     let mut polls_blocked = 0;
     loop {
@@ -64,7 +65,8 @@ pub(super) fn summary(ring: &KeyRingStatus, names: &NodeNames) -> String {
         None => "no rotation is running".to_owned(),
         Some(RotationStage::Distributing) => "the nodes fetch the new term's erase key".to_owned(),
         Some(RotationStage::Rewrapping) => {
-            let (done, all) = (grouped(ring.rewrapped), counted(ring.records, "record"));
+            let done = grouped(ring.rewrapped);
+            let all = counted(ring.records, "record");
             format!("{done} of {all} rewrapped")
         }
         Some(RotationStage::Erasing) if !pending.is_empty() => {

@@ -69,7 +69,8 @@ struct ProgressView {
 
 impl Output for ProgressView {
     fn text(&self) -> String {
-        let (received, threshold) = (self.received, self.threshold);
+        let received = self.received;
+        let threshold = self.threshold;
         let has = format!(
             "node-{} has {received} of {threshold} shares",
             self.collector

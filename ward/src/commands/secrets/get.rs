@@ -122,7 +122,8 @@ impl ValueView<'_> {
 impl Output for ValueView<'_> {
     fn text(&self) -> String {
         if let Some(file) = self.file {
-            let (version, name) = (self.version, self.name);
+            let version = self.version;
+            let name = self.name;
             return format!("version {version} of {name} is in {}\n", file.display());
         }
         let shown = self.printable().or(self.value_base64).unwrap_or_default();

@@ -32,7 +32,8 @@ pub(super) fn read(
         return Ok(value);
     };
     let line = line.strip_suffix(b"\r").unwrap_or(line);
-    let (line_bytes, is_one_line) = (line.len(), !line.contains(&b'\n'));
+    let line_bytes = line.len();
+    let is_one_line = !line.contains(&b'\n');
     if strip_newline {
         value.truncate(line_bytes);
     } else if is_one_line {

@@ -139,7 +139,8 @@ pub(crate) struct ListArguments {
 }
 
 pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), Failure> {
-    let (client, format) = (client(global)?, global.format());
+    let client = client(global)?;
+    let format = global.format();
     match verb {
         SecretVerb::Add(arguments) => {
             let written = put(&client, arguments).await?;
@@ -182,7 +183,8 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
 }
 
 async fn put(client: &Client, arguments: PutArguments) -> Result<SecretWritten, Failure> {
-    let (name, owner) = (&arguments.secret.name, arguments.owner.as_deref());
+    let name = &arguments.secret.name;
+    let owner = arguments.owner.as_deref();
     // Before anybody types a value.
     check_name(name)?;
     check_owner(owner.unwrap_or_default())?;

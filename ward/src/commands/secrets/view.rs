@@ -118,7 +118,9 @@ impl Output for SecretView {
             ]);
         }
         let rules = self.rules.as_ref().map(|it| format!("  rules: {it}\n"));
-        let (name, owner, rules) = (&self.name, &self.owner, rules.unwrap_or_default());
+        let name = &self.name;
+        let owner = &self.owner;
+        let rules = rules.unwrap_or_default();
         format!("{name}\n  owner: {owner}\n{rules}{}", table.text())
     }
 }
@@ -127,7 +129,8 @@ impl Output for ListView {
     fn text(&self) -> String {
         let mut table = Table::new(&["SECRET", "OWNER", "VERSION", "IN USE", "AGE", "CHANGED"]);
         for secret in &self.secrets {
-            let (in_use, newest) = (secret.version_in_use, secret.versions.last());
+            let in_use = secret.version_in_use;
+            let newest = secret.versions.last();
             table.row([
                 secret.name.clone(),
                 secret.owner.clone(),

@@ -93,7 +93,8 @@ pub(super) async fn add(
     format: Format,
     arguments: AddArguments,
 ) -> Result<(), Failure> {
-    let (mut site, name) = (Site::load(client, format).await?, &*arguments.name);
+    let mut site = Site::load(client, format).await?;
+    let name = &*arguments.name;
     if site.segments.contains_key(name) {
         return Err(invalid(format!(
             "{name} exists; change it with `ward segment edit {name}`"
@@ -118,7 +119,8 @@ pub(super) async fn edit(
     format: Format,
     arguments: EditArguments,
 ) -> Result<(), Failure> {
-    let (mut site, name) = (Site::load(client, format).await?, &*arguments.name);
+    let mut site = Site::load(client, format).await?;
+    let name = &*arguments.name;
     let segment = find(&mut site.segments, name)?;
     let former = segment.clone();
     segment.gateways.retain(|_| !arguments.no_gateway);

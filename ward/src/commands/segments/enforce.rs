@@ -39,11 +39,13 @@ pub(super) async fn enforce(
     format: Format,
     arguments: &EnforceArguments,
 ) -> Result<(), Failure> {
-    let (mut site, name) = (Site::load(client, format).await?, &*arguments.name);
+    let mut site = Site::load(client, format).await?;
+    let name = &*arguments.name;
     if let Some(edge) = &arguments.edge {
         return Box::pin(enforce_at_box(client, format, &site, edge, arguments)).await;
     }
-    let (check, plan) = (site.check(client, name).await?, site.plan()?);
+    let check = site.check(client, name).await?;
+    let plan = site.plan()?;
     let view = CheckView {
         check: &check,
         now_ms: site.snapshot.now_ms,
@@ -62,10 +64,8 @@ pub(super) async fn enforce(
     let mut message =
         format!("{name} is to be enforced for {devices}, and for all unknown hosts in it.\n");
     if !left_out.is_empty() {
-        let (ids, count) = (
-            left_out.join(", "),
-            left_out.len() + vital_peers(&check).len(),
-        );
+        let ids = left_out.join(", ");
+        let count = left_out.len() + vital_peers(&check).len();
         message += &format!(
             "Left out as life support or of unknown criticality, and not filtered: {ids}.\n\
              To include them, repeat this with --include DEVICE or --include-count {count}.\n"

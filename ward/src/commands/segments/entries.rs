@@ -62,8 +62,10 @@ pub(super) async fn allow(
     format: Format,
     arguments: AllowArguments,
 ) -> Result<(), Failure> {
-    let (mut site, name) = (Site::load(client, format).await?, &*arguments.name);
-    let (plan, now_ms) = (site.plan()?, sys::clock::wall_ms());
+    let mut site = Site::load(client, format).await?;
+    let name = &*arguments.name;
+    let plan = site.plan()?;
+    let now_ms = sys::clock::wall_ms();
     let mut entry = arguments.entry(now_ms)?;
     check_entry(&site, &plan, rules(&plan, name)?, &entry)?;
     let segment = find(&mut site.segments, name)?;
@@ -159,7 +161,8 @@ fn check_entry(
     rules: &Rules,
     entry: &SegmentEntry,
 ) -> Result<(), Failure> {
-    let (permit, name) = (Permit::parse(entry, Vec::new())?, &rules.name);
+    let permit = Permit::parse(entry, Vec::new())?;
+    let name = &rules.name;
     let is_ipv4 = permit.peer.addr().is_ipv4();
     if !rules
         .networks
@@ -226,7 +229,8 @@ pub(super) async fn disallow(
     format: Format,
     arguments: &DisallowArguments,
 ) -> Result<(), Failure> {
-    let (mut site, name) = (Site::load(client, format).await?, &*arguments.name);
+    let mut site = Site::load(client, format).await?;
+    let name = &*arguments.name;
     let before = site.check(client, name).await?;
     // The check decides at the collector's time.
     let now_ms = sys::clock::wall_ms().min(site.snapshot.now_ms);
@@ -285,7 +289,8 @@ fn newly_blocked(before: &Check, after: &Check) -> (Vec<String>, Vec<String>) {
         });
         each.collect::<std::collections::BTreeSet<_>>()
     };
-    let (known, all) = (connections(before), connections(after));
+    let known = connections(before);
+    let all = connections(after);
     let mut cut: Vec<_> = all.difference(&known).map(|(id, _)| id.clone()).collect();
     cut.dedup();
     cut.retain(|id| !after.left_out.contains(id));

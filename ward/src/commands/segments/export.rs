@@ -66,7 +66,8 @@ pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<
         }
     }
     for order in plan.orders.iter().filter(|it| !it.problem.is_empty()) {
-        let (id, problem) = (&order.device_id, &order.problem);
+        let id = &order.device_id;
+        let problem = &order.problem;
         print_plain(format!(
             "{id} is contained, and its traffic may go on: {problem}"
         ));
@@ -92,7 +93,8 @@ fn for_aerleon(plan: &Plan, folder: Option<&Path>, now_ms: u64) -> Result<(), Fa
     }
     for rules in &plan.segments {
         for permit in rules.permits.iter().filter(|it| it.until_ms > now_ms) {
-            let (number, name) = (permit.number, &rules.name);
+            let number = permit.number;
+            let name = &rules.name;
             print_plain(format!(
                 "entry {number} of {name} is left out: Aerleon cannot end it on time"
             ));

@@ -52,7 +52,8 @@ pub(super) async fn run(client: &Client, arguments: &FollowArguments) -> Result<
             ..v1::Firewall::default()
         },
     };
-    let (orders, (reports, latest)) = (Notify::new(), watch::channel(None));
+    let orders = Notify::new();
+    let (reports, latest) = watch::channel(None);
     let never = tokio::select! {
         never = Box::pin(follower.follow(&orders, &reports)) => never,
         never = Box::pin(watch_orders(client, &orders)) => never,
@@ -173,7 +174,8 @@ async fn send_reports(
     client: &Client,
     mut latest: watch::Receiver<Option<v1::Firewall>>,
 ) -> Infallible {
-    let (mut collector, mut was_sent) = (None, true);
+    let mut collector = None;
+    let mut was_sent = true;
     while latest.changed().await.is_ok() {
         let request = v1::ReportFirewallRequest {
             firewall: latest.borrow_and_update().clone(),

@@ -141,7 +141,8 @@ impl Output for SegmentList<'_> {
 
 impl Output for SegmentView<'_> {
     fn text(&self) -> String {
-        let (segment, check) = (&self.stored.value, &self.check);
+        let segment = &self.stored.value;
+        let check = &self.check;
         let mode = match segment.enforced_ms {
             0 => "audit".to_owned(),
             time_ms => format!("enforce, since {}", shown(time_ms)),

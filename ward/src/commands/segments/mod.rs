@@ -77,7 +77,8 @@ pub(crate) struct SegmentOrBox {
 }
 
 pub(super) async fn run(global: &GlobalOptions, verb: SegmentVerb) -> Result<(), Failure> {
-    let (client, format) = (&client(global)?, global.format());
+    let client = &client(global)?;
+    let format = global.format();
     match verb {
         SegmentVerb::List => list::list(client, format).await,
         SegmentVerb::Show(it) => list::show(client, format, &it.name).await,

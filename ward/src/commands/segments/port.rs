@@ -106,7 +106,8 @@ impl PortCheck {
 
     fn compare(&mut self, rules: &Rules, audits: Vec<PortAudit>) {
         let most = |value: fn(&PortAudit) -> u64| audits.iter().map(value).max().unwrap_or(0);
-        let (id, now_ms) = (&self.port.device, self.now_ms);
+        let id = &self.port.device;
+        let now_ms = self.now_ms;
         self.observed_days = most(|it| it.observed_ms) / DAY_MS;
         if now_ms.abs_diff(most(|it| it.sent_ms)) > SENSOR_PAUSE_MAX_MS {
             self.errors.push(format!(
@@ -154,9 +155,11 @@ impl PortCheck {
 
     /// Switches the filter on.
     pub(super) async fn enforce(&self, client: &Client, format: Format) -> Result<(), Failure> {
-        let (edge, name) = (&*self.edge, &self.port.segment);
+        let edge = &*self.edge;
+        let name = &self.port.segment;
         let former = client.document(DocumentKind::Port, edge).await?;
-        let (body, revision) = (json(&self.port)?, former.map_or(0, |it| it.revision));
+        let body = json(&self.port)?;
+        let revision = former.map_or(0, |it| it.revision);
         client
             .put_document(DocumentKind::Port, edge, body.as_bytes(), revision)
             .await?;
@@ -282,10 +285,8 @@ pub(super) async fn filtered_ports(client: &Client) -> Result<BTreeMap<String, P
 impl Enforcing {
     /// Names them, if there are any.
     pub(super) fn remedy(&self) -> Option<String> {
-        let (name, edges) = (
-            &self.0.values().next()?.segment,
-            Vec::from_iter(self.0.keys()),
-        );
+        let name = &self.0.values().next()?.segment;
+        let edges = Vec::from_iter(self.0.keys());
         Some(format!(
             "{name} is enforced at {}; `ward segment audit {name} --box EDGE` ends that.",
             first_of(&edges, 10)
@@ -343,7 +344,8 @@ fn device_at<'a>(
     };
     let row = site.snapshot.row(&device.id);
     let row = row.filter(|row| is_member(rules, row)).ok_or_else(|| {
-        let (id, name) = (&device.id, &rules.name);
+        let id = &device.id;
+        let name = &rules.name;
         invalid(format!(
             "no route of {id} has an address of {name} as --from"
         ))

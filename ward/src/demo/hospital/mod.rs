@@ -91,7 +91,8 @@ impl Hospital {
         routed: &[(&str, SocketAddr)],
     ) -> Result<(Self, Vec<Sender>), Failure> {
         let unbound = |error| Failure::io("a server of the demo", &error);
-        let (hl7, pacs) = (Server::start().await?, Pacs::start().map_err(unbound)?);
+        let hl7 = Server::start().await?;
+        let pacs = Pacs::start().map_err(unbound)?;
         let ftp = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .await
             .map_err(unbound)?;
@@ -103,7 +104,8 @@ impl Hospital {
             let add = format!("service add {name} --protocol {protocol} --upstream {upstream}");
             run(dir, &add, &[]).await?;
         }
-        let (mut ports, mut senders) = (Vec::new(), Vec::new());
+        let mut ports = Vec::new();
+        let mut senders = Vec::new();
         for device in &DEVICES {
             let address = match routed.iter().find(|(id, _)| *id == device.id) {
                 Some((_, address)) => *address,

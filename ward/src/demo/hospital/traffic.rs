@@ -47,7 +47,8 @@ impl Sender {
     }
 
     async fn send(&mut self) -> io::Result<()> {
-        let (id, address) = (self.device.id, self.address);
+        let id = self.device.id;
+        let address = self.address;
         match self.device.traffic {
             Traffic::Observations | Traffic::RefusedObservations => self.observe().await,
             Traffic::Login => ftp::log_in(address).await,

@@ -22,8 +22,11 @@ pub(super) async fn run(
     narration
         .during("waiting for the archive", settled(stack))
         .await?;
-    let (client, archive) = (stack.client()?, open(stack)?);
-    let (mut to_service, mut to_device, mut objects) = (Vec::new(), Vec::new(), 0);
+    let client = stack.client()?;
+    let archive = open(stack)?;
+    let mut to_service = Vec::new();
+    let mut to_device = Vec::new();
+    let mut objects = 0;
     for object in archive.list(of_monitor())? {
         let object = object?;
         let out = match object.direction {
@@ -38,7 +41,8 @@ pub(super) async fn run(
     if !equal {
         return Err(broken("what was archived is not what was sent"));
     }
-    let (there, back) = (size(to_service.len() as u64), size(to_device.len() as u64));
+    let there = size(to_service.len() as u64);
+    let back = size(to_device.len() as u64);
     narration.report("opened", format!("{objects} objects, each through the KMS"));
     narration.report(
         "compared",

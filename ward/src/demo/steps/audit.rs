@@ -47,7 +47,8 @@ pub(super) async fn run(narration: &mut Narration, stack: &DemoStack<'_>) -> Res
         ),
     );
 
-    let (whole, changed) = (dir.join("demo/audit.ward"), dir.join("demo/changed.ward"));
+    let whole = dir.join("demo/audit.ward");
+    let changed = dir.join("demo/changed.ward");
     let whole_path = whole.display().to_string();
     let exported = ward(dir, &["audit", "export", "--out", &whole_path]).await?;
     if !exported.succeeded {

@@ -34,7 +34,8 @@ pub(super) async fn run(
     );
 
     let mut again = Box::pin(narration.during("electing", next_key(&client)));
-    let (mut answered, mut slowest) = (0, Duration::ZERO);
+    let mut answered = 0;
+    let mut slowest = Duration::ZERO;
     let took = loop {
         let exchange = monitor.exchange().await.map_err(lost)?;
         stack.sent.extend_from_slice(&exchange.sent);

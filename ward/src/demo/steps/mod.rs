@@ -104,7 +104,8 @@ pub(super) async fn run(
 
 async fn start(narration: &mut Narration, stack: &mut DemoStack<'_>) -> Result<(), Failure> {
     narration.step("Ward starts on this machine");
-    let (monitor, scanner) = (stack.monitor_port, stack.scanner_port);
+    let monitor = stack.monitor_port;
+    let scanner = stack.scanner_port;
     let routes = [
         format!("{MONITOR}:hl7@{monitor}={}", stack.server.address),
         format!("{SCANNER}:dicom@{scanner}={}", stack.pacs.address),
@@ -117,7 +118,8 @@ async fn start(narration: &mut Narration, stack: &mut DemoStack<'_>) -> Result<(
     narration.during("starting", up.ready()).await?;
     let took = begun.elapsed();
     let status = stack.client()?.cluster_status().await?;
-    let (nodes, gateways) = (status.nodes.len(), status.gateways.len());
+    let nodes = status.nodes.len();
+    let gateways = status.gateways.len();
     let up = format!(
         "{nodes} KMS nodes, {gateways} gateways, ready after {}",
         time(took)
@@ -138,7 +140,8 @@ async fn start(narration: &mut Narration, stack: &mut DemoStack<'_>) -> Result<(
 /// Whether there are so many devices and no key occurs twice: neither one that the archive seals
 /// by, nor one of a certificate.
 fn have_own_keys(stack: &DemoStack<'_>, devices: &[Device], count: usize) -> Result<bool, Failure> {
-    let (mut sealing, mut identities) = (BTreeSet::new(), BTreeSet::new());
+    let mut sealing = BTreeSet::new();
+    let mut identities = BTreeSet::new();
     let folder = stack.home.dir().join("edge/devices");
     for device in devices {
         let identity = IdentityDir::new(folder.join(&device.id)).load()?;

@@ -17,7 +17,8 @@ pub(super) async fn run(
     narration.step("A scanner stores an image, by DICOM");
     stack.tap.take();
     let image = scanner::image(&stack.unique_name).map_err(|error| failed(&*error))?;
-    let (port, sending) = (stack.scanner_port, image.clone());
+    let port = stack.scanner_port;
+    let sending = image.clone();
     let begun = sys::clock::monotonic();
     let storing = tokio::task::spawn_blocking(move || {
         scanner::store(port, &SCANNER.to_uppercase(), &sending)
@@ -85,7 +86,8 @@ fn rows_in(bytes: &[u8]) -> usize {
 async fn archived(stack: &DemoStack<'_>) -> Result<(), Failure> {
     let image_bytes = 2 * u64::from(SIDE) * u64::from(SIDE);
     super::archive::until("the association is not in the archive", || {
-        let (mut count, mut bytes) = (0, 0);
+        let mut count = 0;
+        let mut bytes = 0;
         for object in super::archive::open(stack)?.list(of_scanner())? {
             count += 1;
             bytes += object?.bytes;

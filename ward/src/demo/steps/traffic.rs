@@ -53,7 +53,9 @@ pub(super) async fn run(
     narration.report("", format!("… {}", hex(end)));
 
     let at_rest = narration.during("searching", search(stack)).await?;
-    let (files, bytes, found) = (at_rest.files, size(at_rest.bytes), at_rest.found);
+    let files = at_rest.files;
+    let bytes = size(at_rest.bytes);
+    let found = at_rest.found;
     narration.report(
         "at rest",
         format!("{files} files, {bytes}; {found} times the name"),

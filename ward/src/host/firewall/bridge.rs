@@ -20,9 +20,12 @@ use super::script::{FAMILIES, Family, MARK, set_rule, table};
 
 /// The script that replaces a box's rules by these.
 pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String {
-    let (table, bridge, port) = (table(id), &inline.bridge, &inline.device_port);
+    let table = table(id);
+    let bridge = &inline.bridge;
+    let port = &inline.device_port;
     let tables = tables(&table, port, rules);
-    let (mut routing, mut answers) = (String::new(), String::new());
+    let mut routing = String::new();
+    let mut answers = String::new();
     for (family, servers) in servers(rules) {
         let ip = family.ip;
         routing += &family.deliver();
@@ -68,7 +71,9 @@ fi
 
 /// Commands that list the bridge's table, and print [`COMPLETE`] if the bridge has all it needs.
 pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String {
-    let (table, bridge, port) = (table(id), &inline.bridge, &inline.device_port);
+    let table = table(id);
+    let bridge = &inline.bridge;
+    let port = &inline.device_port;
     let mut routing = String::new();
     for (family, servers) in servers(rules) {
         let ip = family.ip;
@@ -87,11 +92,10 @@ pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> 
 
 fn tables(table: &str, port: &str, rules: &RuleSet) -> String {
     let from_device = format!("iifname \"{port}\" ");
-    let (taken, dropped) = (
-        requests(rules, &from_device, "goto deliver"),
-        requests(rules, "", "drop"),
-    );
-    let (mut answers, mut errors) = (String::new(), String::new());
+    let taken = requests(rules, &from_device, "goto deliver");
+    let dropped = requests(rules, "", "drop");
+    let mut answers = String::new();
+    let mut errors = String::new();
     for (family, servers) in servers(rules) {
         let servers: Vec<_> = servers.iter().map(ToString::to_string).collect();
         let ip = family.nft;
@@ -145,15 +149,18 @@ table bridge {table} {{
 fn requests(rules: &RuleSet, condition: &str, action: &str) -> String {
     let mut text = String::new();
     for family in FAMILIES {
-        let (mut ports, mut hosts) = (BTreeSet::new(), BTreeSet::new());
+        let mut ports = BTreeSet::new();
+        let mut hosts = BTreeSet::new();
         for rule in rules.iter() {
             if let Some(server) = rule.server.filter(|server| family.has(server.ip())) {
-                let (address, transport) = (server.ip(), rule.transport.as_str());
+                let address = server.ip();
+                let transport = rule.transport.as_str();
                 ports.insert(format!("{address} . {transport} . {}", server.port()));
                 hosts.insert(format!("{transport} . {address}"));
             }
         }
-        let (ip, later) = (family.nft, family.later_fragment);
+        let ip = family.nft;
+        let later = family.later_fragment;
         let fields = format!("{condition}{later} meta l4proto . {ip} daddr");
         text += &set_rule(&fields, &Vec::from_iter(hosts), action);
         let fields = format!("{condition}{ip} daddr . meta l4proto . th dport");

@@ -10,7 +10,8 @@ use super::kernel::shell;
 use crate::error::{Failure, Reason};
 
 pub(super) fn are_swapped(inline: &Inline, ward_hosts: &BTreeSet<IpAddr>) -> Result<bool, Failure> {
-    let (bridge, port) = (&inline.bridge, &inline.device_port);
+    let bridge = &inline.bridge;
+    let port = &inline.device_port;
     let output = shell(&format!(
         "set -e\nip -4 route show default\nip -6 route show default || true\n\
          ip neigh show dev {bridge}\nbridge fdb show brport {port} dynamic\n"
@@ -25,7 +26,9 @@ pub(super) fn are_swapped(inline: &Inline, ward_hosts: &BTreeSet<IpAddr>) -> Res
 
 /// Reads routes (`default via IP`), neighbours (`IP lladdr MAC`) and the port's hosts (`MAC …`).
 fn has_network_at_port(listed: &str, ward_hosts: &BTreeSet<IpAddr>) -> bool {
-    let (mut network, mut neighbours, mut at_port) = (ward_hosts.clone(), Vec::new(), Vec::new());
+    let mut network = ward_hosts.clone();
+    let mut neighbours = Vec::new();
+    let mut at_port = Vec::new();
     for line in listed.lines() {
         match line.split_whitespace().collect::<Vec<_>>()[..] {
             ["default" | "nexthop", "via", router, ..]

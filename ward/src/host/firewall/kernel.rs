@@ -72,7 +72,8 @@ impl Listing {
     }
 
     fn has(&self, rules: &RuleSet) -> bool {
-        let (listed, has_marks) = (self.edge_rules(), self.table.contains("mark set"));
+        let listed = self.edge_rules();
+        let has_marks = self.table.contains("mark set");
         let is_listed = |rule: Rule| has_marks && (rule.server.is_none() || listed.covers(&rule));
         self.is_routed && rules.iter().all(is_listed)
     }

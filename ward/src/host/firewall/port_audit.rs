@@ -101,7 +101,8 @@ fn increase(last: &mut u64, count: u64) -> u64 {
 /// The packets that the device has sent, and those of each flow.
 fn parse(json: &[u8]) -> Option<(u64, BTreeMap<FlowKey, u64>)> {
     let listing: Value = serde_json::from_slice(json).ok()?;
-    let (mut sent, mut counts) = (0, BTreeMap::new());
+    let mut sent = 0;
+    let mut counts = BTreeMap::new();
     for object in listing["nftables"].as_array()? {
         sent += object["counter"]["packets"].as_u64().unwrap_or(0);
         let name = object["set"]["name"].as_str().unwrap_or_default();

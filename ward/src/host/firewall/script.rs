@@ -63,7 +63,8 @@ mv -T "$file.new" "$file"
 /// The script that replaces a gateway's rules by these.
 pub(super) fn script(id: &GatewayId, rules: &RuleSet) -> String {
     let table = table(id);
-    let (tcp, udp) = (rules.only(Transport::Tcp), rules.only(Transport::Udp));
+    let tcp = rules.only(Transport::Tcp);
+    let udp = rules.only(Transport::Udp);
     let rules = FAMILIES.map(|family| {
         let streams = requests(&tcp, family).or_else(|| answers(&tcp, family));
         let text = streams.unwrap_or_default() + &datagrams(&udp, family);
@@ -140,7 +141,8 @@ pub(super) fn table(id: &GatewayId) -> String {
 
 /// Marks what devices send to their servers.
 fn requests(rules: &RuleSet, family: Family) -> Option<String> {
-    let (mut closed, mut open) = (Vec::new(), Vec::new());
+    let mut closed = Vec::new();
+    let mut open = Vec::new();
     for rule in rules.iter() {
         let Some(server) = rule.server.filter(|server| family.has(server.ip())) else {
             continue;
@@ -152,7 +154,8 @@ fn requests(rules: &RuleSet, family: Family) -> Option<String> {
             open.push(format!("{} . {to}", rule.devices));
         }
     }
-    let (ip, icmp) = (family.nft, family.icmp);
+    let ip = family.nft;
+    let icmp = family.icmp;
     let sets = [
         (
             "server . port: all connections to these are intercepted",
@@ -186,7 +189,8 @@ fn answers(rules: &RuleSet, family: Family) -> Option<String> {
     let rules = rules.iter().filter(|rule| family.has(rule.devices.addr()));
     let devices: Vec<_> = rules.map(|rule| rule.devices.to_string()).collect();
     (!devices.is_empty()).then(|| {
-        let (ip, icmp) = (family.nft, family.icmp);
+        let ip = family.nft;
+        let icmp = family.icmp;
         let devices = devices.join(",\n            ");
         format!(
             "        # answers to connections of the gateway's own, and what routers say of these;\n\
@@ -208,7 +212,8 @@ fn datagrams(rules: &RuleSet, family: Family) -> String {
     let hosts: RuleSet = rules.clone().map(without_port).collect();
     // With the port in the middle, no release reads an element from the kernel as one for TCP.
     let flows = rules.filter_map(|rule| {
-        let (devices, server) = (rule.devices, rule.server?);
+        let devices = rule.devices;
+        let server = rule.server?;
         Some(format!("{devices} . {} . {}", server.port(), server.ip()))
     });
     let pairs = hosts.iter().filter_map(|rule| {
@@ -218,10 +223,13 @@ fn datagrams(rules: &RuleSet, family: Family) -> String {
     let pairs: Vec<_> = pairs.collect();
     let devices = hosts.iter().filter(|rule| rule.server.is_none());
     let devices: Vec<_> = devices.map(|rule| rule.devices.to_string()).collect();
-    let (ip, later) = (family.nft, family.later_fragment);
+    let ip = family.nft;
+    let later = family.later_fragment;
     let both = format!("{ip} saddr . {ip} daddr");
     let mark = format!("meta mark set {MARK}");
-    let (icmp, errors, quotes_udp) = (family.icmp, family.errors, family.quotes_udp);
+    let icmp = family.icmp;
+    let errors = family.errors;
+    let quotes_udp = family.quotes_udp;
     let of_sockets = if pairs.is_empty() && devices.is_empty() {
         String::new()
     } else {

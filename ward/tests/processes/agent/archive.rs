@@ -17,8 +17,10 @@ use crate::servers::{Server, mllp};
 #[test]
 #[ignore = "ci: real processes"]
 fn objects_are_listed_and_returned_by_policy_and_with_a_reason() {
-    let (hl7, echo) = (Server::hl7(), Server::echo());
-    let (monitor, scanner) = (free_address(), free_address());
+    let hl7 = Server::hl7();
+    let echo = Server::echo();
+    let monitor = free_address();
+    let scanner = free_address();
     let first = format!("mon-1:hl7@{monitor}={}", hl7.address);
     let second = format!("ct-1:hl7@{scanner}={}", echo.address);
     let routes = ["--route", &first, "--route", &second];
@@ -91,7 +93,8 @@ fn assert_denied(agent: &Agent, object: &Value) {
 }
 
 fn check_list(stack: &Stack, agent: &Agent, objects: &[Value]) {
-    let (from, to) = (field(&objects[2], "time"), field(&objects[4], "time"));
+    let from = field(&objects[2], "time");
+    let to = field(&objects[4], "time");
     for (query, options, count) in [
         (String::new(), String::new(), 6),
         (format!("&from={from}"), format!(" --from {from}"), 4),
@@ -149,7 +152,8 @@ fn check_get(stack: &Stack, agent: &Agent, object: &Value) {
 
 /// Changes a byte in the second half of a large object, in a copy of the archive.
 fn check_damage(stack: &Stack, home: &Path, object: &Value) {
-    let (copy, direction) = (stack.dir().join("copy"), field(object, "direction"));
+    let copy = stack.dir().join("copy");
+    let direction = field(object, "direction");
     let selection = format!("--device ct-1 --direction {direction}");
     text(
         stack,

@@ -18,11 +18,13 @@ fn the_answers_are_those_of_vault_except_where_a_difference_is_declared() {
         return skip("the comparison with Vault (install vault and python3)");
     }
     let dir = tempfile::tempdir().unwrap();
-    let (settings, token_file) = (dir.path().join("vault.hcl"), dir.path().join("token"));
+    let settings = dir.path().join("vault.hcl");
+    let token_file = dir.path().join("token");
     // It would also listen on the next port, which may be reserved for another test.
     fs::write(&settings, "disable_clustering = true\n").unwrap();
     fs::write(&token_file, "root").unwrap();
-    let (address, mut server) = (free_address(), Command::new("vault"));
+    let address = free_address();
+    let mut server = Command::new("vault");
     server.args(["server", "-dev", "-dev-no-store-token", "-config"]);
     server.arg(settings).arg("-dev-root-token-id=root");
     server.arg(format!("-dev-listen-address={address}"));
@@ -67,7 +69,8 @@ fn the_programs_of_the_manual_and_the_vault_command_work() {
 
 fn check_manual(agent: &Agent) {
     let page = fs::read_to_string(PAGE).unwrap();
-    let (programs, folder) = (programs(&page), tempfile::tempdir().unwrap());
+    let programs = programs(&page);
+    let folder = tempfile::tempdir().unwrap();
     let node_vault = "require.resolve('node-vault')";
     let compiler = ["--describe-module", "jdk.compiler"];
     let languages = [

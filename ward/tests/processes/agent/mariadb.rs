@@ -129,7 +129,9 @@ impl Database {
     fn configure(agent: &Agent) -> Self {
         let database = Self(tempfile::tempdir().unwrap());
         fs::create_dir(database.path("data")).unwrap();
-        let (dir, address, token) = (database.0.path().display(), &agent.address, &agent.token);
+        let dir = database.0.path().display();
+        let address = &agent.address;
+        let token = &agent.token;
         let page = fs::read_to_string(PAGE).unwrap();
         let (_, block) = page.split_once("```ini\n[mariadb]\n").unwrap();
         let (documented, _) = block.split_once("```").unwrap();
@@ -210,7 +212,8 @@ impl Database {
 
     /// The files of the server that contain this text.
     fn files_with(&self, text: &str) -> Vec<String> {
-        let (data, mut names) = (self.path("data"), Vec::new());
+        let data = self.path("data");
+        let mut names = Vec::new();
         for file in files_below(&data) {
             if memchr::memmem::find(&fs::read(&file).unwrap(), text.as_bytes()).is_some() {
                 names.push(file.strip_prefix(&data).unwrap().display().to_string());

@@ -122,7 +122,8 @@ fn restore(former: &Nodes, backup: &str) -> Nodes {
     let mut nodes = Nodes::unfounded();
     nodes.plan(101);
     std::fs::copy(former.text("seal"), nodes.text("seal")).unwrap();
-    let (home, operator) = (nodes.text("node-101"), nodes.text("operator"));
+    let home = nodes.text("node-101");
+    let operator = nodes.text("operator");
     let folders = ["--out", &home, "--operator-out", &operator];
     nodes.json(&[&["init", "--restore", backup], &folders[..]].concat());
     nodes.start(101, Path::new(WARD));
@@ -141,10 +142,8 @@ fn no_request_fails_when_the_certificate_ends() {
     nodes.add();
     nodes.until_healthy(1, 0);
     let home = granted_application(&nodes, "portal");
-    let (clock, mut command) = (
-        nodes.clock.as_ref().unwrap(),
-        Agent::command(&home, ANY_PORT),
-    );
+    let clock = nodes.clock.as_ref().unwrap();
+    let mut command = Agent::command(&home, ANY_PORT);
     clock.apply(&mut command);
     let agent = Agent::run(&home, &mut command);
     agent.create_key().data();

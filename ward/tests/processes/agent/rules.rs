@@ -232,10 +232,8 @@ fn assert_does_not_start(command: &mut Command, phrase: &str) {
 }
 
 fn check_headers(agent: &Agent) {
-    let (key, token) = (
-        "transit/keys/notes",
-        format!("X-Vault-Token: {}", agent.token),
-    );
+    let key = "transit/keys/notes";
+    let token = format!("X-Vault-Token: {}", agent.token);
     let get = |path: &str, headers: &[&str]| agent.exchange(&head("GET", path, headers));
     get(key, &[LOCAL_HOST, &token]).data();
     get(key, &[LOCAL_HOST]).assert_refused(403, "token file");
@@ -252,7 +250,8 @@ fn check_headers(agent: &Agent) {
 }
 
 fn check_body_limit(agent: &Agent) {
-    let (path, body) = ("transit/encrypt/notes", "x".repeat((32 << 20) + 1));
+    let path = "transit/encrypt/notes";
+    let body = "x".repeat((32 << 20) + 1);
     agent
         .send("POST", path, &body)
         .assert_refused(413, "32 MiB");

@@ -29,7 +29,8 @@ impl Site {
     }
 
     fn add(&self, path: &str, options: &str) -> Output {
-        let (url, ca) = (self.url(path), self.folder.join("ca.pem"));
+        let url = self.url(path);
+        let ca = self.folder.join("ca.pem");
         let line = format!("advisory add {url} --ca {} {options}", ca.display());
         run(&self.stack, &line)
     }
@@ -56,7 +57,9 @@ fn addresses_are_requested_conditionally_through_a_proxy_and_with_back_off() {
         return;
     };
     let stack = Stack::up(&["--nodes", "1"]);
-    let (folder, https, proxy) = (stack.dir().join("site"), free_address(), free_address());
+    let folder = stack.dir().join("site");
+    let https = free_address();
+    let proxy = free_address();
     std::fs::create_dir(&folder).unwrap();
     python.arg(format!("{SCRIPTS}/server.py")).arg(&folder);
     python.args([https.port(), proxy.port()].map(|it| it.to_string()));

@@ -71,7 +71,8 @@ impl Carver {
         let mut secrets = BTreeSet::from([self.seal]);
         secrets.extend(self.open_root_wraps());
         let keys = loop {
-            let (keys, known) = (with_derived(&secrets), secrets.len());
+            let keys = with_derived(&secrets);
+            let known = secrets.len();
             for carved in self.records.values() {
                 let entry_bytes = if carved.header.purpose == RecordPurpose::KeyRing {
                     RING_ENTRY_BYTES

@@ -161,7 +161,8 @@ impl Site {
     /// Opens every object; those of the first device only if `has_key`.
     fn check_archives(&self, operator: &Tool, has_key: bool) {
         for archive in &self.archives {
-            let (objects, archive) = (objects(operator, archive), path_text(archive));
+            let objects = objects(operator, archive);
+            let archive = path_text(archive);
             assert_eq!(objects.len(), 2 * DEVICES.len(), "messages and answers");
             for object in objects {
                 let id = text(&object["object_id"]);
@@ -195,7 +196,8 @@ impl Site {
 
 /// Sends one message of each device through a pair of gateways, and stops these.
 fn archive_messages(operator: &Tool, root: &Path, archive: &Path) {
-    let (server, tunnel) = (AckServer::start(), free_address());
+    let server = AckServer::start();
+    let tunnel = free_address();
     let start = |id, sections| {
         let plan = GatewayPlan {
             program: &operator.program,

@@ -82,7 +82,8 @@ impl fmt::Display for Report {
 pub fn run(ward: &Path, dir: &Path, size: Size, progress: Progress<'_>) -> Option<Report> {
     progress(&format!("seed {}", size.seed));
     let mut random = fastrand::Rng::with_seed(size.seed);
-    let (mut report, mut cut) = (Report::default(), 0);
+    let mut report = Report::default();
+    let mut cut = 0;
     while cut < size.cuts {
         let mut site = Site::start(ward, &dir.join(cut.to_string()), size.keys)?;
         let times = OPERATIONS.map(|operation| site.time(operation));

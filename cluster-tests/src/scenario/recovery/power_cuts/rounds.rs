@@ -172,7 +172,8 @@ impl Site {
             self.backup = file;
         }
         let seal = path_text(&self.nodes.hosts[0].seal_file());
-        let (operator, saved) = (&self.nodes.operator, path_text(&self.backup));
+        let operator = &self.nodes.operator;
+        let saved = path_text(&self.backup);
         operator.json(&["backup", "verify", &saved, "--seal", &seal]);
         // The leader removes a file whose completion the cut has kept out of its log.
         wait::until("a scheduled backup stays until it is verified", || {
@@ -196,7 +197,8 @@ impl Site {
         let mut host = host.expect("the nodes have disks");
         host.copy_seal(&self.nodes.hosts[0].seal_file());
         let mut command = host.begin_restore(&self.backup, false);
-        let (begun, limit) = (monotonic(), cut.map_or(wait::DEADLINE, |cut| cut.after));
+        let begun = monotonic();
+        let limit = cut.map_or(wait::DEADLINE, |cut| cut.after);
         let has_succeeded = wait_for_success(&mut command, begun + limit);
         if has_succeeded {
             host.start();
@@ -234,7 +236,8 @@ impl Site {
 
     /// Exactly one of the two sets opens a backup that is saved afterwards.
     fn rotate_shares(&mut self, cut: Option<Cut>) -> Outcome {
-        let (former, mut holders) = (self.nodes.operator.seals("shares"), None);
+        let former = self.nodes.operator.seals("shares");
+        let mut holders = None;
         let has_succeeded = self.interrupt(cut, |site| {
             let (command, thread) = site.nodes.operator.begin_shares("rotate", SHARES);
             holders = Some(thread);
@@ -266,7 +269,8 @@ impl Site {
             site.nodes.operator.confirm_time_until_deleted(&doomed.name);
             None
         });
-        let (operator, begun) = (&self.nodes.operator, monotonic());
+        let operator = &self.nodes.operator;
+        let begun = monotonic();
         let stage = operator.destruction(&doomed.name)["stage"].take();
         operator.wait_erased(&doomed.name);
         self.time = begun.elapsed();
@@ -285,7 +289,8 @@ impl Site {
     /// loses power too. Returns whether the command had succeeded before.
     fn interrupt(&mut self, cut: Option<Cut>, begin: impl FnOnce(&Self) -> Option<Child>) -> bool {
         let leader = self.nodes.leader();
-        let (mut command, begun) = (begin(self), monotonic());
+        let mut command = begin(self);
+        let begun = monotonic();
         let Some(cut) = cut else {
             if let Some(command) = command {
                 succeeded(
@@ -319,7 +324,8 @@ impl Site {
     /// Every key encrypts, earlier ciphertexts decrypt, and a write is accepted.
     fn check(&self, operator: &Tool) {
         operator.create_sample(&format!("after/{}", self.serial));
-        let (client, context) = (self.client(operator), EncryptionContext::new());
+        let client = self.client(operator);
+        let context = EncryptionContext::new();
         self.runtime.block_on(async {
             let keys = retry("the keys", || client.list_keys(PREFIX)).await;
             assert_eq!(keys.len(), self.keys);

@@ -32,7 +32,8 @@ impl Device {
     pub(super) fn start(id: &str, edge: SocketAddr) -> Self {
         let (stop, stopped) = mpsc::channel();
         let counts = Arc::new(Mutex::new(Counts::default()));
-        let (shared, message) = (counts.clone(), hl7::message("1", id));
+        let shared = counts.clone();
+        let message = hl7::message("1", id);
         std::thread::spawn(move || {
             let mut connection = None;
             while stopped.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {

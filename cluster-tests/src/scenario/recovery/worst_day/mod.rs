@@ -103,7 +103,8 @@ struct Day<'a> {
 impl<'a> Day<'a> {
     fn begin(hospital: &'a Hospital, size: Size) -> Self {
         files::create_private_folder(&hospital.target());
-        let (desk, identity) = (hospital.program("desk"), hospital.root.join("operator"));
+        let desk = hospital.program("desk");
+        let identity = hospital.root.join("operator");
         let nodes = Nodes::create(hospital.hosts("kms"), &desk, &identity);
         let operator = &nodes.operator;
         let numbered = (1..=2 * size.devices).map(|number| format!("mon-{number}"));
@@ -239,7 +240,8 @@ impl<'a> Day<'a> {
             let mut pending = list(&device["pending"]).iter();
             pending.all(|it| it["gateway"] == "edge-2").then_some(())
         });
-        let (acknowledged, last) = (monotonic(), self.pump.wait_cut().last_answered);
+        let acknowledged = monotonic();
+        let last = self.pump.wait_cut().last_answered;
         assert!(
             last < Some(acknowledged),
             "an acknowledged order is not enforced"
@@ -291,8 +293,10 @@ impl<'a> Day<'a> {
             );
             progress(&format!("{who}: {}", errors(&output)));
         }
-        let (join, out) = (new.listen.join.to_string(), self.hospital.root.join("late"));
-        let (mut enroll, out) = (strs(token), path_text(&out));
+        let join = new.listen.join.to_string();
+        let out = self.hospital.root.join("late");
+        let mut enroll = strs(token);
+        let out = path_text(&out);
         enroll[2] = &join;
         enroll.extend(["--out", &out]);
         progress(&format!(

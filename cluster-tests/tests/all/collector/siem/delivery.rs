@@ -38,7 +38,8 @@ async fn assert_no_loss(program: Program, kills: usize) {
         confirm_seconds: 1,
         seed: testkit::random::seed(),
     };
-    let (dir, ward) = (folder(), Path::new(env!("CARGO_BIN_EXE_ward-cluster")));
+    let dir = folder();
+    let ward = Path::new(env!("CARGO_BIN_EXE_ward-cluster"));
     let Some(report) = Box::pin(siem::run(ward, dir.path(), program, size)).await else {
         return skip(&format!("the receiver {program:?}"));
     };
@@ -125,7 +126,8 @@ async fn a_file_gets_each_number_or_a_notice_about_it() {
     report_refusals(&mut edge, 2_000).await;
     let last = drained(&site, "file").await.streams[0].delivered;
     let rotated = [lines(&file.with_extension("jsonl.1")), lines(&file)].concat();
-    let (events, audit) = (of("events", &rotated), of("audit/node-1", &rotated));
+    let events = of("events", &rotated);
+    let audit = of("audit/node-1", &rotated);
     for stream in [&events, &audit] {
         assert!(
             stream
@@ -342,7 +344,8 @@ fn never_reading(certificate: &Path) -> (SocketAddr, AbortOnDrop<()>) {
     listener.set_nonblocking(true).unwrap();
     let address = listener.local_addr().unwrap();
     let accept = async move {
-        let (listener, mut open) = (tokio::net::TcpListener::from_std(listener).unwrap(), vec![]);
+        let listener = tokio::net::TcpListener::from_std(listener).unwrap();
+        let mut open = vec![];
         while let Ok((tcp, _)) = listener.accept().await {
             open.push(acceptor.accept(tcp).await);
         }

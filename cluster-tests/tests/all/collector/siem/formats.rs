@@ -163,7 +163,8 @@ fn all_lines(format: Format) -> Vec<String> {
         .flat_map(records);
     let mut lines = Vec::new();
     for record in records {
-        let (usual, small) = (format.render(&record), format.render_within(&record, 1_900));
+        let usual = format.render(&record);
+        let small = format.render_within(&record, 1_900);
         assert!(small.len() <= 1_900, "{} {small}", small.len());
         lines.extend((small != usual).then_some(small));
         lines.push(usual);

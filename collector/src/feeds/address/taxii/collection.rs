@@ -61,9 +61,11 @@ impl TaxiiCollection {
     }
 
     async fn post(&self, objects: &[Value]) -> Result<(), FetchError> {
-        let (http, body) = (&self.http, json!({"objects": objects}).to_string());
+        let http = &self.http;
+        let body = json!({"objects": objects}).to_string();
         let mut status = request(http, &http.root, Some(body.as_bytes())).await?.json;
-        let (began, mut backoff) = (sys::clock::monotonic(), Backoff::new(POLL_MIN, POLL_MAX));
+        let began = sys::clock::monotonic();
+        let mut backoff = Backoff::new(POLL_MIN, POLL_MAX);
         while status["status"] == "pending" && began.elapsed() < TAXII_PENDING_MAX {
             let Some(url) = status_url(&http.root, &status) else {
                 break;

@@ -113,9 +113,12 @@ async fn pages(
     url: &Url,
     added_after: &mut String,
 ) -> Result<Vec<String>, FetchError> {
-    let (began, mut bytes) = (sys::clock::monotonic(), 0);
-    let (mut after, mut next) = (added_after.clone(), String::new());
-    let (mut parts, mut seen) = (Vec::<String>::new(), HashSet::new());
+    let began = sys::clock::monotonic();
+    let mut bytes = 0;
+    let mut after = added_after.clone();
+    let mut next = String::new();
+    let mut parts = Vec::<String>::new();
+    let mut seen = HashSet::new();
     for _ in 0..TAXII_PAGES_MAX {
         let answer = request(http, &page_url(url, &after, &next), None).await?;
         let json = answer.json;
@@ -221,7 +224,8 @@ mod tests {
     #[test]
     fn a_page_has_the_filters_of_the_address_and_a_limit() {
         let url = Url::parse("https://a.test/?key=1&added_after=old").unwrap();
-        let (first, later) = (page_url(&url, "", ""), page_url(&url, "new", "a&b"));
+        let first = page_url(&url, "", "");
+        let later = page_url(&url, "new", "a&b");
         assert_eq!(first.query(), Some("key=1&added_after=old&limit=1000"));
         assert_eq!(
             later.query(),

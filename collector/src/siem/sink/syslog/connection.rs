@@ -50,7 +50,8 @@ impl Connection {
 
     /// Another one to the same address.
     pub(super) async fn next(&self) -> Result<Self, Error> {
-        let (connector, address) = (self.connector.clone(), self.peer.to_string());
+        let connector = self.connector.clone();
+        let address = self.peer.to_string();
         Box::pin(Self::open(&self.config, connector, address)).await
     }
 

@@ -56,7 +56,8 @@ impl Encoder {
             Format::Ocsf | Format::Cef => (13 * 8 + severity, record.stream.to_string()),
         };
         let time = common::time::rfc3339(record.time_ms);
-        let (time, host) = (time.as_deref().unwrap_or("-"), &self.host_name);
+        let time = time.as_deref().unwrap_or("-");
+        let host = &self.host_name;
         format!("<{priority}>1 {time} {host} ward - {id} - ")
     }
 }

@@ -207,7 +207,8 @@ impl SyslogSink {
 
     /// Removes what was read `confirm` before a moment at which the receiver still ran.
     fn take_due(&mut self, chain: &mut Chain, running_at: Instant) -> Cursors {
-        let (mut delivered, confirm) = (Cursors::new(), self.config.confirm);
+        let mut delivered = Cursors::new();
+        let confirm = self.config.confirm;
         while let Some((_, read)) = chain
             .read
             .pop_front_if(|(at, _)| running_at >= *at + confirm)

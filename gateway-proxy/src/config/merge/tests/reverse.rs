@@ -37,7 +37,8 @@ fn refusal(settings: &str, routes: &[routes::ReverseRoute]) -> String {
 
 #[test]
 fn an_edge_connects_only_within_its_reverse_bounds() {
-    let (settings, target) = (format!("{EDGE}{EDGE_BOUNDS}"), "10.20.0.70:104");
+    let settings = format!("{EDGE}{EDGE_BOUNDS}");
+    let target = "10.20.0.70:104";
     let good = reverse("ct-1", "core-2", 3000, target);
     let text = refusal(EDGE, std::slice::from_ref(&good));
     assert!(text.contains("`connect = ['10.20.0.70']` and `ports = ['104']`"));

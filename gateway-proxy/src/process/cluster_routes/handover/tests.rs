@@ -76,7 +76,8 @@ fn changing(service: &str, in_force_at: &[&str]) -> Option<ChangingRoute> {
 #[test]
 fn an_edge_changes_over_once_a_core_that_it_knows_has_the_route() {
     for name in ["a", "b"] {
-        let (mut edge, mut next) = (Gateway::new(EDGE), table(2, &[name]).unwrap());
+        let mut edge = Gateway::new(EDGE);
+        let mut next = table(2, &[name]).unwrap();
         next.services[0].cores = vec!["core-1".into(), "core-2".into()];
         let handover = |cores| {
             [Handover {
@@ -98,7 +99,8 @@ fn an_edge_changes_over_once_a_core_that_it_knows_has_the_route() {
 fn a_core_serves_a_replaced_route_until_its_edge_has_left_it() {
     for successor in ["a", "b"] {
         let mut core = Gateway::new(CORE);
-        let (before, behind) = (core.current.in_force.clone(), changing(successor, &[]));
+        let before = core.current.in_force.clone();
+        let behind = changing(successor, &[]);
         assert_eq!(core.receive(table(2, &[]), behind.clone(), 0), before);
         assert_eq!(core.receive(table(3, &[]), behind, 1_000), before);
         assert_eq!(core.receive(None, None, 2_000), before);
@@ -124,7 +126,8 @@ fn a_core_admits_the_former_addresses_until_the_edge_has_the_new_ones() {
         ("10.0.0.2/32", "10.0.0.2/32"),
         ("any", "any"),
     ] {
-        let (mut core, mut next) = (Gateway::new(CORE), table(2, &["a"]).unwrap());
+        let mut core = Gateway::new(CORE);
+        let mut next = table(2, &["a"]).unwrap();
         core.current.in_force.routes[0].route.from = vec![former.into()];
         next.routes[0].from = vec!["10.0.0.2".into()];
         core.current.in_force = core.receive(Some(next), changing("a", &[]), 0);

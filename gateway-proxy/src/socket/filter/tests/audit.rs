@@ -13,7 +13,9 @@ fn auditor(protocol: Protocol, allow: &str) -> FilteredReader {
 #[track_caller]
 pub(super) fn replay(protocol: Protocol, allow: &str, stream: &[u8]) -> Vec<String> {
     let reported = |mut seed: u64, size_max: usize| {
-        let (mut auditor, mut rest, mut all) = (auditor(protocol, allow), stream, Vec::new());
+        let mut auditor = auditor(protocol, allow);
+        let mut rest = stream;
+        let mut all = Vec::new();
         while !rest.is_empty() {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             let size = 1 + (seed >> 33) as usize % size_max;

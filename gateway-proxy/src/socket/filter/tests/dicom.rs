@@ -64,7 +64,8 @@ fn a_sop_class_that_is_not_listed_does_not_pass() {
 #[test]
 fn a_command_that_names_two_classes_does_not_pass() {
     let allow = r#"sop_classes = ["CTImageStorage"]"#;
-    let (blank, long) = (format!(" {MR}"), format!("{MR}{}", " ".repeat(50)));
+    let blank = format!(" {MR}");
+    let long = format!("{MR}{}", " ".repeat(50));
     for other in [MR, &blank, &long, ""] {
         for classes in [[other, CT], [CT, other]] {
             let [affected, requested] = classes.map(str::as_bytes);

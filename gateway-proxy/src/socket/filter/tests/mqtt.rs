@@ -13,7 +13,8 @@ fn text(text: &str) -> Vec<u8> {
 }
 
 fn packet(first: u8, body: &[u8]) -> Vec<u8> {
-    let (low, high) = (body.len() as u8 % 128, (body.len() / 128) as u8);
+    let low = body.len() as u8 % 128;
+    let high = (body.len() / 128) as u8;
     match high {
         0 => [&[first, low], body].concat(),
         _ => [&[first, low | 0x80, high], body].concat(),
@@ -90,7 +91,8 @@ fn other_topics_do_not_pass_wherever_they_are_named() {
 // Mutation: a topic alias may refer to a topic that was never sent.
 #[test]
 fn a_topic_alias_refers_to_an_allowed_topic() {
-    let (connected, numbered) = (connect(5, None), publish(5, 0, ""));
+    let connected = connect(5, None);
+    let numbered = publish(5, 0, "");
     let named = [&connected[..], &publish(5, 0, "ward-3/a")].concat();
     passes(Protocol::Mqtt, ALLOW, &[&named[..], &numbered].concat());
     refuses(Protocol::Mqtt, ALLOW, [&connected, &numbered], "malformed");

@@ -21,7 +21,8 @@ use crate::name::split;
 use crate::text::{is_among, tokens};
 
 pub(super) fn read(root: &Value) -> Result<Advisory, ParseError> {
-    let (document, tracking) = (&root["document"], &root["document"]["tracking"]);
+    let document = &root["document"];
+    let tracking = &root["document"]["tracking"];
     let id = json::id(&tracking["id"], "document.tracking.id")?;
     let released = raw(&tracking["current_release_date"]);
     let updated_ms = time_ms(released, "document.tracking.current_release_date")?;
@@ -156,7 +157,8 @@ fn namespace(publisher: &Value) -> String {
 
 /// The ids that have a status, but are not in the product tree.
 fn undefined_products(root: &Value) -> Vec<String> {
-    let (mut defined, mut nodes) = (HashSet::new(), vec![&root["product_tree"]]);
+    let mut defined = HashSet::new();
+    let mut nodes = vec![&root["product_tree"]];
     while let Some(node) = nodes.pop() {
         defined.extend(node["product_id"].as_str());
         nodes.extend(items(node));

@@ -35,7 +35,8 @@ pub(super) fn attach(
         entries_of.entry(*product).or_default().push(entry);
     }
     let listed = listed_versions(&content.entries);
-    let (mut links, mut statement_links) = (0, 0);
+    let mut links = 0;
+    let mut statement_links = 0;
     let all = items(&root["vulnerabilities"]);
     let mut is_in_list = false;
     for merged in merge(all, tree)? {

@@ -29,7 +29,8 @@ type Stated = BTreeMap<(usize, Status), Vec<usize>>;
 pub(super) fn entries(root: &Value, tree: &Tree<'_>) -> Result<Vec<(Entry, usize)>, ParseError> {
     let vulnerabilities = items(&root["vulnerabilities"]);
     let mut stated = Stated::new();
-    let (mut entries, mut links) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut links = 0;
     for (at, vulnerability) in vulnerabilities.iter().enumerate() {
         let lists = &vulnerability["product_status"];
         let of_list = |&(list, status)| tree.resolve(&lists[list]).map(move |it| (it, status));

@@ -30,7 +30,8 @@ type Listings<'a> = Vec<(&'a str, Listing)>;
 
 impl<'a> Tree<'a> {
     pub(super) fn read(root: &'a Value, title: &[Term]) -> Result<Self, ParseError> {
-        let (tree, publisher) = (&root["product_tree"], &root["document"]["publisher"]);
+        let tree = &root["product_tree"];
+        let publisher = &root["document"]["publisher"];
         let released = raw(&root["document"]["tracking"]["initial_release_date"]);
         let mut above = Listing {
             year: released
@@ -174,7 +175,8 @@ fn push<'a>(
             .map(|it| clean(it, NAME_CHARS_MAX)),
     );
     listing.identifiers.truncate(NAMES_MAX);
-    let (id, host) = (raw(&product["product_id"]), listing.host());
+    let id = raw(&product["product_id"]);
+    let host = listing.host();
     listings.push((id, listing));
     listings.extend(host.map(|host| (id, host)));
     Ok(())

@@ -19,7 +19,8 @@ pub(super) fn read(root: &Value) -> Result<Option<IndicatorFile>, ParseError> {
     // MISP's API answers with a `response`.
     let content = root.get("response").unwrap_or(root);
     let parts = content.as_array().map(Vec::as_slice);
-    let (mut file, mut is_recognised) = (IndicatorFile::default(), false);
+    let mut file = IndicatorFile::default();
+    let mut is_recognised = false;
     for part in parts.unwrap_or(std::slice::from_ref(content)) {
         if let Some(event) = misp::event_in(part) {
             misp::read(event, &mut file)?;

@@ -7,7 +7,8 @@ use crate::limits::INDICATOR_VALUES_MAX;
 /// The values of the comparisons that are not negated. Without any, it returns one that says why.
 pub(super) fn values(pattern: &str) -> Vec<Observable> {
     let mut tokens = tokens(pattern).peekable();
-    let (mut found, mut other) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut other = None;
     while let Some(path) = tokens.next() {
         // STIX has NOT only before an operator. What another one applies to is not known.
         if path.eq_ignore_ascii_case("NOT") {
@@ -113,7 +114,8 @@ fn quoted_length(text: &[u8]) -> usize {
 
 /// A keyword, or a path such as `file:hashes.'SHA-256'` or `domain-name:resolves_to_refs[*].value`.
 fn term_length(text: &[u8]) -> usize {
-    let (mut at, mut is_path) = (1, false);
+    let mut at = 1;
+    let mut is_path = false;
     while let Some(&byte) = text.get(at) {
         is_path |= byte == b':';
         if byte == b'\'' && b".:[".contains(&text[at - 1]) {

@@ -31,7 +31,8 @@ pub(super) fn read(objects: &[Value], file: &mut IndicatorFile) -> Result<(), Pa
             valid_until_ms: date_ms(&object["valid_until"]),
             withdrawal: is_revoked.then_some(IndicatorState::Revoked),
         };
-        let (language, written) = (raw(&object["pattern_type"]), raw(&object["pattern"]));
+        let language = raw(&object["pattern_type"]);
+        let written = raw(&object["pattern"]);
         let values = if language.is_empty() || language.eq_ignore_ascii_case("stix") {
             pattern::values(written)
         } else {

@@ -20,7 +20,8 @@ fn messages(ids: &str, modes: &str) -> Vec<u8> {
 /// `>1` sends, `AA|1,AE|2` is a frame of answers, and `next` takes the outcome of what was sent.
 #[track_caller]
 fn check(modes: &str, steps: &str, expected: &[&str]) -> Answers {
-    let (mut answers, mut sent) = (Answers::default(), 0);
+    let mut answers = Answers::default();
+    let mut sent = 0;
     for step in steps.split(' ') {
         match step {
             "next" => {
@@ -102,10 +103,8 @@ fn answers_that_could_be_confused_get_separate_connections() {
         ("AA|1", "1", true),
         ("AA|", "2", true),
     ] {
-        let (answers, next) = (
-            check("|", &format!(">1 {answer}"), &[]),
-            messages(next, "|"),
-        );
+        let answers = check("|", &format!(">1 {answer}"), &[]);
+        let next = messages(next, "|");
         assert_eq!(
             answers.needs_new_connection(&Message::in_frame(&next).unwrap()),
             expected

@@ -137,7 +137,8 @@ pub(super) fn archive_gap(case: &Case<'_>, row: &Row) -> Status {
     let later =
         conversations.find(|later| later.last_seen_ms >= next_day_ms && is_reporting(&later.core));
     let reason = later.map(|later| {
-        let (day, core) = (date(later.last_seen_ms), &later.core);
+        let day = date(later.last_seen_ms);
+        let core = &later.core;
         format!("It sent on {day}, and {core} has reported no further gap for 7 days.")
     });
     ended(

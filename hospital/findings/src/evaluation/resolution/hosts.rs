@@ -165,7 +165,8 @@ pub(super) fn no_contact(case: &Case<'_>, network: IpNet, latest: &Contact) -> S
     if latest.peer.refused {
         return no_refusal(case, &latest.peer);
     }
-    let (hosts, mut since_ms) = (case.hosts(), latest.peer.last_seen_ms);
+    let hosts = case.hosts();
+    let mut since_ms = latest.peer.last_seen_ms;
     // Once its indicator has expired, a connection is stored only as any other.
     for host in hosts.iter().map(|stored| &stored.host) {
         let peers = host.peers.iter().chain(&host.clients);
@@ -210,7 +211,8 @@ fn ports<'a>(case: &'a Case<'_>) -> impl Iterator<Item = (&'a Host, &'a Port)> {
 fn closed_port(case: &Case<'_>) -> Option<String> {
     let (_, port) = ports(case).max_by_key(|(_, port)| port.open_ms.max(port.closed_ms))?;
     is_closed(case, port.open_ms, port.closed_ms).then(|| {
-        let (day, transport) = (date(port.closed_ms), port.transport.as_str());
+        let day = date(port.closed_ms);
+        let transport = port.transport.as_str();
         format!(
             "The scan of {day} found {transport}/{} closed or blocked.",
             port.number
@@ -311,7 +313,9 @@ fn watched_without(
         .map(|(start_ms, end_ms)| (start_ms.max(since_ms), end_ms));
     let (start_ms, end_ms) =
         later.find(|(start_ms, end_ms)| end_ms.saturating_sub(*start_ms) >= UNUSED_MS)?;
-    let (name, start, end) = (source.as_str(), date(start_ms), date(end_ms));
+    let name = source.as_str();
+    let start = date(start_ms);
+    let end = date(end_ms);
     Some(format!(
         "The imports of `{name}` cover it from {start} to {end}, and none has this."
     ))

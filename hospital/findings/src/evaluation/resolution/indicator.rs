@@ -12,7 +12,8 @@ use crate::evaluation::rules::indicator::HAS_DIGEST;
 use inventory::software_version::same_version;
 
 pub(in crate::evaluation) fn of_indicator(case: &Case<'_>) -> Status {
-    let (indicators, now_ms) = (case.input.catalog.indicators(), case.input.now_ms);
+    let indicators = case.input.catalog.indicators();
+    let now_ms = case.input.now_ms;
     let value = Observable::named(case.subject.trim_start_matches(OWN_ADDRESS));
     let feed = case.former.why.rsplit(' ').next().unwrap_or_default();
     let state = indicators.find(&value, now_ms).map(|it| it.state(now_ms));
@@ -42,7 +43,8 @@ fn of_address(case: &Case<'_>, network: IpNet) -> Status {
     let Some(latest) = contacts.iter().max_by_key(|it| it.peer.last_seen_ms) else {
         return Status::unknown("its connection is no longer stored");
     };
-    let (own, was_own) = (case.own, case.subject != value);
+    let own = case.own;
+    let was_own = case.subject != value;
     // Segments that cannot be read change no address.
     if (!was_own || case.input.controls.segments.is_some())
         && contacts

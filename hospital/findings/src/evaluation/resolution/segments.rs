@@ -14,7 +14,8 @@ use crate::limits::UNUSED_MS;
 
 pub(super) fn violation(case: &Case<'_>, row: &Row) -> Status {
     as_member(case, row, |member| {
-        let (rules, host) = (member.rules, case.input.hosts.traffic(member.address));
+        let rules = member.rules;
+        let host = case.input.hosts.traffic(member.address);
         let mut same = member.crossings(case.input);
         let passed = case.subject.strip_suffix(segment_violation::PASSED);
         same.retain(|it| segment_violation::subject(rules, it) == passed.unwrap_or(case.subject));
@@ -41,7 +42,8 @@ pub(super) fn violation(case: &Case<'_>, row: &Row) -> Status {
             .max()
             .unwrap_or(0);
         let reason = (host.observed_until_ms.saturating_sub(since_ms) >= UNUSED_MS).then(|| {
-            let (start, end) = (date(since_ms), date(host.observed_until_ms));
+            let start = date(since_ms);
+            let end = date(host.observed_until_ms);
             format!("A sensor has seen it from {start} to {end}, without this traffic.")
         });
         ended(
@@ -142,7 +144,8 @@ pub(super) fn permitted_port(case: &Case<'_>, row: &Row) -> Option<String> {
 
 /// The reason, if a segment has taken the place of the rule `past-ward` for a connection.
 pub(super) fn decided_by_segment(case: &Case<'_>, row: &Row) -> Option<String> {
-    let (peer, mut members) = (case.destination()?, Member::of(case.input, row).into_iter());
+    let peer = case.destination()?;
+    let mut members = Member::of(case.input, row).into_iter();
     let member = members.find(|it| !it.rules.contains(peer.ip()))?;
     // Traffic to its own server stays a finding, whose subject is the service.
     (case.subject.contains('/')).then(|| {

@@ -100,7 +100,8 @@ pub fn with_scores(catalog: &Catalog, listed: &Vulnerability) -> FindingVulnerab
 }
 
 fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
-    let (catalog, advisory) = (input.catalog, &assessment.advisory);
+    let catalog = input.catalog;
+    let advisory = &assessment.advisory;
     let positions = assessment.vulnerabilities.iter();
     let vulnerabilities = positions.filter_map(|at| advisory.vulnerabilities.get(*at));
     let cvss = |it: &Vulnerability| it.cvss.unwrap_or(-1.0);
@@ -149,7 +150,8 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         is_question: false,
         answer: None,
     };
-    let (mut subject, mut title) = (advisory.subject().to_owned(), String::new());
+    let mut subject = advisory.subject().to_owned();
+    let mut title = String::new();
     let mut why = assessment.reason.clone();
     let mut remedy = if advice.is_empty() { NO_REMEDY } else { advice }.to_owned();
     if assessment.verdict == Verdict::Ask {
@@ -162,7 +164,9 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         if let Some(answer) = &matched.answer {
             why = format!("affected, says {}", answer.author);
         } else {
-            let (vendor, model, version) = (&product.vendor, &product.model, &occurrence.version);
+            let vendor = &product.vendor;
+            let model = &product.model;
+            let version = &occurrence.version;
             subject += &format!(" {vendor} {model} {version}").to_lowercase();
             title = match &**version {
                 "" => format!("{model} without a version? ({})", advisory.id),

@@ -17,7 +17,8 @@ pub(super) fn detect<'a>(input: &Input<'a>, rule: AlarmRule) -> Vec<Detection<'a
             if input.now_ms >= alarm.day() * DAY_MS + ALARM_OPEN_MS {
                 continue;
             }
-            let (severity, day) = (Severity::named(&alarm.severity), date(alarm.time_ms));
+            let severity = Severity::named(&alarm.severity);
+            let day = date(alarm.time_ms);
             let (title, suffix, remedy) = match rule {
                 // A finding of their own, which an acceptance of other messages does not hide.
                 AlarmRule::UnexpectedMessage if severity == Severity::High => {

@@ -21,7 +21,8 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             }
             CERTIFICATE_WARNING_MS.. => return None,
         };
-        let (usage, name) = (&certificate.usage, &certificate.subject);
+        let usage = &certificate.usage;
+        let name = &certificate.subject;
         let why = format!(
             "the {usage}'s certificate {name} {verb} on {}",
             date(ends_ms)

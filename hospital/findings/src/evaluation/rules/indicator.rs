@@ -24,7 +24,8 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
 }
 
 fn of_hosts<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
-    let (hosts, own) = (input.hosts, OwnAddresses::of(input));
+    let hosts = input.hosts;
+    let own = OwnAddresses::of(input);
     // The inventory's row replaces the plain one.
     let rows = hosts.plain_rows.iter().chain(&input.snapshot.rows);
     let rows: HashMap<&str, &'a Row> = rows.map(|row| (&*row.id, row)).collect();
@@ -59,7 +60,8 @@ fn of_contact<'a>(
     contact: &Contact,
     own_name: Option<&str>,
 ) -> Option<Detection<'a>> {
-    let (value, now_ms) = (&contact.indicator, input.now_ms);
+    let value = &contact.indicator;
+    let now_ms = input.now_ms;
     let listing = input
         .catalog
         .indicators()
@@ -85,7 +87,8 @@ fn of_contact<'a>(
 }
 
 fn connection(contact: &Contact) -> String {
-    let (address, peer) = (contact.address, &contact.peer);
+    let address = contact.address;
+    let peer = &contact.peer;
     let ends = match contact.direction {
         Direction::Refused => return format!("it was refused at {}", peer.address),
         Direction::Inbound => format!("{address} connected to it"),
@@ -103,7 +106,8 @@ fn of_firmware<'a>(input: &Input<'_>, row: &'a Row) -> Vec<Detection<'a>> {
     let Some(approved) = &input.controls.firmware else {
         return Vec::new();
     };
-    let (firmware, now_ms) = (approved.of_device(row), input.now_ms);
+    let firmware = approved.of_device(row);
+    let now_ms = input.now_ms;
     let listed = firmware.images.iter().filter_map(|image| {
         let listing = input
             .catalog
@@ -118,7 +122,8 @@ fn of_firmware<'a>(input: &Input<'_>, row: &'a Row) -> Vec<Detection<'a>> {
             "stated"
         };
         let what = format!("the {source} version {}{HAS_DIGEST}", installed.version);
-        let (title, why) = (titled(FIRMWARE_TITLE, listing), evidence(&what, listing));
+        let title = titled(FIRMWARE_TITLE, listing);
+        let why = evidence(&what, listing);
         Some(Detection {
             subject: image.id.clone(),
             ..detection(row, Severity::High, (&title, FIRMWARE_REMEDY), why)

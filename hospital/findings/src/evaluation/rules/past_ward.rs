@@ -14,7 +14,8 @@ use crate::severity::Severity;
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut detections = Vec::new();
     for row in input.devices().filter(|row| !row.hosts.is_empty()) {
-        let (peers, members) = (recent_peers(input, row).into_iter(), Member::of(input, row));
+        let peers = recent_peers(input, row).into_iter();
+        let members = Member::of(input, row);
         let direct = peers.filter(|it| it.conversation.is_none());
         detections.extend(direct.filter_map(|peer| {
             let (subject, severity) = rate(row, peer, &members)?;
@@ -31,7 +32,8 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
 
 /// The subject is the bypassed service, or else the port: destinations are too many.
 fn rate(row: &Row, peer: &Peer, members: &[Member<'_>]) -> Option<(String, Severity)> {
-    let (address, transport) = (peer.name.parse::<SocketAddr>().ok()?, &*peer.protocol);
+    let address = peer.name.parse::<SocketAddr>().ok()?;
+    let transport = &*peer.protocol;
     let routed = row.routes.iter().map(|it| (&it.service, &it.server));
     let seen = row.peers.iter();
     let seen = seen.filter_map(|it| Some((&it.name, &it.conversation.as_ref()?.server)));

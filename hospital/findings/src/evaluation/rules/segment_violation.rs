@@ -16,13 +16,14 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         let Member { row, rules, .. } = member;
         let crossings = member.crossings(input).into_iter();
         for crossing in crossings.filter(|it| is_recent(input, it.last_seen_ms)) {
-            let (severity, has_passed) =
-                (rate(rules, &crossing), crossing.has_passed_firewall(rules));
+            let severity = rate(rules, &crossing);
+            let has_passed = crossing.has_passed_firewall(rules);
             if severity.is_none() && !has_passed {
                 continue;
             }
-            let (subject, traffic, name) =
-                (subject(rules, &crossing), traffic(&crossing), &rules.name);
+            let subject = subject(rules, &crossing);
+            let traffic = traffic(&crossing);
+            let name = &rules.name;
             // A finding has one severity, so these are one of their own.
             if has_passed {
                 let why = match severity {

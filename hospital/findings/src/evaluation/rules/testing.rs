@@ -36,7 +36,8 @@ pub(super) fn detect_with(rule: Rule, snapshot: &Snapshot, controls: &Controls) 
     };
     let lines = super::detect(rule, &input).into_iter().map(|found| {
         assert!(found.remedy.ends_with('.'), "{}", found.remedy);
-        let (id, severity) = (&found.row.id, found.severity.as_str());
+        let id = &found.row.id;
+        let severity = found.severity.as_str();
         format!(
             "{id} {} {severity}: {}: {}",
             found.subject, found.title, found.why

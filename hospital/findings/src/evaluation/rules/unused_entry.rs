@@ -30,7 +30,8 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             let Some((first, since_ms)) = first.zip(usage.unused_since_ms(rules, permit)) else {
                 continue;
             };
-            let (number, name) = (permit.number, &rules.name);
+            let number = permit.number;
+            let name = &rules.name;
             let why = format!(
                 "no traffic for entry {number} of {name} since {}",
                 date(since_ms)

@@ -43,7 +43,8 @@ pub(in crate::evaluation) fn meant_for<'a>(plan: &'a Plan, row: &Row) -> Vec<&'a
 /// A device of which no address is known may be anywhere.
 fn misplaced<'a>(plan: &'a Plan, row: &Row) -> Option<(&'a Rules, String)> {
     let own = meant_for(plan, row);
-    let (first, addresses) = (*own.first()?, addresses_of(plan, row));
+    let first = *own.first()?;
+    let addresses = addresses_of(plan, row);
     let current = row.address.parse().ok();
     let addresses = current.map_or(addresses, |address| [address].into());
     if addresses

@@ -125,7 +125,9 @@ fn a_contact_outlives_its_destination_and_ends_only_with_evidence() {
     assert_unresolved(&after(Arc::new(of_another)));
     assert_resolved(&after(Arc::default()), "The feed cert was removed");
 
-    let (mut unwatched, mut watched, mut text) = (contacted(), contacted(), String::new());
+    let mut unwatched = contacted();
+    let mut watched = contacted();
+    let mut text = String::new();
     unwatched.elapsed_ms += 31 * DAY_MS;
     assert_unresolved(&history(&mut unwatched));
     for _ in 0..31 {
@@ -154,7 +156,8 @@ fn a_listed_server_of_the_hospital_is_a_warning_and_no_high_finding() {
     });
     assert!(warnings.concat().contains("the server of the service pacs"));
 
-    let (mut site, listener) = (site_with(LISTED), "203.0.113.4:104".parse().unwrap());
+    let mut site = site_with(LISTED);
+    let listener = "203.0.113.4:104".parse().unwrap();
     let mut pump = stored(connection(listener, site.now_ms()), Some("pump-1"));
     pump.forwarded.push(listener);
     site.hosts.insert(PUMP, pump);
@@ -164,7 +167,8 @@ fn a_listed_server_of_the_hospital_is_a_warning_and_no_high_finding() {
 
 #[test]
 fn a_refused_source_is_a_finding_without_a_row_in_the_inventory() {
-    let (mut site, source) = (site_with(LISTED), IpAddr::from([203, 0, 113, 9]));
+    let mut site = site_with(LISTED);
+    let source = IpAddr::from([203, 0, 113, 9]);
     let sighting = Sighting {
         peer: Some((Transport::Tcp, "10.7.0.1:104".parse().unwrap())),
         ..Sighting::new(Source::Route, source, site.now_ms())

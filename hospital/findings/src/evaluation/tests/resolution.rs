@@ -97,7 +97,8 @@ fn a_rejection_ends_only_by_a_later_positive_answer() {
 #[test]
 fn an_unused_route_ends_by_its_use_change_or_removal() {
     let check = |reason, change: fn(&mut Row, u64)| {
-        let (mut site, mut row) = (Site::default(), talking(|_| {}));
+        let mut site = Site::default();
+        let mut row = talking(|_| {});
         row.routes.push(RowRoute {
             service: "pacs".to_owned(),
             ..Default::default()

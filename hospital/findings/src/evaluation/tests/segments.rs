@@ -169,7 +169,8 @@ fn an_entry_that_has_ended_makes_no_finding_of_what_it_permitted() {
 #[test]
 fn a_segment_takes_the_place_of_past_ward_and_its_findings_wait_while_it_is_unreadable() {
     let mut ward = Ward::new();
-    let (today, row) = (ward.site.now_ms() / DAY_MS, &mut ward.site.snapshot.rows[0]);
+    let today = ward.site.now_ms() / DAY_MS;
+    let row = &mut ward.site.snapshot.rows[0];
     row.hosts.push(v1::Host::default());
     row.peers.push(direct("tcp", "10.8.0.1:445", today));
     assert!(ward.site.history().contains("Found: TCP to 10.8.0.1:445"));

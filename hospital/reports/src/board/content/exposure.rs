@@ -11,7 +11,8 @@ pub(super) fn groups(report: &Report) -> Option<Section> {
     let it = report.exposure.as_ref().filter(|it| it.devices > 0)?;
     let row = |value, (group, tone): (&str, Tone), meaning: &str| {
         let strong = |text| Text::new(text, "").with_tone(tone);
-        let (value, group) = (strong(number(value)), strong(group.to_owned()));
+        let value = strong(number(value));
+        let group = strong(group.to_owned());
         vec![value, group, Text::plain(meaning)]
     };
     let mut rows = vec![

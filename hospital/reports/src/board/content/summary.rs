@@ -50,7 +50,8 @@ pub(super) fn conclusion(report: &Report) -> Text {
 }
 
 fn headline(exposure: &Exposure) -> String {
-    let (day, all) = (day(exposure.time_ms), number(exposure.devices));
+    let day = day(exposure.time_ms);
+    let all = number(exposure.devices);
     match exposure.serious() {
         0 => format!(
             "On {day}, no serious security weakness was known to be open on the hospital's {}.",
@@ -85,12 +86,15 @@ fn change(report: &Report, now: &Exposure) -> String {
     let Some((month, before)) = report.previous() else {
         return "There are no figures of the month before to compare with.".to_owned();
     };
-    let (month, was, is) = (month.format("%B"), before.serious(), now.serious());
+    let month = month.format("%B");
+    let was = before.serious();
+    let is = now.serious();
     if was == is {
         return format!("The total is the same as in {month}.");
     }
     let direction = if is < was { "fallen" } else { "risen" };
-    let (was, is) = (number(was), number(is));
+    let was = number(was);
+    let is = number(is);
     format!("The total has {direction} from {was} in {month} to {is}.")
 }
 
@@ -134,7 +138,8 @@ fn unchecked(report: &Report, it: &Exposure) -> Option<String> {
 
 fn since_then(report: &Report, then: &Exposure) -> Option<String> {
     let now = &report.today.exposure;
-    let (serious, exploited) = (number(now.serious()), number(now.exploited));
+    let serious = number(now.serious());
+    let exploited = number(now.exploited);
     ((now.serious(), now.exploited) != (then.serious(), then.exploited)).then(|| {
         format!("Today the total is {serious}, of which {exploited} with a weakness already used.")
     })
@@ -200,7 +205,8 @@ fn acceptances(report: &Report) -> Option<Text> {
     let in_force = report.acceptances.iter().filter(|it| it.is_in_force);
     let ending = in_force.clone().filter(|it| it.is_ending).count() as u64;
     let exploited = in_force.clone().filter(|it| it.weakness.is_exploited());
-    let (exploited, all) = (exploited.count() as u64, in_force.count() as u64);
+    let exploited = exploited.count() as u64;
+    let all = in_force.count() as u64;
     let strong = format!("Confirm or reject the {}", count(all, "risk", "risks"));
     let accepted = devices(report.today.exposure.accepted);
     let mut rest =
@@ -226,7 +232,8 @@ fn gaps(report: &Report) -> Option<Text> {
         let rest = "Without them, devices cannot be checked for published weaknesses.";
         return Some(Text::new("Have the manufacturers' warnings loaded.", rest));
     }
-    let (unmatched, questions) = (devices(now.unmatched), devices(now.questions));
+    let unmatched = devices(now.unmatched);
+    let questions = devices(now.questions);
     let tasks = [
         (now.unmatched > 0).then(|| format!("record the model of {unmatched}")),
         (now.questions > 0).then(|| {

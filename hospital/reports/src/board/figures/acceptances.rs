@@ -60,7 +60,8 @@ impl DecisionCounts {
 
 impl Acceptance {
     pub(super) fn list(sources: &Sources<'_>) -> Vec<Self> {
-        let (findings, now_ms) = (&sources.findings.findings, sources.findings.now_ms);
+        let findings = &sources.findings.findings;
+        let now_ms = sources.findings.now_ms;
         let in_force = findings.iter().flat_map(|it| Self::in_force(it, now_ms));
         let mut all: Vec<_> = in_force.collect();
         all.sort_by_key(|it| it.until_ms);
@@ -128,7 +129,8 @@ fn dated_within<'a>(
 ) -> Vec<(&'a Stored<Decision>, BTreeSet<&'a str>)> {
     let mut distinct = BTreeMap::new();
     for named in &sources.decisions {
-        let (stored, it) = (&named.stored, &named.stored.value);
+        let stored = &named.stored;
+        let it = &named.stored.value;
         if range_ms.contains(&stored.written_ms) {
             let what = (it.outcome.as_str(), &it.title, &it.subject);
             let entry = distinct.entry((what, &it.until, &it.owner, &it.reason));

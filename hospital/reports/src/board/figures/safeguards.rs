@@ -73,7 +73,8 @@ pub(crate) struct Alarms {
 
 impl Safeguards {
     pub(super) fn new(sources: &Sources<'_>) -> Self {
-        let (read, rows) = (&sources.safeguards, &sources.snapshot.rows);
+        let read = &sources.safeguards;
+        let rows = &sources.snapshot.rows;
         let devices = count(rows, Row::is_in_service);
         let with_finding = |rule: Rule| {
             let all = sources.findings.findings.iter();
@@ -131,7 +132,8 @@ impl Segments {
 
 impl Alarms {
     pub(super) fn new(read: &ListEventsResponse, month: Month) -> Self {
-        let (range_ms, events) = (month.range_ms(), read.events.iter());
+        let range_ms = month.range_ms();
+        let events = read.events.iter();
         let events = events.filter(|it| it.is(EventKind::Alarm) && range_ms.contains(&it.time_ms));
         let alarms = events.clone().filter_map(|it| it.alarm.as_ref());
         let high = alarms.filter(|it| it.severity == Severity::High.as_str());

@@ -26,7 +26,9 @@ pub(super) fn pages(document: &Document, width: f32, height: f32) -> Vec<Strip> 
         strips.extend((!section.title.is_empty()).then(|| heading(section, width)));
         strips.extend(section.blocks.iter().flat_map(|it| block(it, width)));
     }
-    let (mut pages, mut page, mut group) = (Vec::new(), Strip::default(), Vec::new());
+    let mut pages = Vec::new();
+    let mut page = Strip::default();
+    let mut group = Vec::new();
     let mut strips = strips
         .into_iter()
         .flat_map(|it| it.divide(height))
@@ -100,7 +102,8 @@ impl Strip {
 
     fn append(&mut self, strip: Self) {
         let margin = if self.height > 0.0 { strip.margin } else { 0.0 };
-        let (y, shapes) = (self.height + margin, strip.shapes.into_iter());
+        let y = self.height + margin;
+        let shapes = strip.shapes.into_iter();
         self.shapes.extend(shapes.map(|it| shifted(it, 0.0, y)));
         self.height = y + strip.height;
     }
@@ -204,7 +207,8 @@ fn table(table: &Table, width: f32) -> Vec<Strip> {
 }
 
 fn row(columns: &[Column], cells: &[Text], width: f32) -> Strip {
-    let (mut strip, mut x) = (Strip::new(0.0), 0.0);
+    let mut strip = Strip::new(0.0);
+    let mut x = 0.0;
     for (column, cell) in columns.iter().zip(cells) {
         let outer = width * f32::from(column.percent) / 100.0;
         let inner = outer - GUTTER;

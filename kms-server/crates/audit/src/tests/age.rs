@@ -7,7 +7,8 @@ use crate::line::{self, FileStart};
 /// How many files a log has after some checkpoints, if its first one has this age.
 async fn files_after(age_ms: u64, has_call: bool) -> usize {
     let dir = tempfile::tempdir().unwrap();
-    let (time_ms, mut head) = (sys::clock::wall_ms() - age_ms, ChainHead::EMPTY);
+    let time_ms = sys::clock::wall_ms() - age_ms;
+    let mut head = ChainHead::EMPTY;
     let mut lines = line::opening(&name(), time_ms, FileStart::New, &mut head);
     if has_call {
         lines.extend(line::call(&record(1), &mut head));

@@ -24,7 +24,8 @@ fn administrator() -> Principal {
 
 /// The phrases of the probes with this verdict.
 fn phrases(text: &str, approved: bool, verdict: Verdict) -> Vec<&'static str> {
-    let (engine, alice) = (engine(text), administrator());
+    let engine = engine(text);
+    let alice = administrator();
     let found = PROBES
         .iter()
         .filter(|probe| probe.decide(&engine, &alice, 0, approved) == verdict);
@@ -97,7 +98,8 @@ fn a_rule_that_depends_on_the_time_or_a_name_is_unknown() {
 
 #[test]
 fn containment_and_removals_wait_for_nobody() {
-    let (cluster, none) = (Resource::Cluster, RequestAttributes::None);
+    let cluster = Resource::Cluster;
+    let none = RequestAttributes::None;
     let device = Resource::Device(DeviceRef {
         id: "pump",
         gateway: None,
@@ -126,7 +128,8 @@ fn an_operator_neither_produces_nor_opens_the_data_of_an_application() {
         encryption,
         count: 1,
     };
-    let (own, other) = (Resource::key("lab"), Resource::key("app/portal/data"));
+    let own = Resource::key("lab");
+    let other = Resource::key("app/portal/data");
     for &action in Action::ALL.iter().filter(|action| action.has_context()) {
         assert!(!permits_one(action, other, facts), "{action}");
     }

@@ -49,7 +49,8 @@ fn an_added_policy_can_decide_by_the_encryption_context() {
         for (name, value) in pairs {
             encryption.insert(*name, *value).unwrap();
         }
-        let (principal, resource) = (&app("viewer"), device_key());
+        let principal = &app("viewer");
+        let resource = device_key();
         let facts = RequestAttributes::Use {
             encryption: &encryption,
             count: 1,
@@ -269,7 +270,8 @@ fn file(text: &str) -> PolicyText<'_> {
 #[test]
 fn only_new_and_changed_files_are_parsed() {
     let text = |id: &str| format!("@id(\"{id}\") forbid (principal, action, resource);");
-    let (existing, changed) = (text("stands"), text("changed"));
+    let existing = text("stands");
+    let changed = text("changed");
     let first = PolicySet::with(&[file(&existing)], 1).unwrap();
     let then = |text: &str| first.then(&[file(text)], 2).unwrap();
     assert!(Arc::ptr_eq(&first.files[0], &then(&existing).files[0]));

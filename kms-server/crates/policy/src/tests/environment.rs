@@ -42,7 +42,8 @@ const LABELLED: &str = r#"@id("west") permit (
 fn a_policy_with_a_time_limit_also_limits_cached_decisions() {
     let engine = with(FREEZE);
     // 2026-12-24T00:00:00Z and 2026-12-27T00:00:00Z.
-    let (from, until) = (1_798_070_400_000, 1_798_329_600_000);
+    let from = 1_798_070_400_000;
+    let until = 1_798_329_600_000;
     for (now_ms, permitted) in [
         (0, true),
         (from - 1, true),

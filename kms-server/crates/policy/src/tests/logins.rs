@@ -72,7 +72,8 @@ fn no_permit_lifts_the_limits_of_a_login() {
         let decided = authorize(&engine, who, action, natural_resource(action));
         decided.err().map(|denied| denied.because)
     };
-    let (tool, console) = (logged_in(|_| ()), logged_in(|it| it.console = true));
+    let tool = logged_in(|_| ());
+    let console = logged_in(|it| it.console = true);
     let names = "CreateJoinToken PutPolicy DeletePolicy SetOperatorRoles SetLoginProvider \
         DeleteLoginProvider RevokeIdentity ReadSecret PutSecret ReadArchive ReplayArchive Decrypt \
         UnwrapDataKey GenerateDataKey ReEncryptFrom Sign SaveBackup AddSeal PutServices \

@@ -105,7 +105,8 @@ fn firmware_takes_two_operators_except_to_delete_and_on_one_machine() {
                 },
                 circumstances: RequestEnvironment::default(),
             };
-            let (may_write, case) = (role != Viewer, format!("{role:?} {kind} {change}"));
+            let may_write = role != Viewer;
+            let case = format!("{role:?} {kind} {change}");
             let is_permitted = engine.authorize(&request).is_ok();
             assert_eq!(is_permitted, may_write && is_alone, "{case}");
             assert_eq!(

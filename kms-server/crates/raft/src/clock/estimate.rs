@@ -58,7 +58,8 @@ impl Estimate {
 
     /// Takes the state's time into account.
     pub(super) fn follow(&mut self, state: &Counters, own: Reading) {
-        let (cluster_ms, recorded_ms) = (self.cluster.at(own), state.time_ms);
+        let cluster_ms = self.cluster.at(own);
+        let recorded_ms = state.time_ms;
         let seen = self.seen.replace((state.policy_epoch, recorded_ms));
         // `SetTimeBack` raises the epoch. Every other entry that does so has the present time.
         let is_new_epoch = seen.is_none_or(|(epoch, _)| epoch != state.policy_epoch);
@@ -79,7 +80,8 @@ impl Estimate {
 
     /// Takes the clocks of those voters into account that have answered. Too few change nothing.
     pub(super) fn compare(&mut self, mut clocks: Vec<u64>, voters: usize, own: Reading) {
-        let (answers, cluster_ms) = (clocks.len(), self.cluster.at(own));
+        let answers = clocks.len();
+        let cluster_ms = self.cluster.at(own);
         if answers <= voters / 2 {
             return;
         }
@@ -101,7 +103,8 @@ impl Estimate {
 
     /// The command that is needed if the cluster time is ahead of the voters' clocks.
     pub(super) fn correction(&self, own: Reading) -> Option<SetTimeBack> {
-        let (to_ms, (policy_epoch, _)) = (self.agreed?.at(own), self.seen?);
+        let to_ms = self.agreed?.at(own);
+        let (policy_epoch, _) = self.seen?;
         is_ahead(self.cluster.at(own), to_ms).then_some(SetTimeBack {
             to_ms,
             policy_epoch,
@@ -163,7 +166,8 @@ mod tests {
 
     /// The first clock is the node's own.
     fn started(recorded_ms: u64, clocks: &[u64], voters: usize) -> Estimate {
-        let (mut estimate, own) = (Estimate::default(), after(0, clocks[0]));
+        let mut estimate = Estimate::default();
+        let own = after(0, clocks[0]);
         estimate.follow(&state(recorded_ms, 0), own);
         estimate.compare(clocks.to_vec(), voters, own);
         estimate
@@ -179,7 +183,8 @@ mod tests {
                 (&[wrong, NOW], 2),
                 (&[wrong, wrong, NOW], 5),
             ] {
-                let (estimate, own) = (started(NOW - 9_000, clocks, voters), after(3, clocks[0]));
+                let estimate = started(NOW - 9_000, clocks, voters);
+                let own = after(3, clocks[0]);
                 assert_eq!(estimate.now_ms(own), NOW + 3_000, "{clocks:?}");
                 assert_eq!(estimate.agreed_ms(own), NOW + 3_000, "{clocks:?}");
                 assert_eq!(estimate.correction(own), None, "{clocks:?}");
@@ -206,7 +211,8 @@ mod tests {
     fn the_time_runs_on_after_the_clocks_return_until_an_entry_sets_it_back() {
         // Whether or not an entry was written while they were ahead.
         for recorded_ms in [NOW, AHEAD] {
-            let (mut estimate, own) = (started(recorded_ms, &[AHEAD], 1), after(8, NOW));
+            let mut estimate = started(recorded_ms, &[AHEAD], 1);
+            let own = after(8, NOW);
             estimate.compare(vec![own.ms], 1, own);
             assert_eq!(estimate.now_ms(own), AHEAD + 8_000);
             assert_eq!(estimate.agreed_ms(own), own.ms);
@@ -220,7 +226,8 @@ mod tests {
 
     #[test]
     fn a_state_that_is_ahead_at_the_start_was_not_measured() {
-        let (mut estimate, own) = (started(AHEAD, &[NOW; 3], 3), after(6, NOW));
+        let mut estimate = started(AHEAD, &[NOW; 3], 3);
+        let own = after(6, NOW);
         assert!(!estimate.correction(own).unwrap().measured);
         estimate.forget_unrecorded(own);
         assert_eq!(estimate.now_ms(own), AHEAD + 6_000);
@@ -228,7 +235,8 @@ mod tests {
 
     #[test]
     fn a_follower_gives_up_a_time_that_only_it_has_seen() {
-        let (mut estimate, own) = (started(NOW, &[NOW, AHEAD, AHEAD], 3), after(2, NOW));
+        let mut estimate = started(NOW, &[NOW, AHEAD, AHEAD], 3);
+        let own = after(2, NOW);
         estimate.compare(vec![own.ms; 3], 3, own);
         estimate.forget_unrecorded(own);
         assert_eq!(estimate.now_ms(own), own.ms);

@@ -102,7 +102,8 @@ impl Replica {
         let voters = members.iter().filter(|member| member.voter);
         let mut requests: FuturesUnordered<_> =
             voters.map(|it| self.clock_of(it.node_id)).collect();
-        let (voters, mut readings) = (requests.len(), Vec::new());
+        let voters = requests.len();
+        let mut readings = Vec::new();
         while let Some(reading) = requests.next().await {
             readings.extend(reading);
             // The others cannot change what a majority agrees on.
@@ -125,7 +126,8 @@ impl Replica {
         let mut client = self.inner.peers.client(node, ChannelKind::Control);
         let call = client.get_node_status(request_for(node, GetNodeStatusRequest {}));
         let status = tokio::time::timeout(CLOCK_TIMEOUT, call).await.ok()?.ok()?;
-        let (ms, boottime) = (status.get_ref().wall_ms, sys::clock::boottime());
+        let ms = status.get_ref().wall_ms;
+        let boottime = sys::clock::boottime();
         // An answer is old if this process was paused meanwhile.
         (ms > 0 && boottime <= began + CLOCK_TIMEOUT).then_some(Reading { ms, boottime })
     }
@@ -133,7 +135,8 @@ impl Replica {
     fn with_estimate<T>(&self, work: impl FnOnce(&mut Estimate, Reading) -> T) -> T {
         // Under the state's lock, so that the estimate sees states in their order.
         self.read(|index| {
-            let (mut estimate, own) = (self.estimate(), own_clock());
+            let mut estimate = self.estimate();
+            let own = own_clock();
             estimate.follow(&index.counters(), own);
             work(&mut estimate, own)
         })

@@ -213,7 +213,8 @@ impl LogEngine {
     ) -> io::Result<Vec<EntryOf<TypeConfig>>> {
         // The very first entry may be above the purge mark.
         let first = self.engine.first_index(GROUP).unwrap_or(range.end);
-        let (start, end) = (range.start.max(first), range.end);
+        let start = range.start.max(first);
+        let end = range.end;
         let mut messages = Vec::new();
         self.engine
             .fetch_entries_to::<Entries>(GROUP, start, end, bytes_max, &mut messages)

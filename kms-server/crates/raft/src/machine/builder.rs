@@ -36,7 +36,8 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     /// Returns once the file and its name are durable; openraft may purge the log after that.
     async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<TypeConfig, SnapshotFile>> {
         let core = self.core.clone();
-        let (pin, format) = (self.pin.clone(), self.format);
+        let pin = self.pin.clone();
+        let format = self.format;
         tokio::task::spawn_blocking(move || core.note(build(&core, &pin, format)))
             .await
             .map_err(io::Error::other)?

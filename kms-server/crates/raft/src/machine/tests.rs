@@ -56,7 +56,8 @@ fn first_generation(dir: &Path) -> sled::Tree {
 
 /// Whether the store is trusted, without a snapshot.
 fn is_trusted(dir: &Path) -> bool {
-    let (nothing, mut index) = (AppliedPosition::default(), Index::default());
+    let nothing = AppliedPosition::default();
+    let mut index = Index::default();
     Store::open(&dir.join("state"), &nothing, &mut index).is_ok()
 }
 
@@ -124,7 +125,8 @@ async fn the_state_survives_a_reopen() {
 
 #[tokio::test]
 async fn a_snapshot_installed_elsewhere_is_the_same_state() {
-    let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let here = tempfile::tempdir().unwrap();
+    let there = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(here.path()));
     apply(&mut machine, entries(100)).await;
     let bytes = snapshot_bytes(&mut machine).await;
@@ -204,7 +206,8 @@ async fn entries_applied_during_a_snapshot_are_not_in_it() {
 
     // The store holds what is not in the snapshot, and nothing else.
     drop((machine, builder));
-    let (state, mut changed) = (dir.path().join("state"), Index::default());
+    let state = dir.path().join("state");
+    let mut changed = Index::default();
     Store::open(&state, &AppliedPosition::from(&meta), &mut changed).unwrap();
     let is_name = |(id, _): &(&RecordId, &Record)| matches!(id, RecordId::KeyName(_));
     assert_eq!(changed.range_after(None).filter(is_name).count(), 301);
@@ -227,7 +230,8 @@ async fn a_snapshot_names_the_format_of_its_state() {
 
 #[tokio::test]
 async fn a_snapshot_continues_when_the_state_is_replaced() {
-    let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let here = tempfile::tempdir().unwrap();
+    let there = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(here.path()));
     apply(&mut machine, entries(50)).await;
     let mut builder = machine.get_snapshot_builder().await;
@@ -365,7 +369,8 @@ async fn a_record_rolled_back_in_the_store_or_a_snapshot_does_not_open() {
     }
     let snapshot = snapshot.finish().unwrap();
     let (_, installed) = read_snapshot(snapshot.as_slice()).unwrap();
-    let (found, expected) = (1, 2);
+    let found = 1;
+    let expected = 2;
     for index in [index, installed] {
         let opened = ring.open(&record_path, &index.policy("p").unwrap().sealed);
         assert_eq!(
@@ -382,7 +387,8 @@ fn histories() -> impl Strategy<Value = Vec<Command>> {
         (key.clone(), 0..2).prop_map(|(id, name)| create_key(&format!("k{name}"), id)),
         // Sealed for either name: half of them do not fit.
         (key.clone(), 0..2, 1_u64..4, 2_u32..4).prop_map(|(id, name, revision, version)| {
-            let (key_id, name) = (key_id(id), format!("k{name}"));
+            let key_id = key_id(id);
+            let name = format!("k{name}");
             let record_path =
                 RecordPath::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(version), &name);
             Command::RotateKey(RotateKey {
@@ -433,7 +439,8 @@ proptest! {
             .map(|(command, index)| entry(index, command))
             .collect();
         let (whole, pieces) = history.split_at(cut.min(history.len()));
-        let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let one = tempfile::tempdir().unwrap();
+        let two = tempfile::tempdir().unwrap();
         let bytes = runtime.block_on(async {
             let mut machine = StateMachine::new(open(one.path()));
             apply(&mut machine, history.clone()).await;

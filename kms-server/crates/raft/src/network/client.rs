@@ -130,12 +130,14 @@ impl RaftNetworkV2<TypeConfig> for Client {
         rpc: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
     ) -> RpcResult<AppendResult<TypeConfig>> {
-        let (before, last) = (rpc.prev_log_id, rpc.last_log_id());
+        let before = rpc.prev_log_id;
+        let last = rpc.last_log_id();
         // Not with heartbeats, which hold nothing that could not be read and wait for no lock.
         let format = (!rpc.entries.is_empty()).then(|| self.core.format());
         // With heartbeats too: a peer without disk space may still have earlier entries to write.
         let urgent = self.reserve.is_needed();
-        let (peers, target) = (&self.peers, self.target);
+        let peers = &self.peers;
+        let target = self.target;
         let answer: AppendAnswer = self
             .call(
                 RPCTypes::AppendEntries,

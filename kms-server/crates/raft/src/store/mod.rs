@@ -97,7 +97,8 @@ impl Store {
             .open()
             .map_err(sled_error)?;
         let numbers = generations(&db);
-        let (mut applied, mut former) = (snapshot.clone(), Vec::new());
+        let mut applied = snapshot.clone();
+        let mut former = Vec::new();
         for &number in &numbers {
             let tree = db.open_tree(name(number)).map_err(sled_error)?;
             let before = applied.log_id;

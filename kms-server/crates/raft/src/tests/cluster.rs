@@ -396,7 +396,8 @@ async fn accept(
     if cuts.lock().unwrap().contains(&[who, own]) {
         drop(stream.shutdown(std::net::Shutdown::Both));
     }
-    let (stream, who) = (TcpStream::from_std(stream)?, PeerIdentity(NodeId(who)));
+    let stream = TcpStream::from_std(stream)?;
+    let who = PeerIdentity(NodeId(who));
     Ok(Accepted { stream, who })
 }
 

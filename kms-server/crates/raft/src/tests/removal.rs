@@ -28,7 +28,8 @@ impl Stuck {
         let leader = cluster.leader().await;
         // The one that leaves has the lower id of the two.
         let mut others = (1..=3).filter(|node| *node != leader);
-        let (leaving, dead) = (others.next().unwrap(), others.next().unwrap());
+        let leaving = others.next().unwrap();
+        let dead = others.next().unwrap();
         cluster.kill(dead).await;
         let replica = cluster.nodes[&leader].replica.clone();
         until("the dead one is missed", || {

@@ -41,7 +41,8 @@ impl ApproveRequest {
         {
             return Err(Refusal::Conflict);
         }
-        let (index, key) = (context.index, &self.spki_sha256);
+        let index = context.index;
+        let key = &self.spki_sha256;
         let invited = index.is_invited_by(operator, key, &waiting.proposer);
         if operator == waiting.proposer || invited {
             return Err(Refusal::ApproverUnfit);

@@ -89,7 +89,8 @@ fn retire(
     let index = context.index;
     let next = index.next_authority().ok_or(Refusal::Conflict)?;
     let mut cluster = index.cluster().ok_or(Refusal::NotBegun)?.clone();
-    let (path, former) = (RecordPath::ca_key(), Some(&cluster.ca_key));
+    let path = RecordPath::ca_key();
+    let former = Some(&cluster.ca_key);
     cluster.ca_key = sealed::check_sealed(context.cluster_id, &path, former, key)?;
     let retired = std::mem::replace(&mut cluster.ca_certificates, vec![next.certificate.clone()]);
     record.retired = [retired, std::mem::take(&mut record.retired)].concat();

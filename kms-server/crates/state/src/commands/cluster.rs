@@ -166,7 +166,8 @@ mod tests {
                 next_node_id,
             })
         };
-        let (next, known) = (index.counters().next_node_id, FORMAT_VERSION);
+        let next = index.counters().next_node_id;
+        let known = FORMAT_VERSION;
         let refused = Err(Refusal::Conflict);
         assert_eq!(write(&mut index, raise(known, next)), refused);
         assert_eq!(write(&mut index, raise(known + 1, next - 1)), refused);

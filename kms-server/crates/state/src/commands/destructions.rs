@@ -22,7 +22,9 @@ pub struct ScheduleDestruction {
 
 impl ScheduleDestruction {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let (index, key_id, version) = (context.index, self.key_id, self.version);
+        let index = context.index;
+        let key_id = self.key_id;
+        let version = self.version;
         let key = index.key(&key_id).ok_or(Refusal::KeyNotFound)?;
         if index
             .destruction(key_id, 0)
@@ -89,7 +91,8 @@ impl AdvanceDestruction {
     }
 
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let (key_id, version) = (self.key_id, self.version);
+        let key_id = self.key_id;
+        let version = self.version;
         let stored = context.index.destruction(key_id, version);
         let mut destruction = stored.ok_or(Refusal::DestructionNotFound)?.clone();
         let due = RecordId::DestructionDue(destruction.due_ms, key_id, version);

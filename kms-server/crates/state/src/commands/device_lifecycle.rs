@@ -21,7 +21,8 @@ impl UpdateDevice {
         let former = context.index.device(&self.device_id);
         let former = former.ok_or(Refusal::DeviceNotFound)?;
         let path = RecordPath::device(&self.device_id, former.key_id);
-        let (cluster_id, record) = (context.cluster_id, &self.sealed_inventory);
+        let cluster_id = context.cluster_id;
+        let record = &self.sealed_inventory;
         let device = DeviceRecord {
             sealed: sealed::check_sealed(cluster_id, &path, Some(&former.sealed), record)?,
             revision: former.revision + 1,

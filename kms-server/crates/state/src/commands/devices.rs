@@ -106,7 +106,8 @@ impl ReenrollDevice {
             return Err(Refusal::TooLarge);
         }
         let path = RecordPath::device(&self.device_id, key_id);
-        let (cluster_id, record) = (context.cluster_id, &self.sealed_inventory);
+        let cluster_id = context.cluster_id;
+        let record = &self.sealed_inventory;
         let sealed = sealed::check_sealed(cluster_id, &path, Some(&former.sealed), record)?;
         let device = DeviceRecord {
             state: DeviceState::Active,

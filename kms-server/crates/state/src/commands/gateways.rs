@@ -35,7 +35,8 @@ impl AnnounceGateway {
         if former.is_some_and(|former| former.role != self.role) {
             return Err(Refusal::GatewaySideFixed);
         }
-        let (index, id) = (context.index, &self.gateway_id);
+        let index = context.index;
+        let id = &self.gateway_id;
         if self.role == GatewayRole::Core && (index.group_of(id).is_some() || index.is_group(id)) {
             return Err(Refusal::CoreInGroup);
         }
@@ -65,7 +66,8 @@ mod tests {
             address: String::new(),
             pid: 1,
         };
-        let (counters, writes) = (Counters::default(), Writes::default());
+        let counters = Counters::default();
+        let writes = Writes::default();
         let mut context = ApplyContext {
             cluster_id: envelope::id::ClusterId::from_bytes([1; 16]),
             index,

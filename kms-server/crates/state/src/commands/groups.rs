@@ -48,7 +48,8 @@ pub(super) fn join(
     let requested = index.token_group(token_id);
     check(index, id, requested)?;
     if let Some(group) = requested.filter(|group| index.group_of(id) != Some(*group)) {
-        let (writes, id) = (&mut context.writes, id.to_owned());
+        let writes = &mut context.writes;
+        let id = id.to_owned();
         let record = Record::Group(group.to_owned());
         writes.put(RecordId::GatewayGroup(id.clone()), record);
         // The group may have routes already, and a report of this id was about other routes.
@@ -69,7 +70,8 @@ pub(super) fn remove_token_group(context: &mut ApplyContext<'_>, token_id: [u8; 
 
 /// Records the group that a device leaves when it is assigned to `next`.
 pub(super) fn leave(context: &mut ApplyContext<'_>, device: &DeviceRecord, next: &str) {
-    let (index, name) = (context.index, &device.gateway);
+    let index = context.index;
+    let name = &device.gateway;
     if name == next || index.members_named(name).next().is_none() {
         return;
     }
@@ -105,7 +107,8 @@ pub(crate) fn raise_revisions(context: &mut ApplyContext<'_>) {
     }
     let index = context.index;
     let revision = index.routes_revision().saturating_add(1);
-    let (mut keys, mut names) = (BTreeSet::new(), BTreeSet::new());
+    let mut keys = BTreeSet::new();
+    let mut names = BTreeSet::new();
     for (id, record) in context.writes.all() {
         names.extend(super::reverse_records::touched_edges(
             index,

@@ -398,7 +398,8 @@ impl RecordCertificate {
         let Some(caller) = context.caller.filter(|_| are_counted(context)) else {
             return Ok(None);
         };
-        let (index, id) = (context.index, &self.id);
+        let index = context.index;
+        let id = &self.id;
         let known = index.holder(id, &self.spki_sha256);
         let held = match (self.role, caller.role) {
             (Role::Device, Role::Gateway) => {

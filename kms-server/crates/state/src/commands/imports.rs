@@ -61,7 +61,8 @@ impl CreateImport {
             sealed: sealed::check_sealed(context.cluster_id, &path, None, &self.sealed)?,
             expires_ms: self.expires_ms,
         };
-        let (import_id, expires_ms) = (self.import_id, self.expires_ms);
+        let import_id = self.import_id;
+        let expires_ms = self.expires_ms;
         let record = Record::Import(Box::new(record));
         context.writes.put(RecordId::Import(import_id), record);
         let expiry = RecordId::ImportExpiry(expires_ms, import_id);
@@ -99,7 +100,8 @@ impl ImportKey {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let import = context.index.import(&self.import_id);
         let import = import.ok_or(Refusal::ImportInvalid)?;
-        let (name, key_type) = (&self.key.key.name, self.key.key_type);
+        let name = &self.key.key.name;
+        let key_type = self.key.key_type;
         let fits = (&import.name, import.key_type) == (name, key_type);
         if !fits || import.expires_ms <= context.now_ms {
             return Err(Refusal::ImportInvalid);

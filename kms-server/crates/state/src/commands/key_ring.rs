@@ -228,7 +228,8 @@ impl SetManualSeal {
 /// the seals of [`KeyRingRecord`] count from here on.
 fn put_ring_record(context: &mut ApplyContext<'_>, record: &[u8]) -> Result<(), Refusal> {
     let mut cluster = context.index.cluster().ok_or(Refusal::NotBegun)?.clone();
-    let (path, former) = (RecordPath::ring(), Some(&cluster.key_ring));
+    let path = RecordPath::ring();
+    let former = Some(&cluster.key_ring);
     cluster.key_ring = sealed::check_sealed(context.cluster_id, &path, former, record)?;
     cluster.seal_wraps.clear();
     let cluster = Record::Cluster(Box::new(cluster));

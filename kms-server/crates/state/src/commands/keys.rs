@@ -417,7 +417,8 @@ pub struct SetVersionState {
 
 impl SetVersionState {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let (index, number) = (context.index, KeyVersion(self.version));
+        let index = context.index;
+        let number = KeyVersion(self.version);
         let key = index.key(&self.key_id).ok_or(Refusal::KeyNotFound)?;
         let version = index.key_version(&self.key_id, number);
         let version = version.ok_or(Refusal::VersionNotFound)?;
@@ -427,7 +428,8 @@ impl SetVersionState {
             return Err(Refusal::Destroyed);
         }
         if version.state != self.state {
-            let (mut key, mut version) = (key.clone(), version.clone());
+            let mut key = key.clone();
+            let mut version = version.clone();
             version.state = self.state;
             key.revision += 1;
             // Only disabling changes the epoch, which is the key's.

@@ -164,7 +164,8 @@ fn add_operator(
         state: IdentityState::Active,
         keys: Vec::new(),
     });
-    let (id, writes) = (operator.to_owned(), &mut context.writes);
+    let id = operator.to_owned();
+    let writes = &mut context.writes;
     writes.put(RecordId::Identity(Role::Operator, id.clone()), identity);
     writes.put(RecordId::OperatorRoles(id), Record::OperatorRoles(given));
     Ok(())
@@ -172,7 +173,8 @@ fn add_operator(
 
 /// Forgets the person whose last login is longest ago, among those of whom nothing else is stored.
 fn remove_idle_person(context: &mut ApplyContext<'_>) -> Result<(), Refusal> {
-    let (index, now_ms) = (context.index, context.now_ms);
+    let index = context.index;
+    let now_ms = context.now_ms;
     let idle = index.people().filter(|person| {
         let operator = &person.operator;
         let is_stored = index.is_listed(operator)
@@ -181,10 +183,8 @@ fn remove_idle_person(context: &mut ApplyContext<'_>) -> Result<(), Refusal> {
         !is_stored && !person.sessions.iter().any(|it| is_retained(it, now_ms))
     });
     let oldest = idle.min_by_key(|person| person.token_issued_ms);
-    let (id, writes) = (
-        &oldest.ok_or(Refusal::PeopleFull)?.operator,
-        &mut context.writes,
-    );
+    let id = &oldest.ok_or(Refusal::PeopleFull)?.operator;
+    let writes = &mut context.writes;
     writes.remove(RecordId::Person(id.clone()));
     writes.remove(RecordId::Identity(Role::Operator, id.clone()));
     writes.remove(RecordId::OperatorRoles(id.clone()));

@@ -18,7 +18,8 @@ pub struct SetLoginProvider {
 
 impl SetLoginProvider {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let (index, settings) = (context.index, &self.settings);
+        let index = context.index;
+        let settings = &self.settings;
         if !settings.subjects.values().all(|operator| is_id(operator)) {
             return Err(Refusal::NameInvalid);
         }
@@ -51,7 +52,8 @@ impl SetLoginProvider {
 
     /// Whether the person's latest token would give the same name and roles as before.
     fn retains(&self, former: &LoginProvider, person: &PersonRecord) -> bool {
-        let (settings, subject) = (&self.settings, &person.subject);
+        let settings = &self.settings;
+        let subject = &person.subject;
         settings.has_same_trust(former)
             && settings.groups_claim == former.groups_claim
             && settings.subjects.get(subject) == former.subjects.get(subject)
@@ -98,7 +100,8 @@ impl DeleteLoginProvider {
 /// approve them. Their join tokens go too, as one could give the rights back. Those of an operator
 /// with a key stay, for that name is still theirs.
 fn end_rights(context: &mut ApplyContext<'_>, person: &PersonRecord) {
-    let (index, operator) = (context.index, &person.operator);
+    let index = context.index;
+    let operator = &person.operator;
     sessions::withdraw(context, operator);
     if index.has_key(operator) {
         return;

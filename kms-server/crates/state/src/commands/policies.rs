@@ -69,10 +69,8 @@ impl PutPolicy {
 
 impl PutEndingPolicy {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let (ends_ms, last_ms) = (
-            self.ends_ms,
-            context.now_ms.saturating_add(POLICY_TTL_MAX_MS),
-        );
+        let ends_ms = self.ends_ms;
+        let last_ms = context.now_ms.saturating_add(POLICY_TTL_MAX_MS);
         if ends_ms <= context.now_ms || ends_ms > last_ms {
             return Err(Refusal::EndInvalid);
         }

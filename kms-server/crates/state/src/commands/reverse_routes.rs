@@ -23,7 +23,8 @@ pub struct ChangeReverseRoute {
 
 impl ChangeReverseRoute {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let (index, ChangedEntry { key, edge, message }) = (context.index, &self.entry);
+        let index = context.index;
+        let ChangedEntry { key, edge, message } = &self.entry;
         let has_device_changed = index.device(&key.device_id).is_some_and(|device| {
             let is_elsewhere = !device.gateway.is_empty() && device.gateway != *edge;
             self.enroll.is_some() || is_elsewhere || device.state == DeviceState::Revoked

@@ -109,7 +109,8 @@ impl UpdateSecret {
     }
 
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let (secret, bytes) = (self.updated(context.index)?, context.index.secret_bytes());
+        let secret = self.updated(context.index)?;
+        let bytes = context.index.secret_bytes();
         store(context, &self.name, secret, bytes);
         Ok(Outcome::Stored)
     }
@@ -171,10 +172,8 @@ fn remove(
 /// Stores the next revision of a secret, and the size of all secrets.
 fn store(context: &mut ApplyContext<'_>, name: &str, mut secret: SecretRecord, bytes: u64) {
     secret.revision += 1;
-    let (id, total) = (
-        RecordId::Secret(name.to_owned()),
-        Record::SecretBytes(bytes),
-    );
+    let id = RecordId::Secret(name.to_owned());
+    let total = Record::SecretBytes(bytes);
     context.writes.put(id, Record::Secret(Box::new(secret)));
     context.writes.put(RecordId::SecretBytes, total);
 }

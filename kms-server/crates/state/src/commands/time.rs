@@ -61,7 +61,8 @@ impl SetTimeBack {
         } else {
             context.now_ms.saturating_add(context.now_ms - self.to_ms)
         };
-        let (index, writes) = (context.index, &mut context.writes);
+        let index = context.index;
+        let writes = &mut context.writes;
         for (ends_ms, id) in index.ended_policies(u64::MAX) {
             let Some((moved_ms, policy)) = self.moved(ends_ms, from_ms).zip(index.policy(id))
             else {
@@ -95,7 +96,8 @@ impl SetTimeBack {
     }
 
     fn move_approvals(&self, context: &mut ApplyContext<'_>) {
-        let (index, writes) = (context.index, &mut context.writes);
+        let index = context.index;
+        let writes = &mut context.writes;
         for (ends_ms, id) in index.expired_approvals(u64::MAX) {
             approvals::remove(writes, ends_ms, id);
             let moved_ms = self.moved_if_measured(ends_ms, context.now_ms);
@@ -114,7 +116,8 @@ impl SetTimeBack {
     }
 
     fn move_imports(&self, context: &mut ApplyContext<'_>) {
-        let (index, writes) = (context.index, &mut context.writes);
+        let index = context.index;
+        let writes = &mut context.writes;
         for (ends_ms, id) in index.expired_imports(u64::MAX) {
             imports::remove(writes, ends_ms, id);
             let moved_ms = self.moved_if_measured(ends_ms, context.now_ms);
@@ -140,7 +143,8 @@ impl SetTimeBack {
             .destructions()
             .filter(|it| it.deletion.is_none());
         for stored in waiting.filter(|it| it.due_ms.saturating_sub(self.to_ms) > max_ms) {
-            let (key_id, version) = (stored.key_id, stored.version);
+            let key_id = stored.key_id;
+            let version = stored.version;
             let remaining_ms = stored.due_ms.saturating_sub(context.now_ms);
             let mut moved = Box::new(stored.clone());
             moved.due_ms = self.to_ms + remaining_ms.clamp(min_ms, max_ms);
@@ -176,7 +180,8 @@ impl SetTimeBack {
 
     /// Dates uses in the future to the present. Otherwise they would hide all later ones.
     fn move_last_uses(&self, context: &mut ApplyContext<'_>) {
-        let (index, writes) = (context.index, &mut context.writes);
+        let index = context.index;
+        let writes = &mut context.writes;
         for (id, used_ms) in index.last_uses() {
             if used_ms > self.to_ms {
                 writes.put_new(id.clone(), Record::LastUse(self.to_ms));

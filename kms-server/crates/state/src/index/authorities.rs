@@ -99,7 +99,8 @@ impl Index {
     /// The steps and the end of the oldest certificate that is valid, or else of the newest one.
     /// A device's expired certificate does not count: its gateway gets the next one.
     fn deciding_certificate(&self, identity: &IdentityRecord, now_ms: u64) -> Option<(u64, u64)> {
-        let (role, id) = (identity.role, identity.id.as_str());
+        let role = identity.role;
+        let id = identity.id.as_str();
         let keys = identity.keys.iter();
         let keys = keys.filter(|key| self.accepts(role, id, &key.spki_sha256) == Some(true));
         let (valid, expired): (Vec<_>, Vec<_>) = keys

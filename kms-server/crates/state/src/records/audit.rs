@@ -67,13 +67,15 @@ impl AuditAnchors {
         let candidates = candidates.filter(|at| !self.is_pinned(*at));
         // hole / age, compared without division.
         let weight = |at: &usize| {
-            let (before, after) = (&self.anchors[at - 1], &self.anchors[at + 1]);
+            let before = &self.anchors[at - 1];
+            let after = &self.anchors[at + 1];
             let hole = after.time_ms.saturating_sub(before.time_ms) + 1;
             let age = newest.saturating_sub(after.time_ms) + 1;
             (u128::from(hole), u128::from(age))
         };
         candidates.min_by(|one, other| {
-            let ((hole, age), (other_hole, other_age)) = (weight(one), weight(other));
+            let (hole, age) = weight(one);
+            let (other_hole, other_age) = weight(other);
             (hole * other_age).cmp(&(other_hole * age))
         })
     }

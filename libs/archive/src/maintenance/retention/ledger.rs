@@ -40,7 +40,8 @@ impl LedgerWriter {
             Some(ledger) => ledger,
             None => begin(dir)?,
         };
-        let (mut closed, mut deleted) = (BTreeSet::new(), BTreeSet::new());
+        let mut closed = BTreeSet::new();
+        let mut deleted = BTreeSet::new();
         for entry in &mut ledger {
             let entry = entry.map_err(io::Error::other)?;
             match entry.event {
@@ -125,10 +126,12 @@ fn offset(entry: u64) -> u64 {
 /// recorded as deleted and not entered later is forged.
 fn begin(dir: &Path) -> io::Result<Ledger> {
     let archive = ArchiveId::random();
-    let (mut chain, mut bytes) = (LedgerChain::begin(archive), ledger_header(archive).to_vec());
+    let mut chain = LedgerChain::begin(archive);
+    let mut bytes = ledger_header(archive).to_vec();
     for deletion in Deletions::open(dir).map_err(io::Error::other)? {
         let deletion = deletion.map_err(io::Error::other)?;
-        let (event, sequence) = (LedgerEvent::Deleted, deletion.sequence);
+        let event = LedgerEvent::Deleted;
+        let sequence = deletion.sequence;
         let entry = LedgerEntry::of(event, sequence, &deletion.summary);
         bytes.extend_from_slice(&record(&mut chain, &entry));
     }

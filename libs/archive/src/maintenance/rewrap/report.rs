@@ -85,7 +85,8 @@ impl CensusReporter {
 fn fitting(
     all: impl Iterator<Item = (KeyId, Vec<CensusRange>)>,
 ) -> (Vec<(KeyId, Vec<CensusRange>)>, bool) {
-    let (mut keys, mut ranges) = (Vec::new(), 0);
+    let mut keys = Vec::new();
+    let mut ranges = 0;
     for (key, reported) in all {
         ranges += reported.len();
         if keys.len() == REPORT_KEYS || ranges > REPORT_RANGES {

@@ -147,7 +147,8 @@ impl<K: Kms> RewrapWorker<K> {
         let may_report = self.key_index.is_whole() && self.sync_names();
         let report = may_report.then(|| {
             let census = self.key_index.census();
-            let (damaged, confirm) = (self.key_index.damaged(), self.delays.confirm);
+            let damaged = self.key_index.damaged();
+            let confirm = self.delays.confirm;
             let rewraps = self.progress();
             self.reporter
                 .report(&census, damaged, rewraps, now, confirm)

@@ -95,7 +95,8 @@ impl UploadWorker {
 
     /// Reads what is noted of this store; answers the segments that are in another one alone.
     fn read_notes(&mut self) -> io::Result<BTreeSet<u64>> {
-        let (dir, here) = (self.segments.dir(), self.store.to_string());
+        let dir = self.segments.dir();
+        let here = self.store.to_string();
         let mut elsewhere = BTreeSet::new();
         self.noted.clear();
         for entry in fs::read_dir(dir)? {

@@ -30,7 +30,8 @@ impl UploadWorker {
     /// Brings a file to the store, unless it has it; whether it had it. Of a segment that was not
     /// noted only length and end are compared, of everything else each byte.
     pub(super) fn put(&mut self, sequence: u64, kind: FileKind, file: &File) -> io::Result<bool> {
-        let (name, version) = (kind.name(sequence), Version::of(file)?);
+        let name = kind.name(sequence);
+        let version = Version::of(file)?;
         let there = match kind {
             FileKind::SideCar => self.compare_side_car(sequence, file)?,
             FileKind::Segment => self.compare_segment(sequence, file, version)?,
@@ -141,7 +142,8 @@ impl UploadWorker {
     /// Whether the store returns the same bytes as the file here.
     fn compare_bytes(&self, name: &str, file: &File) -> io::Result<RemoteCopy> {
         let length = file.metadata()?.len();
-        let (mut at, mut here) = (0, Vec::new());
+        let mut at = 0;
+        let mut here = Vec::new();
         while at < length {
             let there = match self.store.read(name, at..at + COMPARED_BYTES) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {

@@ -87,7 +87,8 @@ impl FileStamp {
         match std::fs::metadata(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             metadata => metadata.map(|file| {
-                let (inode, modified) = (file.ino(), (file.mtime(), file.mtime_nsec()));
+                let inode = file.ino();
+                let modified = (file.mtime(), file.mtime_nsec());
                 Some(Self { inode, modified })
             }),
         }

@@ -88,7 +88,8 @@ impl UploadWorker {
     }
 
     fn remove(&mut self, record: &Deletion) -> io::Result<()> {
-        let (dir, sequence) = (self.segments.dir().to_owned(), record.sequence);
+        let dir = self.segments.dir().to_owned();
+        let sequence = record.sequence;
         // The side-car came first and goes last: without one there is nothing else, and beside one
         // of another archive nothing is ours.
         let there = self.stored_id(sequence)?;

@@ -69,7 +69,8 @@ fn after_a_failed_sync_the_segment_is_cut_and_its_entries_go_into_the_next() {
 #[test]
 fn a_segment_is_released_once_it_is_truncated() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut writer, open_from) = (writer(dir.path()), FirstOpenSegment::default());
+    let mut writer = writer(dir.path());
+    let open_from = FirstOpenSegment::default();
     writer.publish_open_from(open_from.clone());
     writer.append(&mark(1));
     writer.commit(2, 2, OpenFlows::default).unwrap();

@@ -29,7 +29,8 @@ fn three_messages() -> TestArchive {
 /// Where the fragments of a segment begin and end.
 pub(super) fn fragments(path: &Path) -> Vec<std::ops::Range<usize>> {
     let mut reader = SegmentReader::open(path).unwrap();
-    let (mut found, mut begun) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut begun = None;
     loop {
         let step = reader.step().unwrap();
         let (Step::Entry(at) | Step::Damaged(at) | Step::End(at)) = step;
@@ -75,7 +76,8 @@ fn objects_without_a_side_car_are_listed_and_the_error_is_reported_once() {
 #[test]
 fn an_object_opens_in_spite_of_damage_between_its_fragments() {
     let mut rig = TestArchive::start();
-    let (mut long, mut other) = (rig.open(Protocol::Hl7), rig.open(Protocol::Hl7));
+    let mut long = rig.open(Protocol::Hl7);
+    let mut other = rig.open(Protocol::Hl7);
     let body = [&b"\x0b"[..], &[b'x'; 40_000], b"\x1c\r"].concat();
     long.taps.to_service.record(&body[..30_000]);
     rig.flush();

@@ -341,7 +341,8 @@ fn a_full_disk_blocks_no_flow_and_archiving_resumes_after_it() {
     for number in 1..200 {
         flow.taps.to_service.record(&message(number));
     }
-    let (segments, device) = (rig.running().segments(), "mon-1".parse().unwrap());
+    let segments = rig.running().segments();
+    let device = "mon-1".parse().unwrap();
     until("the archive's thread runs into it", || {
         let lack = segments.backpressure().lack(&device);
         lack.filter(|(lack, _)| *lack == Lack::Disk)

@@ -78,7 +78,8 @@ fn an_early_commit_does_not_count_for_bytes_that_are_not_sealed() {
 
 /// Stops the archive's thread in a message of this flow, until the result is dropped.
 fn hang<'a>(rig: &'a TestArchive, flow: &mut TestFlow) -> impl Drop + use<'a> {
-    let (hung, before) = (rig.keys.hang(), rig.keys.requests());
+    let hung = rig.keys.hang();
+    let before = rig.keys.requests();
     flow.taps.to_service.record(&message(9));
     until("the request for a data key", || {
         (rig.keys.requests() > before).then_some(())

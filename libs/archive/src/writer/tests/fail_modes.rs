@@ -61,7 +61,8 @@ fn continues(flow: &mut TestFlow) -> bool {
 fn without_a_data_key_a_device_is_blocked_or_has_a_gap_as_configured() {
     let rig = rig();
     rig.keys.withhold(true);
-    let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
+    let mut scanner = rig.open_of("ct-1", Protocol::Hl7);
+    let mut monitor = rig.open(Protocol::Hl7);
     assert!(continues(&mut scanner), "a data key may take a moment");
     scanner.taps.to_service.record(&message(1));
     monitor.taps.to_service.record(&message(2));
@@ -119,7 +120,8 @@ fn a_device_that_is_not_archived_lacks_a_data_key_until_there_is_one() {
 #[test]
 fn without_a_disk_a_device_is_blocked_or_continues_as_configured() {
     let rig = rig();
-    let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
+    let mut scanner = rig.open_of("ct-1", Protocol::Hl7);
+    let mut monitor = rig.open(Protocol::Hl7);
     rig.flush();
     let renamed = rig.path().with_extension("aside");
     std::fs::rename(rig.path(), &renamed).unwrap();
@@ -180,7 +182,8 @@ fn a_device_without_a_data_key_blocks_no_other() {
 #[test]
 fn bytes_lost_to_a_hanging_disk_are_recorded_with_that_cause() {
     let rig = small_rig();
-    let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
+    let mut scanner = rig.open_of("ct-1", Protocol::Hl7);
+    let mut monitor = rig.open(Protocol::Hl7);
     let hangs = rig.keys.hang();
     monitor.taps.to_service.record(&message(1));
     rig.keys.wait_requested();
@@ -204,7 +207,8 @@ fn a_missing_data_key_is_requested_again_from_time_to_time() {
     until("the scanner to stand still", || {
         (!continues(&mut scanner)).then_some(())
     });
-    let (before, begun) = (rig.keys.requests(), sys::clock::monotonic());
+    let before = rig.keys.requests();
+    let begun = sys::clock::monotonic();
     until("ten tries", || {
         (rig.keys.requests() >= before + 10).then_some(())
     });

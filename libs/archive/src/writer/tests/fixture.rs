@@ -278,10 +278,8 @@ impl TestArchive {
     where
         P: PartialEq + Debug + Send + 'static,
     {
-        let (from, to) = (
-            self.path(),
-            self.path().with_extension(format!("{point:?}")),
-        );
+        let from = self.path();
+        let to = self.path().with_extension(format!("{point:?}"));
         let copy = to.clone();
         let on_point = move |reached: P| {
             if reached == point && !copy.exists() {

@@ -16,7 +16,8 @@ fn without_a_data_key_bytes_wait_and_then_become_a_gap() {
     rig.keys.withhold(true);
     let mut flow = rig.open(Protocol::Hl7);
     flow.taps.to_service.record(&message(1));
-    let (begun, recorded_ms) = (sys::clock::monotonic(), sys::clock::wall_ms());
+    let begun = sys::clock::monotonic();
+    let recorded_ms = sys::clock::wall_ms();
     let gap = until("the gap", || rig.gaps().pop());
     assert!(
         gap.gap.from_ms <= recorded_ms,

@@ -43,7 +43,8 @@ fn rig() -> TestArchive {
 // Mutations: it is read on, and what finds no room is a gap; or everybody waits for it.
 #[test]
 fn a_device_that_is_ahead_of_the_archive_is_slowed_and_loses_nothing() {
-    let (rig, runtime) = (rig(), runtime());
+    let rig = rig();
+    let runtime = runtime();
     let [mut scanner, mut monitor] = ["ct-1", "mon-1"].map(|it| rig.open_of(it, Protocol::Tcp));
     let hangs = rig.keys.hang();
     let mut sent = flood(&runtime, &mut scanner);
@@ -69,7 +70,8 @@ fn a_device_that_is_ahead_of_the_archive_is_slowed_and_loses_nothing() {
 // Mutation: it waits as long as the archive does.
 #[test]
 fn flows_do_not_wait_long_for_a_stalled_archive() {
-    let (rig, runtime) = (rig(), runtime());
+    let rig = rig();
+    let runtime = runtime();
     let mut scanner = rig.open_of("ct-1", Protocol::Tcp);
     let hangs = rig.keys.hang();
     scanner.taps.to_service.record(&[7; 5_000]);
@@ -92,7 +94,8 @@ fn flows_do_not_wait_long_for_a_stalled_archive() {
 // Mutation: it counts among those that must lose nothing, whose number is to be 0.
 #[test]
 fn slowed_flows_are_counted_apart_from_blocked_ones() {
-    let (rig, runtime) = (rig(), runtime());
+    let rig = rig();
+    let runtime = runtime();
     let recorder = PrometheusBuilder::new().build_recorder();
     let page = with_local_recorder(&recorder, || {
         let mut scanner = rig.open_of("ct-1", Protocol::Tcp);

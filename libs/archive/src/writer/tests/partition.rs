@@ -45,8 +45,10 @@ fn each_message_is_one_object() {
 #[test]
 fn a_message_that_ends_late_is_listed_where_it_began() {
     let rig = TestArchive::start();
-    let (mut slow, mut quick) = (rig.open(Protocol::Hl7), rig.open(Protocol::Hl7));
-    let (first, rest) = (message(1), message(2));
+    let mut slow = rig.open(Protocol::Hl7);
+    let mut quick = rig.open(Protocol::Hl7);
+    let first = message(1);
+    let rest = message(2);
     // These bytes determine the message type; before that, an object is not written.
     let header = first.len() - 5;
     slow.taps.to_service.record(&first[..header]);

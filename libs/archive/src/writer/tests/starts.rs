@@ -53,9 +53,11 @@ fn a_run_that_could_not_write_its_archive_is_a_gap() {
 
 #[test]
 fn a_run_that_could_not_reach_its_archive_is_a_gap() {
-    let (mut rig, state) = (stopped(), tempfile::tempdir().unwrap());
+    let mut rig = stopped();
+    let state = tempfile::tempdir().unwrap();
     rig.settings.state_dir = Some(state.path().to_owned());
-    let (dir, away) = (rig.path(), rig.path().with_extension("away"));
+    let dir = rig.path();
+    let away = rig.path().with_extension("away");
     fs::rename(&dir, &away).unwrap();
     fs::write(&dir, "no folder").unwrap();
     check_one_gap(rig, || {

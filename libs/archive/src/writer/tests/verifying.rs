@@ -161,7 +161,8 @@ fn last_position(bytes: &[u8], part: &[u8]) -> usize {
 #[test]
 fn an_index_that_names_another_data_key_is_found() {
     let counts = verify_with_index(|index, object| {
-        let (old, new) = (object.data_key_id, DataKeyId::random());
+        let old = object.data_key_id;
+        let new = DataKeyId::random();
         let at = last_position(index, old.as_bytes());
         index[at..at + 16].copy_from_slice(new.as_bytes());
         let at = last_position(index, old.to_string().as_bytes());

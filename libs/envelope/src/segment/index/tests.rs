@@ -75,7 +75,8 @@ fn header() -> SegmentHeader {
 /// The index of a segment with these entries, and where each of them begins.
 fn index(before: Option<&Summary>, entries: &[Entry<'_>]) -> (Summary, Vec<u8>, Vec<u64>) {
     let mut builder = IndexBuilder::new(&header(), before);
-    let (mut offset, mut offsets) = (32, Vec::new());
+    let mut offset = 32;
+    let mut offsets = Vec::new();
     for entry in entries {
         let mut bytes = Vec::new();
         append(&mut bytes, entry);
@@ -96,7 +97,8 @@ fn parsed(index: &[u8]) -> Result<(IndexHeader, Summary), FormatError> {
 
 #[test]
 fn an_index_says_everything_but_the_payload() {
-    let (first, second) = (begins(2, "mon-1"), begins(1, "ct-1"));
+    let first = begins(2, "mon-1");
+    let second = begins(1, "ct-1");
     let gap = Gap {
         cause: GapCause::QueueFull,
         from_ms: 1,
@@ -120,7 +122,8 @@ fn an_index_says_everything_but_the_payload() {
     let shares: Vec<_> = shares
         .map(|it| (it.device.as_str(), it.objects, it.bytes))
         .collect();
-    let (ours, others) = (first.len() as u64 + 4, second.len() as u64);
+    let ours = first.len() as u64 + 4;
+    let others = second.len() as u64;
     assert_eq!(shares, [("mon-1", 1, ours), ("ct-1", 1, others)]);
     assert_eq!((summary.begun_ms, summary.last_ms), (10, 60));
     assert_eq!(summary.open.len(), 1);

@@ -48,7 +48,9 @@ fn check_opening(data_key: &SecretKey, sealed: &[u8], message: &[u8]) {
 fn make() -> Vec<Value> {
     [0, 1, 16_383, 16_384, 16_385, 32_768, 4_194_305]
         .map(|plaintext_bytes| {
-            let (data_key, salt, prologue) = (key(0x61), counted(0xA0), prologue());
+            let data_key = key(0x61);
+            let salt = counted(0xA0);
+            let prologue = prologue();
             let sealed = seal(&data_key, salt, &prologue, &plaintext(plaintext_bytes));
             let is_short = plaintext_bytes <= STORED_PLAINTEXT_BYTES_MAX;
             json!({

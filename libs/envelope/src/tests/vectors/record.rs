@@ -53,7 +53,8 @@ fn make() -> Vec<Value> {
         ("nothing but the fixed fields", smallest, 0),
     ]
     .map(|(comment, header, plaintext_bytes)| {
-        let (term_key, salt) = (key(0x51), counted(0x90));
+        let term_key = key(0x51);
+        let salt = counted(0x90);
         let plaintext = plaintext(plaintext_bytes);
         let sealed = record::seal_with_salt(&term_key, &header, salt, &plaintext).unwrap();
         json!({

@@ -45,7 +45,9 @@ fn streams_are_frozen() {
 }
 
 fn make() -> Vec<Value> {
-    let (secret, data_key, prologue) = (key(0x01), key(0x61), prologue());
+    let secret = key(0x01);
+    let data_key = key(0x61);
+    let prologue = prologue();
     let id = prologue.data_key_id.to_string();
     let wrap_context = context_of(&[
         ("ward:dk", &id),

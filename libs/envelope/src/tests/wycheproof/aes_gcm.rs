@@ -11,7 +11,9 @@ const EXPECTED: usize = 66;
 #[test]
 fn every_vector_with_our_parameters_gives_the_expected_result() {
     let set = TestSet::load(TestName::AesGcm).unwrap();
-    let (mut valid, mut refused, mut other) = (0, 0, 0);
+    let mut valid = 0;
+    let mut refused = 0;
+    let mut other = 0;
     for group in &set.test_groups {
         for test in &group.tests {
             if (group.key_size, group.nonce_size, group.tag_size) != (256, 96, 128) {

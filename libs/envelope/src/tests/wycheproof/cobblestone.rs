@@ -26,7 +26,8 @@ const PIECES: [usize; 5] = [
 #[test]
 fn all_35_vectors_give_the_expected_result() {
     let set = TestSet::load(TestName::Cobblestone256).unwrap();
-    let (mut valid, mut refused) = (0, 0);
+    let mut valid = 0;
+    let mut refused = 0;
     for test in set.test_groups.iter().flat_map(|group| &group.tests) {
         let sealed =
             miniz_oxide::inflate::decompress_to_vec_zlib_with_limit(&test.ct, INFLATED_BYTES_MAX)

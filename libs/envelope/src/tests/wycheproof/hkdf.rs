@@ -9,7 +9,8 @@ use crate::derive;
 #[test]
 fn every_vector_gives_the_expected_result() {
     let set = TestSet::load(TestName::HkdfSha512).unwrap();
-    let (mut valid, mut refused) = (0, 0);
+    let mut valid = 0;
+    let mut refused = 0;
     for test in set.test_groups.iter().flat_map(|group| &group.tests) {
         let salt = hmac::Key::new(hmac::HMAC_SHA512, &test.salt);
         let prk = hmac::sign(&salt, &test.ikm);

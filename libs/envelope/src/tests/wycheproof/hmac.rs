@@ -8,7 +8,9 @@ use crate::mac;
 #[test]
 fn every_vector_gives_the_expected_result() {
     let set = TestSet::load(TestName::HmacSha256).unwrap();
-    let (mut valid, mut refused, mut cut) = (0, 0, 0);
+    let mut valid = 0;
+    let mut refused = 0;
+    let mut cut = 0;
     for test in set.test_groups.iter().flat_map(|group| &group.tests) {
         let what = format!("test {}: {}", test.tc_id, test.comment);
         let expected = test.result != TestResult::Invalid;

@@ -58,7 +58,8 @@ fn a_session_is_one_object_in_each_direction() {
 // Mutation: `Sessions` only knows whether one is open, which is so again behind the next ENQ.
 #[test]
 fn the_answers_of_two_sessions_are_two_objects_however_close_those_are() {
-    let (session, next) = (&b"\x05\x04"[..], &b"\x05"[..]);
+    let session = &b"\x05\x04"[..];
+    let next = &b"\x05"[..];
     let parts = [(0, next), (1, b"\x06"), (0, b"\x04\x05"), (1, b"\x06")];
     let expected: [&[(&[u8], &str)]; 2] = [
         &[(session, "whole ENQ"), (next, "open ENQ")],
@@ -221,7 +222,8 @@ fn after_lost_bytes_the_next_session_is_found_again() {
         Some(Completeness::Complete)
     );
     let objects = cut_all(&mut talk.observers[0], b"5\r\n\x04\x05\x04", &[1]);
-    let (part, whole) = (Some(Completeness::Incomplete), Some(Completeness::Complete));
+    let part = Some(Completeness::Incomplete);
+    let whole = Some(Completeness::Complete);
     let expected = [(b"5\r\n\x04".to_vec(), part), (b"\x05\x04".to_vec(), whole)];
     assert_eq!(objects, expected);
     assert_eq!(talk.anomalies()[0], Anomalies::default());

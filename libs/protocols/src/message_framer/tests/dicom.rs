@@ -14,7 +14,8 @@ fn labelled(stream: &[u8]) -> Vec<(Object, MessageLabels)> {
         let mut observer = observer(Protocol::Dicom);
         let mut objects = Vec::new();
         let mut sizes = sizes.iter().copied().cycle();
-        let (mut at, mut from) = (0, 0);
+        let mut at = 0;
+        let mut from = 0;
         while at < stream.len() {
             let size = sizes.next().unwrap().min(stream.len() - at);
             let cut = observer.cut(&stream[at..at + size]);
@@ -60,7 +61,8 @@ fn each_message_and_each_control_pdu_is_one_object() {
 #[test]
 fn labels_have_titles_classes_and_kinds_and_nothing_else() {
     let objects = labelled(&conversation().concat());
-    let (called, calling) = ("ward:called-ae=PACS", "ward:calling-ae=CT-1");
+    let called = "ward:called-ae=PACS";
+    let calling = "ward:calling-ae=CT-1";
     let expected: [&[&str]; 4] = [
         &[
             "ward:message=A-ASSOCIATE-RQ",

@@ -60,7 +60,8 @@ fn filler_between_frames_belongs_to_the_message_before() {
 // Mutation: each of them is an object after a moment.
 #[test]
 fn filler_that_comes_alone_waits_for_the_next_message() {
-    let (first, next) = (&b"\x0bA\x1c\r"[..], &b"\0\0\0\x0bB\x1c\r"[..]);
+    let first = &b"\x0bA\x1c\r"[..];
+    let next = &b"\0\0\0\x0bB\x1c\r"[..];
     let mut talk = Talk::new(Protocol::Hl7);
     for part in [first, b"\0", b"\0", b"\0", &next[3..]] {
         talk.receive(0, part, &[usize::MAX]);
@@ -325,8 +326,10 @@ fn answer(code: &str, control_id: usize, own_id: usize, accept: &str) -> Vec<u8>
 // Mutation: `answer` in pending.rs does not remove the digest of a final answer.
 #[test]
 fn an_answer_to_nothing_outstanding_is_counted() {
-    let (one, two) = (message(1, ""), message(2, ""));
-    let (to_one, to_two) = (answer("AA", 1, 7, ""), answer("AE", 2, 8, ""));
+    let one = message(1, "");
+    let two = message(2, "");
+    let to_one = answer("AA", 1, 7, "");
+    let to_two = answer("AE", 2, 8, "");
     let usual = [(0, &one[..]), (1, &to_one), (0, &two), (1, &to_two)];
     assert_eq!(out_of_turn(&usual), 0);
     let late = [(0, &one[..]), (0, &two), (1, &to_one), (1, &to_two)];
@@ -346,7 +349,8 @@ fn in_the_enhanced_mode_a_message_has_two_answers_and_the_second_is_answered() {
     assert_eq!(out_of_turn(&all), 0);
     // Some send AA for both, and the second comes after the next message.
     let next = self::message(2, "AL");
-    let (also, last) = (answer("AA", 2, 53, ""), answer("AA", 2, 54, "AL"));
+    let also = answer("AA", 2, 53, "");
+    let last = answer("AA", 2, 54, "AL");
     let late = [(0, &message[..]), (1, &done), (0, &next), (1, &also)];
     let both = [&late[..], &[(1, &done), (1, &last)]].concat();
     assert_eq!(out_of_turn(&both), 0);
@@ -359,7 +363,8 @@ fn in_the_enhanced_mode_a_message_has_two_answers_and_the_second_is_answered() {
 
 #[test]
 fn commit_blocks_of_mllp_release_2_are_recognised() {
-    let (accepted, refused) = (&b"\x0b\x06\x1c\r"[..], &b"\x0b\x15\x1c\r"[..]);
+    let accepted = &b"\x0b\x06\x1c\r"[..];
+    let refused = &b"\x0b\x15\x1c\r"[..];
     let talk = check_talk(
         Protocol::Hl7,
         &[
@@ -383,7 +388,8 @@ fn commit_blocks_of_mllp_release_2_are_recognised() {
 
 #[test]
 fn an_answer_that_comes_before_a_missing_cr_is_in_turn() {
-    let (message, answer) = (message(1, ""), answer("AA", 1, 7, ""));
+    let message = message(1, "");
+    let answer = answer("AA", 1, 7, "");
     let without_cr = &message[..message.len() - 1];
     let mut talk = Talk::of(Protocol::Hl7, &[(0, without_cr), (1, &answer)], &[1]);
     talk.pauses(0);

@@ -88,7 +88,8 @@ const UTF16: &str = "MSH|^~\\&|监护|ż|||||ORU^R01|7\rPID|下不𠀋东\rOBX|�
 #[test]
 fn utf16_is_read_in_each_kind_of_frame() {
     for frame in utf16_frames(UTF16) {
-        let (stream, object) = (frame.repeat(3), (&frame[..], "whole ORU^R01 监护"));
+        let stream = frame.repeat(3);
+        let object = (&frame[..], "whole ORU^R01 监护");
         let talk = check(Protocol::Hl7, &[(0, &stream)], [&[object; 3], &[]]);
         assert_eq!(talk.anomalies()[0].framing, 0);
         check_message(&frame, UTF16);

@@ -22,7 +22,8 @@ fn observer(protocol: Protocol) -> MessageFramer {
 
 /// Shows `stream` in chunks of the given sizes, in turn.
 fn cut_all(observer: &mut MessageFramer, stream: &[u8], sizes: &[usize]) -> Vec<Object> {
-    let (mut objects, mut rest) = (Vec::new(), Vec::new());
+    let mut objects = Vec::new();
+    let mut rest = Vec::new();
     show(observer, &mut rest, stream, sizes, &mut objects);
     show_last(observer, &mut rest, &mut objects);
     let bare = |(object, _): (Object, MessageLabels)| object;
@@ -130,7 +131,8 @@ impl Talk {
 
     /// Nothing follows what waits for more.
     fn finish_unread(&mut self, side: usize) {
-        let (observer, rest) = (&mut self.observers[side], &mut self.unread[side]);
+        let observer = &mut self.observers[side];
+        let rest = &mut self.unread[side];
         show_last(observer, rest, &mut self.objects[side]);
     }
 

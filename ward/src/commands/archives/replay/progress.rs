@@ -322,7 +322,8 @@ struct AnswerView<'a> {
 
 impl AnswerView<'_> {
     fn line(&self, time_ms: u64) -> String {
-        let (total, time) = (self.total.to_string(), local(time_ms));
+        let total = self.total.to_string();
+        let time = local(time_ms);
         let line = format!(
             "{:>width$}/{total}  {}  {time}  {}  {}: {}",
             self.number,

@@ -36,7 +36,8 @@ impl DeviceFile {
         MapArguments { map }: &MapArguments,
         read: &ReadArguments,
     ) -> Result<Self, Failure> {
-        let (name, bytes) = (path.display().to_string(), table_file::read(path)?);
+        let name = path.display().to_string();
+        let bytes = table_file::read(path)?;
         let stored = StoredMappings::load(client).await.unwrap_or_else(|error| {
             print_plain(format!("kept mappings are not read: {error}"));
             StoredMappings::default()

@@ -79,7 +79,9 @@ impl Output for ImportView<'_> {
     fn text(&self) -> String {
         let mut lines = Vec::new();
         for service in &self.new_services {
-            let (name, protocol, upstream) = (&service.name, &service.protocol, &service.upstream);
+            let name = &service.name;
+            let protocol = &service.protocol;
+            let upstream = &service.upstream;
             lines.push(format!("new service {name}: {protocol} at {upstream}"));
         }
         // Errors come last, where a terminal still shows them.

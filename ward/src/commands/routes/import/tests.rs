@@ -161,7 +161,8 @@ fn a_change_expects_the_revisions_that_were_read() {
     };
     change.expect_revisions();
     let routes = &change.changes.routes;
-    let (stored, new) = (routes[0].name(), routes[1].name());
+    let stored = routes[0].name();
+    let new = routes[1].name();
     assert_eq!(change.changes.expected, [(stored, 1), (new, 0)]);
 }
 

@@ -55,7 +55,8 @@ fn a_request_for_a_vote_is_read_and_written_as_the_first_release_does() {
 
 #[test]
 fn an_answer_to_entries_has_the_released_form() {
-    let (before, last) = (Some(log_id(2, 1, 300)), Some(log_id(2, 1, 301)));
+    let before = Some(log_id(2, 1, 300));
+    let last = Some(log_id(2, 1, 301));
     let answers =
         |result: AppendResult<TypeConfig>, bytes: &str, read: AppendResult<TypeConfig>| {
             let answer = AppendAnswer::new(result, last);

@@ -44,7 +44,8 @@ impl State {
         let known = self.index.anchored_archives(gateway);
         let archives = known.into_iter().flat_map(|it| &it.archives);
         let reached = archives.map(|archive| {
-            let (entries, head) = (archive.entries, archive.head);
+            let entries = archive.entries;
+            let head = archive.head;
             (archive.archive_id[0], LedgerChain { entries, head })
         });
         reached.collect()

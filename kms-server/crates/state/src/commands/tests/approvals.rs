@@ -209,7 +209,8 @@ fn an_approval_is_only_for_the_signed_request() {
     let Command::ApproveRequest(signed) = approval(&state) else {
         panic!("another command");
     };
-    let (request_sha256, expires_ms) = ([0xee; 32], signed.expires_ms + 1);
+    let request_sha256 = [0xee; 32];
+    let expires_ms = signed.expires_ms + 1;
     for wrong in [
         ApproveRequest {
             request_sha256,

@@ -23,7 +23,8 @@ fn certify(
     device: &str,
     key: u8,
 ) -> Result<Outcome, Refusal> {
-    let (role, (id, own)) = (Role::Gateway, gateway);
+    let role = Role::Gateway;
+    let (id, own) = gateway;
     run_as(
         state,
         (role, id, own),

@@ -101,7 +101,8 @@ fn approval_refusal(state: &mut State, requester: &Holder, approver: &Holder) ->
 }
 
 fn revoke(id: &str) -> Command {
-    let (role, id) = (Role::Operator, id.to_owned());
+    let role = Role::Operator;
+    let id = id.to_owned();
     Command::RevokeIdentity(RevokeIdentity { role, id })
 }
 

@@ -160,7 +160,8 @@ fn a_change_only_shortens_if_each_of_its_parts_does() {
 #[test]
 fn a_revoked_id_gets_no_end() {
     let mut state = two();
-    let (role, id) = (Role::Operator, "bob".to_owned());
+    let role = Role::Operator;
+    let id = "bob".to_owned();
     let revocation = Command::RevokeIdentity(RevokeIdentity { role, id });
     state.run(revocation).unwrap();
     let end = Command::SetOperatorEnd(limits(Some("bob"), Some(NOW + DAY), None));

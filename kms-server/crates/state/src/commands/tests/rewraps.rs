@@ -91,7 +91,8 @@ impl State {
 fn a_job_is_complete_when_no_gateway_has_anything_left_and_not_before() {
     let mut state = with_cores(&["core-a", "core-b"]);
     let answer = state.run(start(2, 0));
-    let (key_id, number) = (key_id(1), 1);
+    let key_id = key_id(1);
+    let number = 1;
     assert_eq!(answer, Ok(Outcome::RewrapStarted { key_id, number }));
     assert_eq!((state.job().target, state.job().rate), (2, 500));
     assert_eq!(state.index.running_rewraps().count(), 1);

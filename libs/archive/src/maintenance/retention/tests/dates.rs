@@ -35,10 +35,8 @@ fn written(from_day: u64, to_day: u64, open: &[(u8, bool)]) -> Summary {
 
 /// A catalog of these segments, numbered from 1 on, where `mon-1` expires after ten days.
 fn catalog(segments: &[Summary]) -> SegmentCatalog {
-    let (mut catalog, rules) = (
-        SegmentCatalog::default(),
-        expire_after_days(&[("mon-1", 10)]),
-    );
+    let mut catalog = SegmentCatalog::default();
+    let rules = expire_after_days(&[("mon-1", 10)]);
     for (sequence, summary) in (1..).zip(segments) {
         catalog.add(sequence, 1, Some(summary), &rules);
     }

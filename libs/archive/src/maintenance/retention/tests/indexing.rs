@@ -23,7 +23,8 @@ fn blank(rig: &TestArchive, sequence: u64) {
 #[test]
 fn lists_and_gaps_need_no_payload_once_there_is_an_index() {
     let rig = archived(RetentionRules::default(), &["mon-1", "ct-1"]);
-    let (objects, gaps) = (rig.objects(), rig.gaps());
+    let objects = rig.objects();
+    let gaps = rig.gaps();
     run_until_done(&mut worker(&rig), 0);
     assert_eq!(files(&rig, ".idx"), [index_name(1), index_name(2)]);
     assert_eq!((rig.objects(), rig.gaps()), (objects.clone(), gaps.clone()));
@@ -62,10 +63,8 @@ fn an_index_of_another_segment_is_ignored_and_rebuilt() {
     let objects = rig.objects();
     run_until_done(&mut worker(&rig), 0);
     let path = |sequence| rig.path().join(index_name(sequence));
-    let (first, second) = (
-        std::fs::read(path(1)).unwrap(),
-        std::fs::read(path(2)).unwrap(),
-    );
+    let first = std::fs::read(path(1)).unwrap();
+    let second = std::fs::read(path(2)).unwrap();
     let mut changed = first.clone();
     *changed.last_mut().unwrap() ^= 1;
     for wrong in [

@@ -100,7 +100,8 @@ fn counts_name_a_segment_that_is_cut_or_missing_unless_it_has_expired() {
 
 /// The errors of counts, objects, gaps and an export.
 fn complaints(rig: &TestArchive) -> [String; 4] {
-    let (archive, out) = (rig.reader(), tempfile::tempdir().unwrap());
+    let archive = rig.reader();
+    let out = tempfile::tempdir().unwrap();
     let export = archive.export(&Filter::default(), &out.path().join("export"));
     let errors = [
         archive.stats_and_damage().unwrap().1,

@@ -221,7 +221,8 @@ fn run_pass(work: &mut UploadWorker, days: u64) {
 fn devices(rig: &TestArchive, archive: &Archive) -> Vec<String> {
     let objects = archive.list(Filter::default()).unwrap();
     let objects = objects.map(|object| {
-        let (object, mut bytes) = (object.unwrap(), Vec::new());
+        let object = object.unwrap();
+        let mut bytes = Vec::new();
         block_on(archive.get(object.object_id, &*rig.keys, &mut bytes)).unwrap();
         assert!(!bytes.is_empty());
         object.device

@@ -108,7 +108,8 @@ fn files_of_another_archive_in_the_store_are_left_alone() {
 #[test]
 fn signatures_are_verified_up_to_the_newest_segment_of_a_store() {
     let rig = archived(RetentionRules::default(), &["mon-1", "ct-1"]);
-    let (store, key) = (Memory::new(), TestKey::new());
+    let store = Memory::new();
+    let key = TestKey::new();
     sign_all(&rig, &key);
     run_pass(&mut worker(&rig, &store, None), 0);
     let verified = || block_on(stored(&store).verify_signatures(&key)).unwrap();
