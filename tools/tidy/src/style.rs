@@ -127,13 +127,32 @@ impl Visit<'_> for Visitor {
         let arguments = closure.inputs.to_token_stream().to_string();
         let mut names = arguments.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         if names.any(|name| name == "it") {
-            let (first, last) = (closure.span().start().line, closure.span().end().line);
+            let first = closure.span().start().line;
+            let last = closure.span().end().line;
             if first != last {
                 let message = "name the value: `it` is for closures of one line";
                 self.found.push((first, message));
             }
         }
         visit::visit_expr_closure(self, closure);
+    }
+
+    fn visit_local(&mut self, local: &syn::Local) {
+        let pattern = if let syn::Pat::Type(typed) = &local.pat {
+            &*typed.pat
+        } else {
+            &local.pat
+        };
+        // With `else`, the tuple tests several values at once.
+        if let Some(value) = &local.init
+            && value.diverge.is_none()
+            && matches!(pattern, syn::Pat::Tuple(_))
+            && matches!(*value.expr, syn::Expr::Tuple(_))
+        {
+            let message = "write a `let` for each value";
+            self.found.push((local.span().start().line, message));
+        }
+        visit::visit_local(self, local);
     }
 
     fn visit_path_segment(&mut self, segment: &syn::PathSegment) {
@@ -193,6 +212,15 @@ mod tests {
         assert_eq!(violations("fn f() { a.map(|it| it.b); }"), 0);
         assert_eq!(violations("fn f() { a.map(|(_, it)| {\nit.b\n}); }"), 1);
         assert_eq!(violations("fn f() { a.map(|item| {\nitem.b\n}); }"), 0);
+    }
+
+    #[test]
+    fn each_value_has_its_own_let() {
+        let with = |statement| violations(&format!("fn f() {{ {statement} }}"));
+        assert_eq!(with("let (a, b) = (1, 2);"), 1);
+        assert_eq!(with("let (a, b): (u8, u8) = (1, 2);"), 1);
+        assert_eq!(with("let (a, b) = pair();"), 0);
+        assert_eq!(with("let (Some(a), Some(b)) = (x, y) else { return };"), 0);
     }
 
     #[test]
