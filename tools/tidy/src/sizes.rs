@@ -1,7 +1,10 @@
 //! Files and functions stay small: hard limits with a ratchet for the exceptions, and a limit for
 //! the 95th percentile, so that the whole cannot drift up to the hard limit.
+//!
+//! Only lines of code count. Blank lines, comments and inline tests are free, so that nobody leaves
+//! them out to fit.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::tree::File;
 use crate::{Violation, source};
@@ -30,7 +33,7 @@ pub struct Size {
 pub fn files(files: &[File]) -> Vec<Size> {
     let rust = files.iter().filter(|file| file.is_rust());
     let size = |file: &File| Size {
-        lines: file.text.lines().count(),
+        lines: code_lines(&file.text).len(),
         name: file.path.clone(),
         at: 1,
     };
@@ -62,7 +65,8 @@ pub fn check(all: &[File]) -> Vec<Violation> {
             let path = size.name.split("::").next().unwrap_or_default();
             let allowed = exceptions.get(&size.name).map_or(max, |(lines, _)| *lines);
             if size.lines > allowed {
-                let (name, lines) = (&size.name, size.lines);
+                let name = &size.name;
+                let lines = size.lines;
                 let message = format!(
                     "{name} has {lines} lines, {allowed} are allowed; split it by noun or verb"
                 );
@@ -101,13 +105,36 @@ fn exceptions(text: &str) -> HashMap<String, (usize, usize)> {
 }
 
 fn functions_of(file: &File) -> Vec<Size> {
-    let functions = source::functions(source::tokens(&file.text)).into_iter();
+    let code = code_lines(&file.text);
     let size = |function: source::Function| Size {
-        lines: function.end - function.line + 1,
+        lines: code.range(function.line..=function.end).count(),
         name: format!("{}::{}", file.path, function.name),
         at: function.line,
     };
-    functions.map(size).collect()
+
+    let functions = source::functions(source::tokens(&file.text)).into_iter();
+    let outside_tests = functions.filter(|function| code.contains(&function.line));
+    outside_tests.map(size).collect()
+}
+
+/// The numbers of the lines that count. It relies on rustfmt, which begins and ends a module in
+/// the first column.
+fn code_lines(text: &str) -> BTreeSet<usize> {
+    let lines: Vec<&str> = text.lines().collect();
+    let mut code = BTreeSet::new();
+    let mut in_tests = false;
+
+    for (index, line) in lines.iter().enumerate() {
+        let opens_module = |next: &&str| next.starts_with("mod ") && next.ends_with('{');
+        in_tests |= *line == "#[cfg(test)]" && lines.get(index + 1).is_some_and(opens_module);
+
+        let content = line.trim_start();
+        if !in_tests && !content.is_empty() && !content.starts_with("//") {
+            code.insert(index + 1);
+        }
+        in_tests &= *line != "}";
+    }
+    code
 }
 
 #[cfg(test)]
@@ -125,10 +152,23 @@ mod tests {
     fn what_is_too_large_is_found() {
         let fits = File::new("a.rs", &function(FUNCTION_LINES_MAX));
         let function = File::new("b.rs", &function(FUNCTION_LINES_MAX + 1));
-        let file = File::new("c.rs", &"\n".repeat(FILE_LINES_MAX + 1));
+        let file = File::new("c.rs", &"use a;\n".repeat(FILE_LINES_MAX + 1));
         assert_eq!(check(&[fits]), []);
         assert_eq!(check(&[function]).len(), 1);
         assert_eq!(check(&[file]).len(), 1);
+    }
+
+    #[test]
+    fn blank_lines_comments_and_inline_tests_do_not_count() {
+        let text = "//! A file.\n\n/// One.\nfn one() {\n    // Why.\n\n    a();\n}\n\
+            #[cfg(test)]\nmod tests {\n    fn test() {\n    }\n}\n\
+            #[cfg(test)]\nmod other;\nfn two() {}\n";
+        let file = [File::new("a.rs", text)];
+        assert_eq!(files(&file)[0].lines, 6);
+
+        let sizes = functions(&file).into_iter();
+        let sizes: Vec<_> = sizes.map(|size| (size.name, size.lines)).collect();
+        assert_eq!(sizes, [("a.rs::two".into(), 1), ("a.rs::one".into(), 3)]);
     }
 
     #[test]
