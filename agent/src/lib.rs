@@ -6,6 +6,14 @@
 //! ```
 //!
 //! It caches no key and no decision: the KMS authorizes and records every request.
+//!
+//! # Where to change what
+//!
+//! * Whom the agent serves: `guard.rs`
+//! * Which path goes to which handler: `dispatch.rs`
+//! * HTTP statuses: `response.rs`
+//! * The format of its ciphertexts: the crate `kms-client`
+//! * Its options and its token file: the command `agent` in the crate `ward`
 
 mod archive;
 mod dispatch;

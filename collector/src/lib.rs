@@ -4,6 +4,26 @@
 //! the `model`) and `store` (which makes them durable); only then is it visible and answered.
 //! Queries are answered by `summary` from memory, and by `store` for events and counters. `cluster`
 //! has what the collector reads from the KMS, `process` its start, background jobs and pages.
+//!
+//! # Where to change what
+//!
+//! * What a report changes: `ingest/`
+//! * Raising an alarm: `ingest/alarms.rs`
+//! * Which devices a gateway may report about: `ingest/scope.rs`
+//! * A column of the store: a new migration in `store/schema.rs`, and its table's file in `store/`
+//! * Retention: `store/retention.rs`
+//! * When the rules of findings run: `state/evaluation.rs`
+//! * What DICOM images say about their device: `equipment.rs`
+//! * When a device is silent: `silent.rs`
+//! * Files of nftables, nmap, Zeek and Suricata: `discovery/formats/`
+//! * Which device a discovered host is: `discovery/matching.rs`
+//! * Which hosts a gateway may describe: `discovery/scope.rs`
+//! * Where advisories and indicators come from, also by TAXII: `feeds/`
+//! * What is sent to a SIEM: `siem/`
+//! * The formats for SIEMs: `siem/format/`
+//! * HELP lines of metrics: `process/metrics.txt`
+//!
+//! The rules of findings are in the crate `findings`, and the rule for volume is in `alarms`.
 
 mod cluster;
 mod config;

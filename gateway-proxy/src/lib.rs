@@ -1,5 +1,73 @@
 //! Ward's gateway, both roles: the edge next to devices and the core next to servers.
 //! `gateway-proxy` and `ward gateway` run it.
+//!
+//! `edge/` accepts devices and `core/` accepts tunnels. Both run a `flow/`, which moves bytes
+//! between a local `socket/` and a `tunnel/`. `process/` starts them and talks to the KMS.
+//!
+//! # Where to change what
+//!
+//! Settings and routes:
+//!
+//! * Whether a reload applies a setting: `config/diff.rs`
+//! * The checks of an edge's routes in gateway.toml: `config/edge.rs`
+//! * Where the cluster may make a gateway listen or connect: `config/bounds.rs`
+//! * Which of the cluster's routes a gateway applies: `config/merge.rs`
+//! * Why it refuses one: `config/refusal.rs`
+//! * How the cluster's routes arrive: `process/cluster_routes/`
+//! * The order of the steps in a change of routes: `process/cluster_routes/handover.rs`
+//! * Floating addresses: `config/floating.rs`
+//! * Routes that lead back to themselves: `flow/loops.rs`
+//!
+//! Accepting a device:
+//!
+//! * Which device a connection belongs to: `edge/listener.rs`
+//! * The same behind a load balancer: `edge/proxy_header.rs`
+//! * The PROXY protocol: `socket/proxy_protocol.rs`
+//! * When a device may communicate: `admission/`
+//! * How its orders and leases arrive: `process/containment_sync.rs`
+//! * Why it is refused: `admission/refusal.rs`
+//! * What a refused device receives: `flow/reject.rs`
+//! * Enforcing a route's rules: `socket/filter/`
+//! * TLS of devices and servers: `socket/tls/`
+//!
+//! Tunnels and flows:
+//!
+//! * Which core gateway is used: `edge/core_selector.rs`
+//! * Whether a core gateway answers: `edge/core_health.rs`
+//! * Which services a core gateway has: `core/services.rs`
+//! * Idle tunnels: `edge/pool.rs`
+//! * The tunnel's frames, which `../TUNNEL.md` specifies: `tunnel/frame.rs`
+//! * The certificates of devices in the tunnel: `edge/device_certificates.rs`
+//! * What a flow does when its tunnel is lost: `flow/resume.rs`
+//! * How the edge resumes a flow: `edge/resume.rs`
+//! * How the core finds the flow to resume: `core/resume_registry.rs`
+//! * The replay buffer, of bytes sent and not yet acknowledged: `flow/replay.rs`
+//! * How an end or an abort arrives: `flow/ending.rs`
+//! * What is still delivered before a reset: `flow/linger.rs`
+//! * Connections from servers to devices, at the core: `core/reverse.rs`
+//! * The same at the edge: `edge/reverse.rs`
+//! * Plain text in an emergency: `edge/plaintext.rs`
+//! * UDP ports and sessions: `socket/udp/`
+//! * The flow of a UDP session: `flow/datagrams.rs`
+//! * The age of a datagram: `socket/udp/record.rs`
+//!
+//! The process and its host:
+//!
+//! * Start: `process/lifecycle.rs`
+//! * Reload: `process/reload.rs`
+//! * Upgrade: `process/successor.rs`
+//! * Draining the flows: `drain.rs`
+//! * Former processes that still drain after an upgrade: `process/draining.rs`
+//! * The answer to `ward gateway status`: `process/admin_server.rs`
+//! * Health and readiness: `process/health.rs`
+//! * The pages for health and metrics: `process/pages.rs`
+//! * Metrics: `telemetry.rs`
+//! * Their HELP lines: `process/metrics.txt`
+//! * What is reported to the collector: `reporting/`
+//! * The event log: `reporting/log/`
+//! * Log lines of flows: `flow/access_log.rs`
+//! * Which firewall rules a route needs, and when they count as loaded: `firewall/`
+//! * The filter of a box's port: `port.rs`
 
 pub mod admin;
 pub mod admission;

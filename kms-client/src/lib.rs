@@ -67,6 +67,16 @@
 //! static ALLOCATOR: kms_client::WipingAllocator = kms_client::WipingAllocator;
 //! # fn main() {}
 //! ```
+//!
+//! # Source layout
+//!
+//! For those who change this library:
+//!
+//! * Which node a client asks: `client/nodes.rs`
+//! * When it repeats a request: `client/call.rs`
+//! * Data keys that are fetched ahead: `data_keys/`
+//! * The types that the client returns: `model/`
+//! * The ciphertexts of `ward agent`: `ciphertext.rs`
 #![warn(missing_docs)]
 
 pub mod archive;

@@ -1,11 +1,78 @@
 //! The cluster node of Ward: Raft, key ring, seal, identity, policy, audit and the API.
 //!
 //! [`init`] makes a new one-node cluster, [`restore`] one from a backup, [`join`] joins an
-//! existing one, [`run`] serves until it
-//! is stopped. A request passes `listener` (TLS), `api::middleware` (limits, identity), its handler
-//! in `api`, then `crypto` or `raft`, and `audit` before the response.
+//! existing one, [`run`] serves until it is stopped. A request passes `listener` (TLS),
+//! `api::middleware` (limits, identity), its handler in `api`, then `crypto` or `raft`, and `audit`
+//! before the response.
 //!
-//! [`state`], [`raft`], [`policy`], [`seal`] and [`audit`] are crates of their own, in `crates/`.
+//! [`state`], [`raft`], [`policy`], [`seal`] and [`audit`] are separate crates in `../crates/`.
+//!
+//! # Where to change what
+//!
+//! Requests:
+//!
+//! * An RPC: its row in `api/verbs.rs` names the handler
+//! * What the mode in that row does: `api/verb_modes.rs`
+//! * An error's gRPC code: `api/wire_error.rs`
+//! * Read barrier and audit record of a read or a use of a key: `audited` in `api/request.rs`
+//! * The same for a write: `execute` in `api/propose.rs`
+//! * An audit record that is written during its read barrier: `api/crypto/early_record.rs`
+//!
+//! A handler calls `finish` itself where it needs no barrier, adds to its record after the write,
+//! or writes more records or none.
+//!
+//! Keys and secrets:
+//!
+//! * How keys are used: `crypto/`
+//! * How a node unseals: `api/unseal.rs`
+//! * Rotation of keys by their periods: `node/key_rotation.rs`
+//! * Rotation of the root key and of terms: `node/term_rotation.rs`
+//! * Destruction of keys: `node/destruction_job.rs`
+//! * What postpones a destruction: `api/destructions/obstacles.rs`
+//! * Reading a secret: `api/crypto/read_secret.rs`
+//! * The other verbs of secrets: `api/secrets/`
+//!
+//! Identities:
+//!
+//! * Certificates: `ca/`
+//! * How long they are valid: `ca/lifetime.rs`
+//! * The chain from the hospital's CA: `ca/chain.rs`
+//! * What a step in a rotation of the authority waits for: `api/authorities/obstacles.rs`
+//! * What an invitation gives: `api/identities/invitation.rs`
+//! * Logins: `api/logins/`
+//! * The keys of the login provider: `api/provider_keys.rs`
+//! * Recording the calls of revoked identities: `api/refusals.rs`
+//! * The limit on those records: `api/refused_calls.rs`
+//! * The warnings about what one person can do alone: `api/cluster/security.rs`
+//!
+//! Gateways and routes:
+//!
+//! * Conflicts between routes and services: `api/routes/check.rs`
+//! * When a route is in force: `api/routes/list.rs`
+//! * The check of a reverse route: `api/routes/reverse_check.rs`
+//! * When a containment order is complete: `containment/`
+//! * What a member of an edge group sees: `api/member_scope.rs`
+//! * The pace of its requests: `api/member_pace.rs`
+//!
+//! Backups:
+//!
+//! * Their files: `backup/`
+//! * Their schedule: `node/backup_job.rs`
+//! * Their expiry: `node/backup_retention.rs`
+//! * A restore: `node/restore.rs`
+//! * What a restore undid: `node/undone.rs`
+//! * The refusals for keys that it lost: `api/lost.rs`
+//!
+//! The process:
+//!
+//! * Start and stop: `node/run.rs`
+//! * Background jobs: a file for each in `node/`
+//! * The jobs for the cluster's time: `node/time_job.rs`
+//! * The pages for health and metrics: `node/pages/`
+//! * HELP lines of metrics: `node/pages/metrics.txt`
+//! * The status of gateways, seals and generations: `api/cluster/assess.rs`
+//! * A node's own checks of seals and generations: `node/self_checks.rs`
+//! * The released bytes of what is stored: `stored/`
 
 mod api;
 pub mod backup;

@@ -1,6 +1,6 @@
 //! The gRPC contract of Ward and its generated types; no logic.
 //!
-//! One file a service under `proto/`. Clients speak [`v1`], operators also [`admin::v1`], nodes
+//! One file a service under `../proto/`. Clients speak [`v1`], operators also [`admin::v1`], nodes
 //! among themselves [`peer::v1`]. None of their messages has `Debug` or `Serialize`: several carry
 //! secrets. The bodies of documents, [`documents::v1`], have both.
 

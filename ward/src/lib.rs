@@ -4,6 +4,42 @@
 //! `kms_client` to `output`. A command uses no other one: what several need is a module here.
 //! `stack` runs everything on one machine, `host` makes the files of a node or gateway on its own
 //! host, `demo` shows it all.
+//!
+//! # Where to change what
+//!
+//! Help, input and output:
+//!
+//! * A command's options, help and output: its noun's file or folder in `commands/`
+//! * The groups of `--help`: `help/overview.rs`
+//! * Its examples: `help/examples.txt`
+//! * Answers to wrong guesses: `help/guesses.rs`
+//! * Printing: `output.rs`
+//! * Terminal or pipe, and colours: `screen.rs`
+//! * The progress line: `progress.rs`
+//! * Tables: `text.rs`
+//! * Fitting a table to the terminal's width: `table_layout.rs`
+//! * The order and count of lists: `listing.rs`
+//! * Times that people type: `time.rs`
+//! * The options of imports and exports: `table_file.rs`
+//!
+//! Running and installing:
+//!
+//! * `ward up`: `stack/`
+//! * `ward init`, `ward token` and `ward enroll`: `commands/join/`
+//! * The first node of a cluster: `first_node.rs`
+//! * The settings files that these commands write: `host/`
+//! * Loading firewall rules: `host/firewall/`
+//! * Making a box: `host/box_files.rs`
+//! * The checks of `--check` and `ward doctor`: `checks/`
+//!
+//! Others:
+//!
+//! * Which identity a command uses: `client.rs`
+//! * An operator's key under a passphrase or in a token: `protected_key/`
+//! * Which audit logs a command reads: `audit_logs.rs`
+//! * A router that follows the segments: `commands/segments/follow.rs`
+//! * Following a sensor's log: `sightings/follow.rs`
+//! * The agent's options and token file: `commands/agent/`
 
 mod allowed_texts;
 mod archive_location;

@@ -3,7 +3,17 @@
 //!
 //! A request goes from `server` (connections, `Host` and `Origin`) through `api` (session, audit
 //! record, handler) to `cache`, which holds the inventory. Changes are calls to the cluster. The
-//! page is in `assets/`.
+//! page is in `../assets/`.
+//!
+//! # Where to change what
+//!
+//! * The pages: `../assets/js/`
+//! * Their data: `api/`
+//! * The list of the page's files: `server/assets.rs`
+//! * Login: `oidc/`
+//! * Sessions: `session.rs`
+//! * Under whose identity the console acts: `state.rs`
+//! * The identity of one session: `actor.rs`
 
 mod actor;
 mod api;

@@ -9,6 +9,13 @@
 //!                                                        ├─▶ catalog ──▶ assess ──▶ Assessment
 //! Product ──────────▶ device: name, version, condition ──┘
 //! ```
+//!
+//! # Where to change what
+//!
+//! * The file formats of advisories and indicators: `formats/`
+//! * Versions and their ranges: `version/`
+//! * Names of vendors and models: `name/`
+//! * What proves that a product is not affected: `assess/proof.rs`
 
 mod assess;
 mod catalog;

@@ -4,6 +4,12 @@
 //! and record. [`render`] makes lines of them, [`readable`] a folder, and [`replay`] sends them
 //! again; [`patients`] counts whom they are about. This is a crate above `archive`, so that
 //! gateways and users of `kms-client` do not compile the dictionary of DICOM.
+//!
+//! # Where to change what
+//!
+//! * Merging several archives into one list: `several.rs`
+//! * Which answers a replay accepts: `replay/`
+//! * Which HL7 messages a replay treats as orders: `may_be_order` in the crate `protocols`
 
 mod associations;
 pub mod coverage;

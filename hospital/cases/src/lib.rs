@@ -3,6 +3,14 @@
 //! A [`Case`] is what its entries amount to. An entry is a document that is written once, under the
 //! next free number, so of two people who act at once the second sees what the first did. Whether
 //! a step is done follows from people's answers and from the [`checks`] of facts.
+//!
+//! # Where to change what
+//!
+//! * What a case stores: `entry.rs`
+//! * Opening and changing a case: `change/`
+//! * Containment of its devices, and their return: `orders/`
+//! * The hospital's incident plan: `plan/`
+//! * What may be shared with other hospitals: `share/`
 
 mod case;
 pub mod change;

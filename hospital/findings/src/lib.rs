@@ -3,6 +3,21 @@
 //! [`evaluation`] detects findings on the inventory and on each [`host`]; the collector runs it,
 //! stores the result and serves it through [`Findings`]. A person's [`Decision`] and the state of a
 //! [`patch`] are documents in the cluster, which the next evaluation applies.
+//!
+//! # Where to change what
+//!
+//! * The rules, a file for each: `evaluation/rules/`
+//! * What resolves a finding: `evaluation/resolution/`
+//! * When an occurrence (a finding on one device) reopens or is reminded of:
+//!   `evaluation/transition.rs`
+//! * The order of findings: `evaluation/order.rs`
+//! * A finding's rating: `evaluation/rating.rs`
+//! * Missing or stale sources: `evaluation/sources.rs`
+//! * What is stored of a host: `host/`
+//! * A host's matches with indicators: `host/contact.rs`
+//! * Which decision applies: `in_force.rs`
+//! * Patches and their import: `patch/`
+//! * Titles in plain language: `plain.rs`
 
 mod client;
 mod decide;

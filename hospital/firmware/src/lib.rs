@@ -1,6 +1,12 @@
 //! Firmware: the keys of vendors, the images that are approved, and what devices run.
 //!
 //! Keys and images are documents of the kind `firmware`. The cluster has no file of an image.
+//!
+//! # Where to change what
+//!
+//! * What each approval rests on: `approved.rs`
+//! * Storing a key or an image: `change.rs`
+//! * Whether a device runs an approved image, or may get one: `device.rs`
 
 mod approved;
 mod change;

@@ -3,6 +3,18 @@
 //! [`Declared`] is read from the cluster and [`Observed`] from the collector; [`Snapshot::join`]
 //! makes one [`Row`] of each device and unknown host. The commands and the web console show the
 //! same rows, and use the same sentences.
+//!
+//! # Where to change what
+//!
+//! * The fields that people declare of a device: `field/table.rs`
+//! * A device's name, state and protection: `join.rs`
+//! * Its class: `class.rs`
+//! * The addresses that it has now: `addresses.rs`
+//! * When two spellings are the same software version: `software_version.rs`
+//! * Searching, filtering and sorting rows: `query.rs`
+//! * What needs attention: `attention.rs`
+//! * The sentences of `ward device diagnose`: `diagnose/`
+//! * Reading all documents of a kind, such as decisions, patches or firmware: `documents.rs`
 
 pub mod addresses;
 mod attention;

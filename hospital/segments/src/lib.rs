@@ -2,6 +2,16 @@
 //!
 //! A [`Plan`] is made of what people have declared, and of nothing that was observed. Its [`Rules`]
 //! decide on a connection for the [`Check`] and for findings, and the exports write them.
+//!
+//! # Where to change what
+//!
+//! * The decision on a connection: `rules.rs`
+//! * What containment orders cut off: `plan.rs`
+//! * What enforcing a segment would block: `check.rs`
+//! * The export for nftables: `nft.rs`
+//! * The export for switches and firewalls, through Aerleon: `aerleon.rs`
+//! * The export as a table: `csv.rs`
+//! * What a box lets pass on its device's port: `port.rs`
 
 pub mod aerleon;
 mod check;

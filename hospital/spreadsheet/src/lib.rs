@@ -2,6 +2,15 @@
 //!
 //! [`Sheet::read`] finds the table in a CSV file or a workbook. An import decides about each of its
 //! rows, and [`Sheet::account`] adds these decisions up against the rows that were read.
+//!
+//! # Where to change what
+//!
+//! * Reading CSV: `delimited.rs`
+//! * Writing CSV: `write.rs`
+//! * Reading .xlsx files: `workbook.rs`
+//! * Which column is which field: `columns.rs`
+//! * Which rows are not data: `layout.rs`
+//! * An import's account of its rows: `account.rs`
 
 mod account;
 pub mod cell;

@@ -4,6 +4,17 @@
 //! `maintenance` indexes, signs, uploads, expires and rewraps closed segments; `reader` lists, gets
 //! and verifies. The types of their requests to the KMS are in `kms`; the gateway and the client
 //! library implement the requests.
+//!
+//! # Where to change what
+//!
+//! * A slow or full disk: `writer/backpressure.rs`
+//! * Slowing a device that sends faster than the disk writes: `writer/pace.rs`
+//! * Recovery after a crash: `writer/recovery.rs`
+//! * When segments are deleted: `maintenance/retention/`
+//! * Uploads, whose requests the crate `s3` makes: `maintenance/upload/`
+//! * Moving data keys to newer key versions: `maintenance/rewrap/`
+//! * What the cluster knows of an archive: `maintenance/anchor/`
+//! * Which segments a query skips: `reader/query.rs`
 
 pub mod kms;
 #[cfg(feature = "writer")]

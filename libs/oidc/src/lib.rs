@@ -1,4 +1,4 @@
-//! OpenID Connect, for the console, the tool and the nodes.
+//! OpenID Connect, for the console, the tool and the nodes: code flow, device flow, ID tokens.
 //!
 //! A [`Provider`] is discovered by its issuer, and returns tokens and its keys. [`verify`] makes an
 //! [`IdToken`] of a token and these keys, without I/O and without a clock.

@@ -1,6 +1,20 @@
 //! HL7, DICOM, MQTT, ASTM and HTTP, as devices use them: where messages end, whether a route's
 //! rules allow them, and which names peers give themselves. No I/O, no clock: the archive and the
 //! gateway feed bytes.
+//!
+//! A *framer* finds where messages end, and never changes or stops bytes. A *filter* decides by a
+//! route's rules whether a message is forwarded.
+//!
+//! # Where to change what
+//!
+//! * One protocol's framer or filter: its folder or file, such as `hl7/`
+//! * What each framer implements: `framer.rs`
+//! * What all framers share: `message_framer/`
+//! * What all filters share: `filter.rs`
+//! * A route's rules: `rules.rs`
+//! * Which answers a gateway counts as positive: `exchange/`
+//! * What a peer says about itself: `names/`
+//! * Which HL7 messages a replay treats as orders: `hl7/message.rs`
 
 pub mod astm;
 pub mod charset;

@@ -1,5 +1,12 @@
 //! Routes and services (ADR 0052): their types, their checks, and the policies for flows. The tool,
 //! the nodes and the gateways all use this crate, so that they agree on what a valid route is.
+//!
+//! # Where to change what
+//!
+//! * Whether one route or service is valid: `check/`
+//! * Values as people type them: `values.rs`
+//! * The fields by name, as in CSV: `fields.rs`
+//! * Routes that lead back to themselves: `graph.rs`
 
 mod allow_mode;
 #[cfg(feature = "checks")]

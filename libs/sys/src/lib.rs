@@ -4,6 +4,13 @@
 //! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`], [`page_cache`],
 //! [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate takes the time, its tasks and its
 //! files from here, so that a wrong clock can be tested and every task has a name.
+//!
+//! # Where to change what
+//!
+//! * Files that survive a power cut: `file.rs`
+//! * Syncs, and what follows a failed one: `durable.rs`
+//! * Files that others must not read: `private_file.rs`
+//! * Escaping for terminals: `terminal.rs`
 
 pub mod alloc;
 pub mod clock;

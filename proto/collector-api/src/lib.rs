@@ -5,6 +5,18 @@
 //! Messages have names as text, so that a name of a newer version is still stored and shown. Code
 //! that decides by a name parses it into an enum, as [`v1::Event::kind`] does. The names of facts
 //! are an open set, and are constants.
+//!
+//! # Where to change what
+//!
+//! * The contract: `../proto/`, then `just generate`
+//! * Which messages become JSON: `AS_JSON` in `../../codegen/src/collector_contract.rs`
+//! * A kind of event: `event.rs`
+//! * A kind of alert: `alert.rs`
+//! * A reason of a refusal: `refusal.rs`
+//! * A state of a finding: `finding.rs`
+//! * A fact's name: `fact.rs`
+//!
+//! A new variant of such an enum also needs its name in `tests.rs`.
 
 pub mod alarm;
 pub mod alert;

@@ -1,4 +1,13 @@
 //! What the tests of all crates share. No product code depends on it.
+//!
+//! # Where to change what
+//!
+//! * Waiting for a condition: `wait.rs`
+//! * Skipping a test: `skip.rs`
+//! * Random values and their seed: `random.rs`
+//! * Builds of other versions: `builds.rs`
+//! * Crashes: `crash_plan.rs`
+//! * Failing syncs: `syncs.rs`
 
 pub mod builds;
 mod crash_plan;

@@ -20,6 +20,12 @@
 //! A full disk, a failed sync or a deleted file make every call fail with an [`AuditError`] until
 //! records can be written again. The first line of the file after a lost one records that, and the
 //! sequence shows how many records are missing.
+//!
+//! # Where to change what
+//!
+//! * The thread that writes records: `writer.rs`
+//! * Appending, rotation and recovery of the files: `log.rs`
+//! * The check of one log's chain: `verify.rs`
 
 mod binding;
 mod chain;

@@ -3,6 +3,15 @@
 //! The API builds a [`Request`], asks the [`Engine`], and gets an [`Authorized`] that the crypto
 //! engine demands before it touches a key, or a [`Denied`] that names what decided. This module
 //! uses neither the network nor Raft; the policies of the replicated state are passed in as text.
+//!
+//! # Where to change what
+//!
+//! * The actions: `action.rs`
+//! * The schema: `ward.cedarschema`
+//! * The built-in policies: `builtin/`
+//! * The rules of `ward harden`: `hardening/`
+//! * What only an explicit grant permits: `explicit_grants.rs`
+//! * The limits of a login, which no policy can lift: `logins.rs`
 
 mod action;
 mod built_in;

@@ -1,4 +1,19 @@
 //! Raft: openraft's storage and network, and the other requests between peers.
+//!
+//! # Where to change what
+//!
+//! * The read barrier: `read_index.rs`
+//! * Whether a node campaigns in elections: `candidacy.rs`
+//! * The vote of a node whose log lost its end: `vote_restriction.rs`
+//! * Learners and voters: `membership.rs`
+//! * Whether a write fits on the disks: `disk_space.rs`
+//! * Opening the disk, and openraft's settings: `open.rs`
+//! * The values of those settings: `limits.rs`
+//! * How the log is stored: `log/`
+//! * How snapshots are stored: `snapshot/`
+//! * How the applied state is stored: `store/`
+//! * Which changes wake a member of an edge group: `machine/member_changes.rs`
+//! * The cluster's time: `clock/`
 
 mod applied;
 mod candidacy;

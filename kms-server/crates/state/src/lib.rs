@@ -1,4 +1,16 @@
-//! The applied state: records, the memory index that reads are served from, and its store on disk.
+//! The replicated state: its records, the commands that change them, and the memory index that
+//! reads are served from. No I/O, clock or randomness: the crate `kms-server-raft` stores it.
+//!
+//! # Where to change what
+//!
+//! * What the cluster stores: `records/`
+//! * What surrounds every command: `apply.rs`
+//! * The table of commands: `commands/mod.rs`
+//! * What a command does: its noun's file in `commands/`
+//! * Who is a member of an edge group: `commands/groups.rs`
+//! * The steps of a rotation of the authority: `commands/authorities.rs`
+//! * When operators' keys expire: `commands/operator_keys.rs`
+//! * Setting the cluster's time back: `commands/time.rs`
 
 #[cfg(all(feature = "rehearse-upgrade", not(debug_assertions)))]
 compile_error!("rehearse-upgrade is for a test alone: no other build opens what it writes");
