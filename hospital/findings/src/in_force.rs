@@ -3,8 +3,7 @@
 use std::collections::HashMap;
 
 use collector_api::v1::{DecisionInForce, Occurrence};
-use inventory::software_version::{normal_version, same_version};
-use inventory::{Field, Row};
+use inventory::software_version::normal_version;
 
 use crate::decision::{Decision, Outcome, Who};
 use inventory::documents::Named;

@@ -113,7 +113,9 @@ impl Approved {
         Ok(approved)
     }
 
-    pub(crate) fn of(entries: impl IntoIterator<Item = Named<Entry>>) -> Self {
+    /// What these stored entries approve.
+    #[must_use]
+    pub fn of(entries: impl IntoIterator<Item = Named<Entry>>) -> Self {
         let mut approved = Self::default();
         let mut images = Vec::new();
         for entry in entries {

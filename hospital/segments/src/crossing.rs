@@ -6,7 +6,6 @@ use std::net::IpAddr;
 use collector_api::CollectorClient;
 use collector_api::v1::{HostConnection, HostTraffic, ListHostTrafficRequest};
 use common::error::Error;
-use common::networks::single_address;
 use inventory::addresses::{current_addresses, is_never_routed};
 
 use crate::entry::Direction;

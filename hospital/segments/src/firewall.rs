@@ -3,7 +3,6 @@
 use std::net::IpAddr;
 
 use collector_api::v1::Firewall;
-use common::networks::parse_network;
 use common::time::date_and_minute;
 use inventory::containment::{covers, drops};
 use ipnet::IpNet;

@@ -88,7 +88,7 @@ mod tests {
             tcp_user_timeout_seconds: None,
         };
         let row = Row {
-            state: crate::row::State::Idle,
+            state: inventory::State::Idle,
             routes: vec![RowRoute {
                 edge: "edge-1".into(),
                 listen: "10.21.0.4:104".into(),

@@ -46,7 +46,7 @@ impl FileSink {
             .iter()
             .map(|it| self.format.render_within(it, self.record_bytes_max) + "\n");
         let lines: String = lines.collect();
-        let config: _ = self.config.clone();
+        let config = self.config.clone();
         let write = move || append(&config, &lines).map_err(|it| failed(&config.path, &it));
         blocking(write).await?;
         self.synced.extend([after]);
