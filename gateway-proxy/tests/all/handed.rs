@@ -35,7 +35,11 @@ fn connections_from_before_the_start_are_served() {
     let held = TcpListener::bind(site.route).unwrap();
     let mut device = TcpStream::connect(site.route).unwrap();
     device.set_read_timeout(Some(TIMEOUT)).unwrap();
+    // An edge resets the waiting connection if its core does not listen yet.
     let _core = start(&site.config("core"), &[]);
+    until("the core is ready", || {
+        get(site.core_ops, "/ready").filter(|page| page.contains("200"))
+    });
     let nobody = site.dir.path().join("nobody");
     let mut edge = start_with(Some(held), &nobody, &site.config("edge"));
     let mut server = accept(&site.server);
