@@ -2,15 +2,38 @@
 //! then its command lines and `#` comments. A command that only groups others and has no section
 //! shows the first example of its first three.
 
+use std::collections::HashMap;
+use std::iter;
+use std::sync::LazyLock;
+
 use clap::Command;
 
 use super::overview::COLUMNS_MAX;
 
 /// The lines of a command's own section; `path` is `route add`, or empty for the tool.
 pub(super) fn section(path: &str) -> impl Iterator<Item = &'static str> + use<> {
-    let section = EXAMPLES.split_once(&format!("\n[{path}]\n"));
-    let lines = section.map_or("", |(_, rest)| rest).lines();
-    lines.take_while(|line| !line.is_empty() && !line.starts_with('['))
+    // Every start of the tool asks for each section, so the text is read only once.
+    static SECTIONS: LazyLock<HashMap<&str, Vec<&str>>> = LazyLock::new(sections);
+
+    SECTIONS.get(path).into_iter().flatten().copied()
+}
+
+/// The lines after each heading, up to an empty line or the next heading.
+fn sections() -> HashMap<&'static str, Vec<&'static str>> {
+    let mut sections = HashMap::new();
+    let mut lines = EXAMPLES.lines().peekable();
+    let is_example = |line: &&str| !line.is_empty() && !line.starts_with('[');
+
+    while let Some(line) = lines.next() {
+        let heading = line
+            .strip_prefix('[')
+            .and_then(|rest| rest.strip_suffix(']'));
+        if let Some(path) = heading {
+            let examples = iter::from_fn(|| lines.next_if(is_example));
+            sections.insert(path, examples.collect());
+        }
+    }
+    sections
 }
 
 pub(super) fn path_below(path: &str, name: &str) -> String {
