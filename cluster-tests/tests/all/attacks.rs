@@ -17,6 +17,9 @@ use tokio::runtime::Handle;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
+/// The limit of a node's listener for joins.
+const JOINS_PER_SECOND: f64 = 50.0;
+
 /// Starts a node and hands it over; afterwards it must serve, and end in order.
 async fn attack(how: impl AsyncFnOnce(&TargetNode)) {
     let dir = tempfile::tempdir().expect("a temporary folder");
@@ -126,7 +129,9 @@ async fn unknown_clients_that_request_to_join_fill_nothing_and_block_nobody() {
     attack(async |target| {
         let join = target.cluster.listen(NODE).join.to_string();
         let before = target.resident_bytes();
+        let begun = sys::clock::monotonic();
         let answers = joins::flood(&join, &target.anonymous_tls(), 40, 250).await;
+        let seconds = begun.elapsed().as_secs_f64();
         let grown = growth(target, before);
         println!("{answers:?}, {} KiB", grown / 1024);
         assert!(grown < GROWTH_MAX, "grew by {grown}");
@@ -137,7 +142,15 @@ async fn unknown_clients_that_request_to_join_fill_nothing_and_block_nobody() {
                 .all(|reason| known.contains(&reason.as_str())),
             "{answers:?}"
         );
-        assert!(answers["OVERLOADED"] > answers["TOKEN_INVALID"]);
+
+        // The node examines a burst of about one second of tokens, and then keeps to its rate.
+        let examined_max = JOINS_PER_SECOND * (1.0 + seconds) + 1.0;
+        assert!(
+            answers["TOKEN_INVALID"] as f64 <= examined_max,
+            "{seconds} s"
+        );
+        assert!(answers.contains_key("OVERLOADED"), "{answers:?}");
+
         let folder = target.cluster.root().join("late");
         tokio::task::block_in_place(|| {
             let invited = ["--role", "app", "--id", "late"];

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use cluster_tests::scenario::unaccounted::Size;
 use cluster_tests::scenario::{self, abuse, days, tls};
@@ -193,7 +194,16 @@ pub(super) fn abuse(ward: &Path, dir: &Path, size: abuse::Size) {
     for phase in &phases {
         println!("{phase}");
     }
-    phases.iter().for_each(abuse::Phase::check);
+
+    // Only here, since the test shares its machine with others.
+    let recovery_max = Duration::from_secs(20);
+    for phase in &phases {
+        phase.check();
+        assert!(
+            phase.recovered_after <= recovery_max,
+            "served too late: {phase}"
+        );
+    }
 }
 
 pub(super) fn disabled(ward: &Path, dir: &Path, rounds: usize) {
