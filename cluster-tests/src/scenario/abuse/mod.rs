@@ -182,7 +182,7 @@ impl Setup {
         let connections = attackers.map_or(0, |attackers| attackers.stop(&self.runtime));
         let back = self.probe.served_after(ended);
         if is_short {
-            self.wait_until_attackers_are_gone();
+            self.wait_until_backlogs_are_empty();
             // An exchange that began during the shortage must not count for the next phase.
             self.probe.served_after(sys::clock::monotonic());
         }
@@ -201,7 +201,7 @@ impl Setup {
 
     /// Waits until the attackers' closed connections are gone from both gateways. They wait in the
     /// backlog of their listener, and each takes a descriptor once it is accepted.
-    fn wait_until_attackers_are_gone(&self) {
+    fn wait_until_backlogs_are_empty(&self) {
         // A backlog is accepted in order, so this connection is served after all of theirs.
         wait::until("the attacked port serves again", || {
             exchange(self.targets.device, &message("M1", "DOE^JANE")).ok()

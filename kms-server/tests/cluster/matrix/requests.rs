@@ -207,7 +207,6 @@ fn one_use(key_use: Use) -> Vec<u8> {
 }
 
 fn change(row: &Row, key: &Made) -> Vec<u8> {
-    let key_version = 1;
     let reference = by_name(key);
     let alias = alias(row.path, key.target);
     match method(row.path) {
@@ -228,13 +227,13 @@ fn change(row: &Row, key: &Made) -> Vec<u8> {
         .encode_to_vec(),
         "EnableKeyVersion" => admin::EnableKeyVersionRequest {
             key: reference,
-            key_version,
+            key_version: 1,
             write: None,
         }
         .encode_to_vec(),
         "DisableKeyVersion" => admin::DisableKeyVersionRequest {
             key: reference,
-            key_version,
+            key_version: 1,
             write: None,
         }
         .encode_to_vec(),
