@@ -33,7 +33,7 @@
 //! Tunnels and flows:
 //!
 //! * Which core gateway is used: `edge/core_selector.rs`
-//! * Whether a core gateway answers: `edge/core_health.rs`
+//! * Whether a core gateway answers, and its rank for the next flow: `edge/core_health.rs`
 //! * Which services a core gateway has: `core/services.rs`
 //! * Idle tunnels: `edge/pool.rs`
 //! * The tunnel's frames, which `../TUNNEL.md` specifies: `tunnel/frame.rs`

@@ -72,8 +72,9 @@
 //!
 //! For those who change this library:
 //!
-//! * Which node a client asks: `client/nodes.rs`
-//! * When it repeats a request: `client/call.rs`
+//! * The order of the nodes: `client/nodes.rs`
+//! * Which node a client asks after a failure, and when: `client/call.rs`
+//! * Which failures lead to another attempt: `client/status.rs`
 //! * Data keys that are fetched ahead: `data_keys/`
 //! * The types that the client returns: `model/`
 //! * The ciphertexts of `ward agent`: `ciphertext.rs`

@@ -5,6 +5,9 @@
 //! # Where to change what
 //!
 //! * What each approval rests on: `approved.rs`
+//! * Which keys and signature algorithms are accepted: `key.rs`
+//! * The formats of signatures: `signature.rs`
+//! * The structure of a CMS signature, and its hashes: `cms.rs`
 //! * Storing a key or an image: `change.rs`
 //! * Whether a device runs an approved image, or may get one: `device.rs`
 
