@@ -8,7 +8,7 @@ use cluster_tests::scenario::abuse;
 /// Mutations: a core without a limit on handshakes, or an accept loop that ends without a
 /// descriptor.
 #[test]
-#[ignore = "ci: real processes"]
+#[ignore = "ci, alone: loads the machine"]
 fn devices_are_served_while_others_abuse_the_gateways() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let size = abuse::Size {

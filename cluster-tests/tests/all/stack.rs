@@ -128,7 +128,7 @@ fn planted_names_are_encrypted_in_the_tunnel_and_on_disk() {
 }
 
 #[test]
-#[ignore = "ci: real processes"]
+#[ignore = "ci, alone: loads the machine"]
 fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
     let dir = folder();
     let report = scenario::canaries::run(Path::new(WARD), dir.path());

@@ -4,11 +4,12 @@
 use crate::Violation;
 use crate::tree::File;
 
-const REASONS: [&str; 6] = [
+const REASONS: [&str; 7] = [
     "ci: real processes",
     "ci: needs another program",
     "ci: needs root",
     "ci: slow",
+    "ci, alone: loads the machine",
     "release-check: other versions",
     "release-check: measurement",
 ];

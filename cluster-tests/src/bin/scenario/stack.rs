@@ -195,7 +195,7 @@ pub(super) fn abuse(ward: &Path, dir: &Path, size: abuse::Size) {
         println!("{phase}");
     }
 
-    // Only here, since the test shares its machine with others.
+    // Only here, since a test asserts no wall time.
     let recovery_max = Duration::from_secs(20);
     for phase in &phases {
         phase.check();
