@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use archive::reader::Filter;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::sleep;
 
 use super::{DemoStack, MONITOR, MONITOR_KEY};
 use crate::demo::broken;
@@ -29,9 +29,8 @@ pub(super) async fn run(
         format!("{MONITOR_KEY} from version {before} to {after} in {took}"),
     );
     // From one second after the answer on, every object is under the new version.
-    let new_version = Instant::from_std(begun) + super::archive::ROTATED_WITHIN;
     narration
-        .during("waiting a second", sleep_until(new_version))
+        .during("waiting a second", sleep(super::archive::ROTATED_WITHIN))
         .await;
     let lost = |error| Failure::io("the monitor's connection", &error);
     let connecting = Monitor::connect(stack.monitor_port, &stack.unique_name);
