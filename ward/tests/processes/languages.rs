@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 use common::reason::Reason;
 use tempfile::TempDir;
 
-use crate::harness::{Stack, skip, succeeded};
+use crate::harness::{Stack, skip, succeeded, wait_for};
 
 const PAGE: &str = include_str!("../../../docs/keys/clients.md");
 const PROTOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/proto");
@@ -132,8 +132,9 @@ fn a_python_program_uses_keys_finds_the_leader_and_checks_health() {
     let protos: Vec<&str> = protos.iter().map(String::as_str).collect();
     reader.output_of("python3", &protos);
 
-    let status = reader.stack.json(&["cluster", "status"]);
-    let leader = status["leader"].as_u64().unwrap();
+    let leader = wait_for("a leader", || {
+        reader.stack.json(&["cluster", "status"])["leader"].as_u64()
+    });
     let follower = (1..=3).find(|node| *node != leader).unwrap();
     let operator = text(&reader.operator_knowing(follower));
     let create = ["create_key.py", &operator, "app/portal/notes"];

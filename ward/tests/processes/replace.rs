@@ -43,7 +43,7 @@ fn a_dead_node_of_five_is_replaced_while_writes_continue() {
     nodes.until_healthy(5, 2);
 
     // Two nodes may fail now, and do, including the leader.
-    let leader = nodes.status().unwrap()["leader"].as_u64().unwrap();
+    let leader = wait_for("a leader", || nodes.status()?["leader"].as_u64());
     let other = [6, 1].into_iter().find(|node| *node != leader).unwrap();
     nodes.kill(leader);
     nodes.kill(other);

@@ -74,9 +74,9 @@ fn the_leader_may_die_and_all_may_die_at_once() {
         acknowledged.push(name.to_owned());
     };
     create(&stack, "before");
-    let leader = stack.json(&["cluster", "status"])["leader"]
-        .as_u64()
-        .unwrap();
+    let leader = wait_for("a leader", || {
+        stack.json(&["cluster", "status"])["leader"].as_u64()
+    });
     let leader = format!("node-{leader}");
     kill_process(stack.pid(&leader).unwrap(), Signal::KILL).unwrap();
     create(&stack, "after-the-leader");

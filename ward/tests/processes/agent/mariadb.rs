@@ -89,7 +89,7 @@ fn kill_leader_under_load(database: &Database, nodes: &mut Nodes) -> usize {
     database.set("use_cache_on_timeout", "OFF");
     database.set("timeout", "15");
     let reads_before = allowed_calls(nodes, "db", "ReadSecret").len();
-    let leader = nodes.status().unwrap()["leader"].as_u64().unwrap();
+    let leader = wait_for("a leader", || nodes.status()?["leader"].as_u64());
     let mut rows = database.write_rows(10);
     thread::scope(|scope| {
         let election = scope.spawn(|| {
