@@ -30,6 +30,7 @@ pub mod networks;
 pub mod operator_role;
 #[warn(missing_docs)]
 pub mod reason;
+pub mod released_text;
 #[warn(missing_docs)]
 pub mod secret;
 #[warn(missing_docs)]
