@@ -6,7 +6,7 @@ use collector_api::v1::{
 };
 use common::error::Error;
 use common::time::DAY_MS;
-use findings::evaluation::{Change, Register, Update};
+use findings::evaluation::{Change, Entry, Register, Update};
 use prost::Message;
 use rusqlite::{OptionalExtension, Row, Transaction, named_params, params, params_from_iter};
 
@@ -42,6 +42,16 @@ impl Store {
                 ..Register::default()
             };
             register.apply(update);
+
+            for Entry {
+                finding,
+                occurrences,
+            } in register.entries.values_mut()
+            {
+                for occurrence in occurrences.values_mut() {
+                    occurrence.add_released_evidence(&finding.rule, &finding.subject);
+                }
+            }
             Ok(register)
         })
     }

@@ -157,6 +157,40 @@ fn observations_are_loaded_as_they_were_committed() {
 }
 
 #[test]
+fn only_an_occurrence_without_evidence_is_read_from_its_clause() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    store.load(NOW_MS).unwrap();
+
+    let finding = v1::Finding {
+        number: 7,
+        rule: "risky-port".into(),
+        ..v1::Finding::default()
+    };
+    let port = |number| Some(Box::new(v1::Evidence::of_open_port("tcp", number)));
+    let occurrence = |id: &str, evidence| v1::Occurrence {
+        device_id: id.into(),
+        why: "nmap found tcp/23 open".into(),
+        evidence,
+        ..v1::Occurrence::default()
+    };
+    let update = Update {
+        findings: vec![finding],
+        occurrences: vec![
+            (7, occurrence("released", None)),
+            (7, occurrence("current", port(21))),
+        ],
+        ..Update::default()
+    };
+    store.save_findings(&update, NOW_MS).unwrap();
+
+    let register = store.load_findings().unwrap();
+    let loaded = &register.entries[&7].occurrences;
+    assert_eq!(loaded["released"].evidence, port(23));
+    assert_eq!(loaded["current"].evidence, port(21));
+}
+
+#[test]
 fn findings_are_loaded_as_they_were_saved_and_their_changes_are_filtered() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::open(dir.path(), MIB).unwrap();

@@ -54,6 +54,7 @@ pub(crate) fn generate(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
             "crate::DeviceTable",
         )
         // Rare and large: each device of every list would have room for them.
+        .boxed(".ward.collector.v1.Occurrence.evidence")
         .boxed(".ward.collector.v1.ObservedDevice.last_refusal")
         .boxed(".ward.collector.v1.ObservedDevice.equipment")
         .boxed(".ward.collector.v1.ObservedDevice.first_equipment");

@@ -95,6 +95,18 @@ declare namespace collector {
     after: string;
     alarm: Alarm | null;
   }
+  interface Evidence {
+    transport: string;
+    open_port: number;
+    destination: string;
+    is_reverse: boolean | null;
+    day_ms: number | null;
+    other_device_id: string;
+    firmware_version: string;
+    is_firmware_stated: boolean;
+    feed: string;
+    peer_address: string;
+  }
   interface Fact {
     name: string;
     value: string;
@@ -400,6 +412,7 @@ declare namespace collector {
     missing_evidence: string;
     main_version: string;
     stated_version: string;
+    evidence: Evidence | null;
   }
   interface PatchStatus {
     state: string;

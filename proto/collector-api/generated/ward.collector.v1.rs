@@ -3220,6 +3220,46 @@ pub struct Occurrence {
     /// The version that it states, if that is not `main_version`; or empty.
     #[prost(string, tag = "24")]
     pub stated_version: ::prost::alloc::string::String,
+    /// The facts of `why`, with the rules that need them to resolve a finding. Programs read these;
+    /// the wording of `why` may change.
+    #[prost(message, optional, boxed, tag = "25")]
+    pub evidence: ::core::option::Option<::prost::alloc::boxed::Box<Evidence>>,
+}
+/// What a rule has seen on one device or host. Each rule sets only the fields that concern it.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Evidence {
+    /// `tcp` or `udp`, with `open_port` or `destination`.
+    #[prost(string, tag = "1")]
+    pub transport: ::prost::alloc::string::String,
+    /// Its own port that was found open, or 0.
+    #[prost(uint32, tag = "2")]
+    pub open_port: u32,
+    /// The `IP:PORT` that it has connected to without a route.
+    #[prost(string, tag = "3")]
+    pub destination: ::prost::alloc::string::String,
+    /// With traffic on a route: whether the server connects to the device.
+    #[prost(bool, optional, tag = "4")]
+    pub is_reverse: ::core::option::Option<bool>,
+    /// The start of the day (UTC) of a gap in the archive, a certificate's end, or a refused call.
+    #[prost(uint64, optional, tag = "5")]
+    pub day_ms: ::core::option::Option<u64>,
+    /// The device that states the same name.
+    #[prost(string, tag = "6")]
+    pub other_device_id: ::prost::alloc::string::String,
+    /// The version that an indicator lists. With `unapproved-firmware`, the stated one if that is not
+    /// the declared one.
+    #[prost(string, tag = "7")]
+    pub firmware_version: ::prost::alloc::string::String,
+    /// Whether only the device states `firmware_version`; otherwise people have declared it.
+    #[prost(bool, tag = "8")]
+    pub is_firmware_stated: bool,
+    /// The feed whose indicator matches.
+    #[prost(string, tag = "9")]
+    pub feed: ::prost::alloc::string::String,
+    /// With `feed`: the IP address at the other end of the connection.
+    #[prost(string, tag = "10")]
+    pub peer_address: ::prost::alloc::string::String,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]

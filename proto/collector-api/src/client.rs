@@ -236,8 +236,15 @@ impl CollectorClient {
         &self,
         request: v1::ListFindingsRequest,
     ) -> Result<v1::ListFindingsResponse, Error> {
-        self.call("/ward.collector.v1.FindingService/ListFindings", request)
-            .await
+        let path = "/ward.collector.v1.FindingService/ListFindings";
+        let mut listed: v1::ListFindingsResponse = self.call(path, request).await?;
+
+        for finding in &mut listed.findings {
+            for occurrence in &mut finding.occurrences {
+                occurrence.add_released_evidence(&finding.rule, &finding.subject);
+            }
+        }
+        Ok(listed)
     }
 
     /// Lists changes of findings, the newest first.

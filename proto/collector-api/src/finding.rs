@@ -1,5 +1,6 @@
 //! The names that findings use: rules of advisories, states, and kinds of change.
 
+use common::released_text::findings::both_versions;
 use strum::{Display, EnumIter, EnumString, IntoStaticStr};
 
 use crate::v1::{Finding, FindingAdvisory, FindingChange, Occurrence};
@@ -120,7 +121,7 @@ impl Occurrence {
     pub fn with_versions(self, main: &str, stated: Option<&str>) -> Self {
         Self {
             version: match stated {
-                Some(stated) => format!("{main}{BEFORE_STATED_VERSION}{stated})"),
+                Some(stated) => both_versions(main, stated),
                 None => main.to_owned(),
             },
             main_version: main.to_owned(),
@@ -142,14 +143,6 @@ impl FindingAdvisory {
     }
 }
 
-/// The main version in the text of both, which occurrences and stored patches have. Patches are
-/// bound to it: a device may state a new version only some time after its installation.
-#[must_use]
-pub fn main_version_in(text: &str) -> &str {
-    text.split_once(BEFORE_STATED_VERSION)
-        .map_or(text, |(main, _)| main)
-}
-
 /// Reads `F-31`, `f31` or `31`.
 #[must_use]
 pub fn parse_number(text: &str) -> Option<u64> {
@@ -159,6 +152,3 @@ pub fn parse_number(text: &str) -> Option<u64> {
         .map(|it| it.strip_prefix('-').unwrap_or(it));
     digits.unwrap_or(text).parse().ok().filter(|it| *it != 0)
 }
-
-/// Stored decisions and the subjects of questions contain it, so it never changes.
-const BEFORE_STATED_VERSION: &str = " (the device says ";

@@ -14,6 +14,7 @@
 //! * A kind of alert: `alert.rs`
 //! * A reason of a refusal: `refusal.rs`
 //! * A state of a finding: `finding.rs`
+//! * The facts of a finding's evidence: `evidence.rs`
 //! * A fact's name: `fact.rs`
 //!
 //! A new variant of such an enum also needs its name in `tests.rs`.
@@ -23,6 +24,7 @@ pub mod alert;
 mod client;
 mod device_table;
 pub mod event;
+mod evidence;
 pub mod fact;
 pub mod finding;
 pub mod limits;

@@ -54,6 +54,7 @@ interface FindingData {
     device_ids: string[];
   }[];
   older: number | null;
+  has_new_version: boolean;
   has_kev: boolean;
   warnings: string[];
   buttons: Buttons;

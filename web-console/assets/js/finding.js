@@ -29,14 +29,8 @@ const VULNERABILITIES_SHOWN = 5;
 /** A decision names each selected device, and a request has a limit. */
 const SELECTED_MAX = 500;
 
-/** The commands in remedies, the privilege for the button that does the same, and its name. */
-/** @type {[RegExp, "edit" | "contain", string][]} */
-const BUTTONS = [
-  [/`ward device absence`/, "edit", "“Plan absence” on the device's page"],
-  [/(?<=(?:connect|Enrol) it with )`ward route add`/, "edit", "“Connect a device” in Devices"],
-  [/`ward route add`/, "edit", "“Add route” on the device's page"],
-  [/`ward device contain( --dry-run)?`/, "contain", "“Contain” on the device's page"],
-];
+/** The rules whose remedy is to connect a host that is not a device yet. */
+const RULES_OF_HOSTS = ["not-enrolled", "wrong-segment"];
 
 /** @typedef {Map<string, Occurrence>} Selected */
 
@@ -187,10 +181,21 @@ function evidence({ finding: { why, advisory, rule }, devices: { rows } }) {
 
 /** @param {FindingData} data */
 function remedy({ finding, buttons }) {
-  let own = finding.remedy.replace("Run `ward device diagnose DEVICE`", "Read the device's page");
-  for (const [command, privilege, name] of BUTTONS) {
-    if (buttons[privilege]) own = own.replace(command, name);
-  }
+  const route = RULES_OF_HOSTS.includes(finding.rule)
+    ? "“Connect a device” in Devices"
+    : "“Add route” on the device's page";
+  const contain = buttons.contain && "“Contain” on the device's page";
+
+  /** Where this person finds the same in the console, by command. */
+  const equivalents = new Map([
+    ["ward device diagnose DEVICE", "the device's page"],
+    ["ward device absence", buttons.edit && "“Plan absence” on the device's page"],
+    ["ward route add", buttons.edit && route],
+    ["ward device contain", contain],
+    ["ward device contain --dry-run", contain],
+  ]);
+  const own = finding.remedy.replace(/`([^`]+)`/g, (code, name) => equivalents.get(name) || code);
+
   // An advisory's text has no commands of Ward.
   const text = finding.advisory ? finding.remedy : withCode(own);
   return card("What to do", "", h("p", { class: "prose" }, text));
@@ -304,7 +309,7 @@ function detail(text) {
  * @param {FindingData} data
  * @param {URLSearchParams} parameters
  */
-function steps({ history, older }, parameters) {
+function steps({ history, older, has_new_version: hasNewVersion }, parameters) {
   const items = history.map((it) =>
     h(
       "li",
@@ -322,8 +327,7 @@ function steps({ history, older }, parameters) {
   ];
   const navigation = h("nav", { class: "pager", "aria-label": "Steps" }, buttons);
   const author =
-    history.some((it) => it.message.includes("The version has changed")) &&
-    none("If a person recorded the new version, the device's History says who.");
+    hasNewVersion && none("If a person recorded the new version, the device's History says who.");
   return card(
     "History",
     "events wide",

@@ -6,7 +6,8 @@ use collector_api::finding::{FindingState, parse_number};
 use collector_api::v1::{self, Finding, FindingChange, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
-use inventory::Field;
+use inventory::software_version::{same_version, versions};
+use inventory::{Field, Row};
 use serde::Serialize;
 
 use super::finding_list::Readable;
@@ -28,6 +29,8 @@ struct Described<'a> {
     history: Vec<Step<'a>>,
     /// The parameter `before` of older steps, if there are any.
     older: Option<u64>,
+    /// Whether a device has another version than it was resolved or decided with in `history`.
+    has_new_version: bool,
     warnings: &'a [String],
     /// Without a KEV catalog, nothing says that a vulnerability is not exploited.
     has_kev: bool,
@@ -93,15 +96,13 @@ pub(super) async fn describe(
             location: row_of(occurrence).map_or("", |row| &*row.place),
             declared_version: row_of(occurrence)
                 .map_or("", |row| row.declared.get(Field::SoftwareVersion)),
-            current_version: row_of(occurrence).map_or_else(String::new, |row| {
-                let (main, stated) = inventory::software_version::versions(row);
-                Occurrence::default().with_versions(main, stated).version
-            }),
+            current_version: row_of(occurrence).map_or_else(String::new, current_version),
             seen: seen::of_device(finding, occurrence),
         }),
         groups: groups(finding),
         history: steps(&history.changes),
         older: last.filter(|_| history.more).map(|it| it.id),
+        has_new_version: has_new_version(&history.changes, &rows),
         warnings: &listed.warnings,
         has_kev,
         buttons: state.actor(session)?.privileges.buttons(),
@@ -140,6 +141,23 @@ async fn has_kev(collector: &collector_api::CollectorClient) -> bool {
 
 fn missing() -> Error {
     Error::new(Reason::InvalidArgument, "no finding has this number")
+}
+
+fn current_version(row: &Row) -> String {
+    let (main, stated) = versions(row);
+    Occurrence::default().with_versions(main, stated).version
+}
+
+fn has_new_version(changes: &[FindingChange], rows: &HashMap<&str, &Row>) -> bool {
+    let occurrences = changes
+        .iter()
+        .filter_map(|change| change.occurrence.as_ref());
+    let mut closed = occurrences.filter(|occurrence| !occurrence.is(FindingState::Open));
+
+    closed.any(|former| {
+        let row = rows.get(&*former.device_id);
+        row.is_some_and(|row| !same_version(&former.version, &current_version(row)))
+    })
 }
 
 fn groups(finding: &Finding) -> Vec<Group<'_>> {

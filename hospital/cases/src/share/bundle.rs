@@ -234,8 +234,8 @@ fn sighting(site: &Site, rows: &[&Row], address: IpAddr) -> Option<Sighting> {
         }
         // A finding outlasts a destination that later ones have displaced.
         for contact in site.contacts.iter().filter(|it| it.device_id == row.id) {
-            let connection = contact.why.split(';').next().unwrap_or_default();
-            let is_named = connection.split([' ', ',']).any(is_address);
+            let evidence = contact.evidence.as_ref();
+            let is_named = evidence.is_some_and(|evidence| is_address(&evidence.peer_address));
             if is_named && contact.since_ms != 0 && devices.insert(&row.id) {
                 times.insert(hour(contact.since_ms));
             }

@@ -1,7 +1,7 @@
 //! What leaves the hospital, and what it is offered.
 
 use collector_api::finding::QUESTION;
-use collector_api::v1::{DecisionInForce, Finding, FindingAdvisory, Occurrence};
+use collector_api::v1::{DecisionInForce, Evidence, Finding, FindingAdvisory, Occurrence};
 use inventory::testing::{self, stored};
 use inventory::{Class, Field};
 use serde_json::{Value, json};
@@ -42,7 +42,9 @@ fn hospital(classes: &[(&str, &str)]) -> Site {
         findings: vec![question(&[""])],
         contacts: vec![Occurrence {
             device_id: "pump-7".into(),
-            why: "it connected to 203.0.113.77 and was answered; listed by 203.0.113.10".into(),
+            evidence: Some(Box::new(
+                Evidence::of_contact([203, 0, 113, 77].into()).listed_by("203.0.113.10"),
+            )),
             since_ms: 1_800_000_000_001,
             ..Occurrence::default()
         }],

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use advisories::Catalog;
-use collector_api::v1::{DecisionInForce, FindingAdvisory};
+use collector_api::v1::{DecisionInForce, Evidence, FindingAdvisory};
 use inventory::{Row, Snapshot};
 use kms_client::model::Secret;
 use segments::Plan;
@@ -52,6 +52,8 @@ pub(crate) struct Detection<'a> {
     pub(crate) severity: Severity,
     /// The evidence in a few words. It is stored when it changes, so it has no relative times.
     pub(crate) why: String,
+    /// The facts of `why` that its resolution needs, when the rule no longer detects it.
+    pub(crate) evidence: Option<Evidence>,
     /// What to do; whole sentences.
     pub(crate) remedy: String,
     /// Since when it is so; 0 if that is not known.

@@ -153,6 +153,7 @@ impl Evaluation<'_> {
         let mut occurrence = Occurrence {
             since_ms: detection.since_ms,
             why: detection.why,
+            evidence: detection.evidence.map(Box::new),
             remedy: Some(detection.remedy)
                 .filter(|it| *it != finding.remedy)
                 .unwrap_or_default(),
@@ -232,6 +233,7 @@ impl Evaluation<'_> {
             vulnerability_ids: former.vulnerability_ids.clone(),
             unfixed_vulnerability_ids: former.unfixed_vulnerability_ids.clone(),
             why: former.why.clone(),
+            evidence: former.evidence.clone(),
             remedy: former.remedy.clone(),
             missing_evidence: missing,
             ..row.map_or_else(|| former.clone(), |row| product::occurrence(row))

@@ -1,13 +1,13 @@
 //! The revoked and replaced identities that were used recently, as rows for their rule.
 //!
 //! Nodes forget their refusals when they restart. So the stored findings count too: their evidence
-//! ends with the day of the latest call.
+//! has the day of the latest call.
 
 use std::collections::BTreeMap;
 
 use collector_api::finding::FindingState;
 use common::confirmed_time::ClockReading;
-use common::time::{DAY_MS, date, parse_rfc3339};
+use common::time::{DAY_MS, date};
 use inventory::{Row, State};
 use kms_client::client::RefusedIdentity;
 
@@ -19,6 +19,8 @@ pub struct Refused {
     /// Like that of an unknown host; its id is the identity, such as `operator:eve`.
     pub(super) row: Row,
     pub(super) why: String,
+    /// The start of the day of its latest call.
+    pub(super) day_ms: u64,
 }
 
 /// Joins what nodes have `reported` with what is stored. An identity has one evidence a day.
@@ -34,7 +36,10 @@ pub fn recent(
         .filter(|it| Rule::of(&it.finding) == Some(Rule::RefusedIdentity));
     let stored = entries.flat_map(|it| it.occurrences.values());
     let stored = stored.filter(|it| !it.is(FindingState::Resolved));
-    let stored = stored.filter_map(|it| Some((&it.device_id, day_in(&it.why)?, it.why.clone())));
+    let stored = stored.filter_map(|occurrence| {
+        let day = occurrence.evidence.as_ref()?.day_ms? / DAY_MS;
+        Some((&occurrence.device_id, day, occurrence.why.clone()))
+    });
     let stored = stored.filter(|(_, day, _)| {
         // A day in the future is from a wrong clock: its week begins with the clock's last jump.
         let start_ms = if *day > today {
@@ -44,6 +49,7 @@ pub fn recent(
         };
         !clock.has_passed(start_ms, (OPEN_DAYS + 1) * DAY_MS - 1)
     });
+
     let mut latest: BTreeMap<_, _> = stored.map(|(id, day, why)| (id, (day, why))).collect();
     for call in reported {
         let time_ms = clock.now_ms.saturating_sub(call.age_ms);
@@ -51,21 +57,23 @@ pub fn recent(
         let known = latest.get(&call.identity);
         let is_known = known.is_some_and(|(known, _)| (day..=today).contains(known));
         if today - day <= OPEN_DAYS && !is_known {
-            latest.insert(&call.identity, (day, evidence(call, time_ms)));
+            latest.insert(&call.identity, (day, describe(call, time_ms)));
         }
     }
-    let refused = latest.into_iter().map(|(id, (_, why))| Refused {
+
+    let refused = latest.into_iter().map(|(id, (day, why))| Refused {
         row: Row {
             id: id.clone(),
             state: State::Unknown,
             ..Row::default()
         },
         why,
+        day_ms: day * DAY_MS,
     });
     refused.collect()
 }
 
-fn evidence(call: &RefusedIdentity, time_ms: u64) -> String {
+fn describe(call: &RefusedIdentity, time_ms: u64) -> String {
     let source = match call.address.as_str() {
         "" => "at the collector".to_owned(),
         address => format!("from {address}"),
@@ -77,17 +85,11 @@ fn evidence(call: &RefusedIdentity, time_ms: u64) -> String {
     )
 }
 
-/// The day since 1970 that [`evidence`] ends with.
-pub(super) fn day_in(evidence: &str) -> Option<u64> {
-    let (_, day) = evidence.rsplit_once(' ')?;
-    Some(parse_rfc3339(&format!("{day}T00:00:00Z"))? / DAY_MS)
-}
-
 const OPEN_DAYS: u64 = 7;
 
 #[cfg(test)]
 mod tests {
-    use collector_api::v1::Occurrence;
+    use collector_api::v1::{Evidence, Occurrence};
 
     use super::*;
 
@@ -115,6 +117,7 @@ mod tests {
         let stored = Occurrence {
             device_id: "operator:eve".into(),
             why: why.into(),
+            evidence: Some(Box::new(Evidence::of_day(100 * DAY_MS))),
             ..Occurrence::default()
         };
         entry.occurrences.insert(stored.device_id.clone(), stored);

@@ -6,7 +6,7 @@ use collector_api::finding::ChangeKind;
 use collector_api::v1::{Finding, FindingTotals, Occurrence};
 
 /// All findings, resolved ones too.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Register {
     /// By number.
     pub entries: BTreeMap<u64, Entry>,
@@ -18,7 +18,7 @@ pub struct Register {
     pub dropped: usize,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Entry {
     /// Without what depends on the states of its devices.
     pub finding: Finding,

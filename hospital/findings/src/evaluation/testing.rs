@@ -18,7 +18,7 @@ use crate::evaluation::detection::{Controls, Input};
 use crate::evaluation::evaluate::evaluate;
 use crate::evaluation::identities::Identities;
 use crate::evaluation::refused::Refused;
-use crate::evaluation::register::Register;
+use crate::evaluation::register::{Register, Update};
 use crate::evaluation::{list, totals};
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
@@ -145,10 +145,11 @@ impl Site {
         };
         let clock = ClockReading::at(input.now_ms);
         let update = evaluate(&self.register, &input, &self.patches, &clock);
-        let changes = update.changes.iter();
-        let changes =
-            changes.map(|it| format!("F-{} {} {}", it.number, it.occurrence.device_id, it.kind));
-        let changes = changes.collect();
+        let changes = changes_of(&update);
+
+        let reworded = evaluate(&reworded(&self.register), &input, &self.patches, &clock);
+        assert_eq!(changes_of(&reworded), changes, "it reads a stored sentence");
+
         self.messages = update.changes.iter().map(|it| it.message.clone()).collect();
         self.register.apply(update);
         self.register.totals = totals::count(&self.register, &input);
@@ -181,6 +182,27 @@ impl Site {
         };
         list::list(&self.register, &request)
     }
+}
+
+fn changes_of(update: &Update) -> Vec<String> {
+    let lines = update.changes.iter().map(|change| {
+        let device_id = &change.occurrence.device_id;
+        format!("F-{} {device_id} {}", change.number, change.kind)
+    });
+    lines.collect()
+}
+
+/// The same findings as a version with other sentences would have stored them.
+fn reworded(register: &Register) -> Register {
+    let mut register = register.clone();
+    for entry in register.entries.values_mut() {
+        entry.finding.title = "another title".to_owned();
+        entry.finding.remedy = "Another remedy.".to_owned();
+        for occurrence in entry.occurrences.values_mut() {
+            occurrence.why = "another clause".to_owned();
+        }
+    }
+    register
 }
 
 pub fn devices(ids: &[&str]) -> Who {

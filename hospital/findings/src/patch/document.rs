@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use collector_api::finding::main_version_in;
 use collector_api::v1::{Occurrence, PatchStatus};
 use common::document::DocumentKind;
 use common::error::Error;
+use common::released_text::findings::main_version_in;
 use kms_client::Client;
 use serde::{Deserialize, Serialize};
 
@@ -96,7 +96,8 @@ impl Patches {
         Self(latest)
     }
 
-    /// What people have recorded for this device and its version.
+    /// What people have recorded for this device and its main version. A device may state a new
+    /// version only some time after its installation.
     #[must_use]
     pub fn status(&self, advisory: &str, on: &Occurrence) -> Option<&PatchStatus> {
         self.of_version(advisory, on, main_version_in(&on.version))

@@ -4,3 +4,5 @@
 //! A caller first looks for the typed fact, and asks this module only if that is absent. The
 //! phrases here are copies of what the releases wrote. They never change, whereas today's sentences
 //! may be reworded freely.
+
+pub mod findings;

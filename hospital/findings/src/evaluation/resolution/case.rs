@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::net::SocketAddr;
 
-use collector_api::v1::Occurrence;
+use collector_api::v1::{Evidence, Occurrence};
 use common::status::Status;
 use inventory::Row;
 
@@ -11,8 +11,7 @@ use crate::evaluation::detection::Input;
 use crate::evaluation::own_addresses::OwnAddresses;
 use crate::host::{StoredHost, Transport};
 
-/// Only its subject and the text of its evidence are stored, so the port, address
-/// or device that it was about is read from those.
+/// Its subject and its stored evidence say which port, address or device it was about.
 pub(in crate::evaluation) struct Case<'a> {
     pub(in crate::evaluation) input: &'a Input<'a>,
     pub(in crate::evaluation) rows: &'a HashMap<&'a str, &'a Row>,
@@ -26,21 +25,32 @@ impl Case<'_> {
         self.input.hosts.of_row(&self.former.device_id)
     }
 
-    /// The destination that the evidence ends with.
+    pub(super) fn evidence(&self) -> Option<&Evidence> {
+        self.former.evidence.as_deref()
+    }
+
+    /// The start of the day that the evidence names.
+    pub(super) fn day_ms(&self) -> Option<u64> {
+        self.evidence()?.day_ms
+    }
+
+    /// What it has connected to without a route.
     pub(super) fn destination(&self) -> Option<SocketAddr> {
-        self.former.why.rsplit(' ').next()?.parse().ok()
+        self.evidence()?.destination.parse().ok()
     }
 }
 
-/// The port that the evidence names, such as `tcp/23`.
+/// The port that was found open.
 pub(super) fn port_of(occurrence: &Occurrence) -> Option<(Transport, u16)> {
-    occurrence.why.split(' ').find_map(|term| {
-        let (transport, number) = term.split_once('/')?;
-        Some((Transport::parse(transport)?, number.parse().ok()?))
-    })
+    let evidence = occurrence.evidence.as_ref()?;
+    let transport = Transport::parse(&evidence.transport)?;
+    let number = u16::try_from(evidence.open_port).ok()?;
+    (number != 0).then_some((transport, number))
 }
 
 /// Good if there is a reason.
 pub(super) fn ended(reason: Option<String>, missing: impl Into<String>) -> Status {
     reason.map_or_else(|| Status::unknown(missing), Status::observed_now)
 }
+
+pub(super) const NO_EVIDENCE: &str = "what it was about is not stored";

@@ -14,12 +14,13 @@ pub(super) fn unapproved(case: &Case<'_>, row: &Row) -> Status {
     if firmware.is_approved != Some(true) {
         return Status::unknown(firmware.why);
     }
-    // Only the text of its evidence outlasts an evaluation that does not detect it.
-    let stated = case.former.why.split_once("the stated version ");
+
+    // A device that has stopped stating an unapproved version may still have it.
     let mut approved = firmware.images.iter().filter(|image| image.is_approved);
-    if let Some((_, stated)) = stated
+    if let Some(evidence) = case.evidence()
+        && evidence.is_firmware_stated
         && row.stated_version().is_empty()
-        && !approved.any(|image| stated.starts_with(&format!("{} is ", image.version)))
+        && !approved.any(|image| image.version == evidence.firmware_version)
     {
         return Status::unknown("it no longer states a version");
     }

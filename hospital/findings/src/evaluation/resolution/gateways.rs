@@ -8,9 +8,8 @@ use common::status::Status;
 use common::time::{DAY_MS, date};
 use inventory::{Peer, Row, State};
 
-use super::case::{Case, ended};
-use crate::evaluation::refused::day_in;
-use crate::evaluation::rules::evidence::{direction, is_recent};
+use super::case::{Case, NO_EVIDENCE, ended};
+use crate::evaluation::rules::evidence::{direction, is_recent, is_reverse};
 use crate::limits::{FACT_IN_USE_MS, PASSWORD_UNUSED_MS, UNUSED_MS};
 
 pub(super) fn plaintext(case: &Case<'_>, row: &Row) -> Status {
@@ -74,10 +73,12 @@ fn by_conversation(
     is_in_order: impl Fn(&Peer, &Conversation) -> bool,
 ) -> Status {
     let service = case.subject.split('/').next().unwrap_or_default();
+    let was_reverse = case.evidence().and_then(|evidence| evidence.is_reverse);
     let peers = row
         .peers
         .iter()
-        .filter(|peer| peer.name == service && case.former.why.contains(&direction(peer)));
+        .filter(|peer| peer.name == service && Some(is_reverse(peer)) == was_reverse);
+
     let reason = peers.max_by_key(|peer| peer.last_seen_ms).and_then(|peer| {
         if !is_recent(case.input, peer.last_seen_ms) {
             return works_without(row, peer);
@@ -115,8 +116,9 @@ pub(super) fn certificate(case: &Case<'_>, row: &Row) -> Status {
             date(new.not_after_ms)
         )
     });
-    let outlived = day_in(&case.former.why)
-        .filter(|day| last_sent_ms(row).saturating_sub(day * DAY_MS) >= UNUSED_MS)
+    let outlived = case
+        .day_ms()
+        .filter(|ended_ms| last_sent_ms(row).saturating_sub(*ended_ms) >= UNUSED_MS)
         .map(|_| "The device works without that certificate, 30 days after its end.".to_owned());
     ended(
         renewed.or(outlived),
@@ -125,7 +127,7 @@ pub(super) fn certificate(case: &Case<'_>, row: &Row) -> Status {
 }
 
 pub(super) fn archive_gap(case: &Case<'_>, row: &Row) -> Status {
-    let next_day_ms = day_in(&case.former.why).map_or(u64::MAX, |day| (day + 1) * DAY_MS);
+    let next_day_ms = case.day_ms().map_or(u64::MAX, |day_ms| day_ms + DAY_MS);
     let is_reporting = |id: &str| {
         let mut gateways = case.input.snapshot.gateways.iter();
         gateways.any(|core| core.gateway.id == id && core.is_reporting())
@@ -184,7 +186,11 @@ pub(super) fn default_name(case: &Case<'_>, row: &Row) -> Status {
 }
 
 pub(super) fn duplicate_name(case: &Case<'_>, row: &Row) -> Status {
-    let other_id = case.former.why.split(' ').next().unwrap_or_default();
+    let Some(evidence) = case.evidence() else {
+        return Status::unknown(NO_EVIDENCE);
+    };
+
+    let other_id = &*evidence.other_device_id;
     let Some(other) = case
         .rows
         .get(other_id)
@@ -192,6 +198,7 @@ pub(super) fn duplicate_name(case: &Case<'_>, row: &Row) -> Status {
     else {
         return Status::observed_now(format!("{other_id} is no longer in service."));
     };
+
     let both = row.observed.as_ref().zip(other.observed.as_ref());
     let differ = both.is_some_and(|(one, other)| match case.subject {
         "ae-title" => {

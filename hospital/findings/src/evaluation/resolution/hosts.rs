@@ -43,10 +43,10 @@ pub(super) fn risky_port(case: &Case<'_>) -> Status {
         .into_iter()
         .flat_map(|row| &row.hosts);
     let other = listed.flat_map(|host| &host.scanned_ports).find(|port| {
-        case.former
-            .why
-            .contains(&format!(" {}/{} ", port.transport, port.number))
-            && !["", "tcpwrapped", "unknown"].contains(&&*port.service)
+        let is_same_port = case.evidence().is_some_and(|evidence| {
+            evidence.transport == port.transport && evidence.open_port == port.number
+        });
+        is_same_port && !["", "tcpwrapped", "unknown"].contains(&&*port.service)
     });
     let other = other.map(|port| format!("A later scan found {} on that port.", port.service));
     ended(closed_port(case).or(other), NO_SCAN)
@@ -240,15 +240,14 @@ fn is_forwarded(case: &Case<'_>) -> bool {
 
 /// Whether the rule still sees the connection.
 fn is_listed(case: &Case<'_>, row: &Row) -> bool {
-    let transport = if case.former.why.starts_with("UDP") {
-        "udp"
-    } else {
-        "tcp"
+    let Some(evidence) = case.evidence() else {
+        return false;
     };
+
     let mut direct = row
         .peers
         .iter()
-        .filter(|peer| peer.conversation.is_none() && peer.protocol == transport);
+        .filter(|peer| peer.conversation.is_none() && peer.protocol == evidence.transport);
     direct.any(|peer| {
         peer.name.parse().ok() == case.destination() && is_recent(case.input, peer.last_seen_ms)
     })

@@ -3,19 +3,23 @@
 
 use advisories::Observable;
 use collector_api::finding::OWN_ADDRESS;
+use collector_api::v1::Evidence;
 use common::status::Status;
 use ipnet::IpNet;
 
-use super::case::Case;
+use super::case::{Case, NO_EVIDENCE};
 use super::hosts::no_contact;
-use crate::evaluation::rules::indicator::HAS_DIGEST;
 use inventory::software_version::same_version;
 
 pub(in crate::evaluation) fn of_indicator(case: &Case<'_>) -> Status {
+    let Some(evidence) = case.evidence() else {
+        return Status::unknown(NO_EVIDENCE);
+    };
+
     let indicators = case.input.catalog.indicators();
     let now_ms = case.input.now_ms;
     let value = Observable::named(case.subject.trim_start_matches(OWN_ADDRESS));
-    let feed = case.former.why.rsplit(' ').next().unwrap_or_default();
+    let feed = &evidence.feed;
     let state = indicators.find(&value, now_ms).map(|it| it.state(now_ms));
     let is_listed = state.is_some_and(|state| !state.is_withdrawn());
     if !is_listed && indicators.has(feed, &value) {
@@ -24,9 +28,10 @@ pub(in crate::evaluation) fn of_indicator(case: &Case<'_>) -> Status {
     if !is_listed && indicators.count_of(feed).is_none() {
         return Status::observed_now(format!("The feed {feed} was removed."));
     }
+
     match value {
         Observable::Network(network) => of_address(case, network),
-        Observable::Sha256(_) | Observable::Unusable(..) => of_firmware(case),
+        Observable::Sha256(_) | Observable::Unusable(..) => of_firmware(case, evidence),
     }
 }
 
@@ -58,16 +63,16 @@ fn of_address(case: &Case<'_>, network: IpNet) -> Status {
 }
 
 /// Removing the image from the approved ones changes nothing on the device.
-fn of_firmware(case: &Case<'_>) -> Status {
+fn of_firmware(case: &Case<'_>, evidence: &Evidence) -> Status {
     let row = case.rows.get(&*case.former.device_id);
     let (Some(approved), Some(row)) = (&case.input.controls.firmware, row) else {
         return Status::unknown("the collector cannot read which firmware is approved");
     };
-    let (before, _) = case.former.why.split_once(HAS_DIGEST).unwrap_or_default();
-    let (source, listed) = before.split_once(" version ").unwrap_or_default();
+
+    let listed = &evidence.firmware_version;
     let versions = approved.of_device(row).versions;
     let is_unknown =
-        versions.is_empty() || (source == "the stated" && row.stated_version().is_empty());
+        versions.is_empty() || (evidence.is_firmware_stated && row.stated_version().is_empty());
     if is_unknown || versions.iter().any(|it| same_version(&it.version, listed)) {
         return Status::unknown("it is not known to have another version");
     }

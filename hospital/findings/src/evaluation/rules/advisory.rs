@@ -181,6 +181,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         title,
         severity: Scores::of(&advisory.vulnerabilities).severity(),
         why,
+        evidence: None,
         remedy,
         since_ms: 0,
         advisory: Some(matched),

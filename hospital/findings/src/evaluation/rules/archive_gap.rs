@@ -1,5 +1,6 @@
 //! A device whose traffic of the last week is not all in the archive.
 
+use collector_api::v1::Evidence;
 use common::time::date;
 use inventory::limits::ARCHIVE_GAP_WARNING_MS;
 
@@ -14,6 +15,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         let why = format!("the latest is of {}", date(seen.last_archive_gap_ms));
         Detection {
             since_ms: seen.last_archive_gap_ms,
+            evidence: Some(Evidence::of_day(seen.last_archive_gap_ms)),
             ..detection(row, Severity::Medium, (TITLE, REMEDY), why)
         }
     });

@@ -2,6 +2,7 @@
 //! tunnels are renewed by Ward.
 
 use collector_api::tls::CertificateUsage;
+use collector_api::v1::Evidence;
 use common::time::{DAY_MS, date};
 use inventory::limits::CERTIFICATE_WARNING_MS;
 
@@ -34,6 +35,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             } else {
                 format!("{usage}/{name}")
             },
+            evidence: Some(Evidence::of_day(ends_ms)),
             ..detection(row, severity, (title, REMEDY), why)
         })
     });

@@ -1,8 +1,9 @@
 //! A password that crosses a connection without TLS (ADR 0060).
 
 use collector_api::tls::TlsVersion;
+use collector_api::v1::Evidence;
 
-use super::evidence::{conversations, detection, direction};
+use super::evidence::{conversations, detection, direction, is_reverse};
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
@@ -19,6 +20,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             Some(Detection {
                 subject: format!("{}/{}", peer.name, used.mechanism),
                 since_ms: used.first_seen_ms,
+                evidence: Some(Evidence::of_conversation(is_reverse(peer))),
                 ..detection(row, Severity::High, (TITLE, REMEDY), why)
             })
         }));

@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use collector_api::v1::Evidence;
+
 use super::evidence::{detection, is_recent, observed};
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
@@ -15,22 +17,23 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     for (row, it) in titled() {
         holders.entry(&it.ae_title).or_default().push(&row.id);
     }
+
     let titles = titled().filter_map(|(row, seen)| {
         let other = holders[&*seen.ae_title].iter().find(|id| **id != row.id)?;
         let why = format!("{other} has the AE title {} too", seen.ae_title);
-        Some((row, "ae-title", Severity::Low, why))
+        Some((row, *other, "ae-title", Severity::Low, why))
     });
     let hardware = observed(input).filter_map(|(row, seen)| {
-        let why = format!(
-            "{} states its hardware number too",
-            seen.same_hardware_as.first()?
-        );
-        Some((row, "eui64", Severity::Medium, why))
+        let other = seen.same_hardware_as.first()?;
+        let why = format!("{other} states its hardware number too");
+        Some((row, other.as_str(), "eui64", Severity::Medium, why))
     });
+
     let all = titles
         .chain(hardware)
-        .map(|(row, subject, severity, why)| Detection {
+        .map(|(row, other, subject, severity, why)| Detection {
             subject: subject.to_owned(),
+            evidence: Some(Evidence::of_other_device(other)),
             ..detection(row, severity, (TITLE, REMEDY), why)
         });
     all.collect()

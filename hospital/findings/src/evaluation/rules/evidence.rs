@@ -1,7 +1,7 @@
 //! What several rules read of a row, and how they word it.
 
 use collector_api::alert::AlertKind;
-use collector_api::v1;
+use collector_api::v1::{self, Evidence};
 use inventory::{Peer, Row};
 
 use crate::evaluation::detection::{Detection, Input};
@@ -21,6 +21,7 @@ pub(super) fn detection<'a>(
         title: title.to_owned(),
         severity,
         why,
+        evidence: None,
         remedy: remedy.to_owned(),
         since_ms: 0,
         advisory: None,
@@ -83,6 +84,7 @@ pub(super) fn of_alerts<'a>(
         Detection {
             subject: alert.id.clone(),
             since_ms: alert.first_seen_ms,
+            evidence: (kind == AlertKind::Vulnerability).then(|| open_port(&alert.port)),
             ..detection(row, Severity::named(&alert.severity), (&title, remedy), why)
         }
     });
@@ -106,13 +108,22 @@ pub(super) fn traffic(tool: &str, alert: &v1::HostAlert) -> String {
 
 /// Such as `to pacs`, or `from pacs` if the server connects.
 pub(in crate::evaluation) fn direction(peer: &Peer) -> String {
-    let id = peer.conversation.as_ref().and_then(|it| it.id.as_ref());
-    let preposition = if id.is_some_and(|it| it.reverse) {
-        "from"
-    } else {
-        "to"
-    };
+    let preposition = if is_reverse(peer) { "from" } else { "to" };
     format!("{preposition} {}", peer.name)
+}
+
+/// Whether the server connects to the device.
+pub(in crate::evaluation) fn is_reverse(peer: &Peer) -> bool {
+    let conversation = peer.conversation.as_ref();
+    let id = conversation.and_then(|conversation| conversation.id.as_ref());
+    id.is_some_and(|id| id.reverse)
+}
+
+/// The evidence of a port as the collector's contract names it, such as `tcp/23`. An empty name
+/// stands for the whole host.
+pub(super) fn open_port(name: &str) -> Evidence {
+    let (transport, number) = name.split_once('/').unwrap_or_default();
+    Evidence::of_open_port(transport, number.parse().unwrap_or(0))
 }
 
 /// The port of a peer past Ward.

@@ -1,10 +1,11 @@
 //! A host has had a connection with an address that a feed lists, or a device has firmware with a
-//! listed digest. The evidence ends with the feed's name, which its resolution reads.
+//! listed digest.
 
 use std::collections::HashMap;
 
 use advisories::{IndicatorState, Listing, Observable};
 use collector_api::finding::OWN_ADDRESS;
+use collector_api::v1::Evidence;
 use inventory::Row;
 
 use super::evidence::detection;
@@ -67,7 +68,7 @@ fn of_contact<'a>(
         .indicators()
         .find(&Observable::named(value), now_ms);
     let listing = listing.filter(|listing| !listing.state(now_ms).is_withdrawn())?;
-    let why = evidence(&connection(contact), listing);
+    let why = with_feed(&connection(contact), listing);
     let (subject, detection) = if let Some(name) = own_name {
         let title = format!("the indicator {value} lists {name}");
         let low = detection(row, Severity::Low, (&title, OWN_REMEDY), why);
@@ -79,8 +80,14 @@ fn of_contact<'a>(
             detection(row, Severity::High, (&title, REMEDY), why),
         )
     };
+
+    let other_end = match contact.direction {
+        Direction::Refused => contact.peer.address.ip(),
+        Direction::Inbound | Direction::Outbound => contact.address,
+    };
     Some(Detection {
         subject,
+        evidence: Some(Evidence::of_contact(other_end).listed_by(&listing.feed)),
         since_ms: contact.peer.first_seen_ms,
         ..detection
     })
@@ -116,16 +123,22 @@ fn of_firmware<'a>(input: &Input<'_>, row: &'a Row) -> Vec<Detection<'a>> {
         let listing = listing.filter(|listing| listing.state(now_ms) == IndicatorState::Active)?;
         let mut versions = firmware.versions.iter();
         let installed = versions.find(|it| same_version(&it.version, &image.version))?;
+
         let source = if installed.is_declared {
             "declared"
         } else {
             "stated"
         };
-        let what = format!("the {source} version {}{HAS_DIGEST}", installed.version);
+        let what = format!(
+            "the {source} version {} has an image with this digest",
+            installed.version
+        );
         let title = titled(FIRMWARE_TITLE, listing);
-        let why = evidence(&what, listing);
+        let why = with_feed(&what, listing);
+        let evidence = Evidence::of_firmware(&installed.version, !installed.is_declared);
         Some(Detection {
             subject: image.id.clone(),
+            evidence: Some(evidence.listed_by(&listing.feed)),
             ..detection(row, Severity::High, (&title, FIRMWARE_REMEDY), why)
         })
     });
@@ -139,12 +152,9 @@ fn titled(title: &str, listing: &Listing) -> String {
     }
 }
 
-fn evidence(what: &str, listing: &Listing) -> String {
+fn with_feed(what: &str, listing: &Listing) -> String {
     format!("{what}; listed by the feed {}", listing.feed)
 }
-
-/// It follows the version in the evidence.
-pub(in crate::evaluation) const HAS_DIGEST: &str = " has an image with this digest";
 
 const FIRMWARE_TITLE: &str = "an indicator lists its firmware";
 const REMEDY: &str = "Read the feed's report on this indicator; feeds also list harmless \

@@ -10,7 +10,7 @@ mod clear_text_service;
 mod default_name;
 mod duplicate_name;
 pub(super) mod evidence;
-pub(super) mod indicator;
+mod indicator;
 pub(super) mod mds2;
 pub(super) mod members;
 mod not_enrolled;

@@ -3,9 +3,10 @@
 
 use std::collections::HashSet;
 
+use collector_api::v1::Evidence;
 use inventory::Row;
 
-use super::evidence::{detection, is_recent, port, recent_peers};
+use super::evidence::{detection, is_recent, open_port, port, recent_peers};
 use crate::evaluation::detection::{Detection, Input};
 use crate::limits::MEDICAL_PORTS;
 use crate::severity::Severity;
@@ -18,16 +19,22 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let hosts = input.snapshot.rows.iter();
     let hosts = hosts.filter(|row| !row.is_enrolled() && is_recent(input, row.last_seen_ms));
     let detections = hosts.filter_map(|row| {
-        let (severity, why) = evidence(input, row, &servers)?;
+        let (severity, why, evidence) = behaviour(input, row, &servers)?;
         Some(Detection {
             since_ms: row.first_seen_ms,
+            evidence: Some(evidence),
             ..detection(row, severity, (TITLE, REMEDY), why)
         })
     });
     detections.collect()
 }
 
-fn evidence(input: &Input<'_>, row: &Row, servers: &HashSet<&str>) -> Option<(Severity, String)> {
+/// The strongest sign that the host is a medical device.
+fn behaviour(
+    input: &Input<'_>,
+    row: &Row,
+    servers: &HashSet<&str>,
+) -> Option<(Severity, String, Evidence)> {
     let is_medical = |port: u16| MEDICAL_PORTS.contains(&port);
     let peers = recent_peers(input, row);
     let mut direct = peers
@@ -36,15 +43,25 @@ fn evidence(input: &Input<'_>, row: &Row, servers: &HashSet<&str>) -> Option<(Se
     if let Some(peer) =
         direct.find(|it| servers.contains(&*it.name) || port(&it.name).is_some_and(is_medical))
     {
-        return Some((Severity::Medium, format!("it connects to {}", peer.name)));
+        let why = format!("it connects to {}", peer.name);
+        let evidence = Evidence::of_connection("tcp", &peer.name);
+        return Some((Severity::Medium, why, evidence));
     }
+
     if let Some(peer) = peers.iter().find(|it| it.refused) {
-        return Some((Severity::Low, format!("it was refused at {}", peer.name)));
+        let why = format!("it was refused at {}", peer.name);
+        let evidence = Evidence::of_connection("tcp", &peer.name);
+        return Some((Severity::Low, why, evidence));
     }
+
     let mut open = row.hosts.iter().flat_map(|it| &it.open_ports);
     let number = |name: &str| name.strip_prefix("tcp/")?.parse().ok();
     let open = open.find(|it| number(it).is_some_and(is_medical))?;
-    Some((Severity::Low, format!("it listens on {open}")))
+    Some((
+        Severity::Low,
+        format!("it listens on {open}"),
+        open_port(open),
+    ))
 }
 
 const TITLE: &str = "a host is not enrolled";

@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 
+use collector_api::v1::Evidence;
 use inventory::{Peer, Row};
 
 use super::evidence::{detection, recent_peers};
@@ -23,6 +24,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             Some(Detection {
                 subject,
                 since_ms: peer.first_seen_ms,
+                evidence: Some(Evidence::of_connection(&peer.protocol, &peer.name)),
                 ..detection(row, severity, (TITLE, REMEDY), why)
             })
         }));

@@ -1,6 +1,8 @@
 //! A device whose latest flow went past the tunnel, by an order for plain text.
 
-use super::evidence::{conversations, detection, direction};
+use collector_api::v1::Evidence;
+
+use super::evidence::{conversations, detection, direction, is_reverse};
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
@@ -14,6 +16,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         );
         Detection {
             subject: peer.name.clone(),
+            evidence: Some(Evidence::of_conversation(is_reverse(peer))),
             ..detection(row, Severity::High, (TITLE, REMEDY), why)
         }
     });

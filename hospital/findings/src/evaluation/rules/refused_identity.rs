@@ -1,5 +1,7 @@
 //! Somebody calls with a key that was revoked or replaced.
 
+use collector_api::v1::Evidence;
+
 use super::evidence::detection;
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
@@ -9,6 +11,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         let title = format!("{}: a revoked or replaced key is in use", refused.row.id);
         Detection {
             subject: refused.row.id.clone(),
+            evidence: Some(Evidence::of_day(refused.day_ms)),
             ..detection(
                 &refused.row,
                 Severity::High,

@@ -1,8 +1,9 @@
 //! A device whose messages its server rejects.
 
+use collector_api::v1::Evidence;
 use inventory::MOST_CRITICAL;
 
-use super::evidence::{conversations, detection, direction};
+use super::evidence::{conversations, detection, direction, is_reverse};
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
@@ -25,6 +26,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         );
         Some(Detection {
             subject: peer.name.clone(),
+            evidence: Some(Evidence::of_conversation(is_reverse(peer))),
             ..detection(row, severity, (TITLE, REMEDY), why)
         })
     });

@@ -1,6 +1,6 @@
 //! A port for remote control or file transfer that a scan found open on a device.
 
-use collector_api::v1::ScannedPort;
+use collector_api::v1::{Evidence, ScannedPort};
 
 use super::evidence::{detection, hosts};
 use crate::evaluation::detection::{Detection, Input};
@@ -14,6 +14,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         let why = format!("nmap found {}/{} open", port.transport, port.number);
         Some(Detection {
             subject: label.to_lowercase(),
+            evidence: Some(Evidence::of_open_port(&port.transport, port.number)),
             ..detection(row, *severity, (&format!("{label} is open"), REMEDY), why)
         })
     });

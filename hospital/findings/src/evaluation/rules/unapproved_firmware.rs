@@ -1,6 +1,8 @@
 //! A device that states, or is declared to have, a version that no approved image of its model has.
 //! A model without any image is not checked.
 
+use collector_api::v1::Evidence;
+
 use super::evidence::detection;
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
@@ -11,13 +13,25 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     };
     let unapproved = input.devices().filter_map(|row| {
         let firmware = approved.of_device(row);
+        if firmware.is_approved != Some(false) {
+            return None;
+        }
+
         let severity = if row.criticality == "life-support" {
             Severity::High
         } else {
             Severity::Medium
         };
-        (firmware.is_approved == Some(false))
-            .then(|| detection(row, severity, (TITLE, REMEDY), firmware.why))
+
+        let stated = firmware
+            .versions
+            .iter()
+            .find(|version| !version.is_declared);
+        let evidence = stated.map(|stated| Evidence::of_firmware(&stated.version, true));
+        Some(Detection {
+            evidence: Some(evidence.unwrap_or_default()),
+            ..detection(row, severity, (TITLE, REMEDY), firmware.why)
+        })
     });
     unapproved.collect()
 }

@@ -4,7 +4,7 @@
 use common::time::date;
 use segments::Direction;
 
-use super::evidence::{detection, hosts, is_recent};
+use super::evidence::{detection, hosts, is_recent, open_port};
 use super::members::Member;
 use crate::evaluation::detection::{Detection, Input};
 use crate::limits::{MEDICAL_PORTS, UNUSED_MS};
@@ -23,6 +23,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             let subject = format!("tcp/{}", port.number);
             let why = format!("no traffic to {subject} since {}", date(since_ms));
             detections.push(Detection {
+                evidence: Some(open_port(&subject)),
                 subject,
                 ..detection(row, Severity::Low, (TITLE, REMEDY), why)
             });
@@ -64,6 +65,7 @@ fn not_permitted<'a>(input: &Input<'a>, member: &Member<'a>) -> Vec<Detection<'a
     let found = ports.map(|subject| {
         let why = format!("no entry of {} permits {subject} {effect}", rules.name);
         Detection {
+            evidence: Some(open_port(&subject)),
             subject,
             ..detection(row, Severity::Low, (TITLE, REMEDY), why)
         }

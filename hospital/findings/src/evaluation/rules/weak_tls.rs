@@ -1,8 +1,9 @@
 //! A device and its server that agree on TLS before 1.2 (RFC 8996), or on none on a `tls` route.
 
 use collector_api::tls::TlsVersion;
+use collector_api::v1::Evidence;
 
-use super::evidence::{conversations, detection, direction};
+use super::evidence::{conversations, detection, direction, is_reverse};
 use crate::evaluation::detection::{Detection, Input};
 use crate::severity::Severity;
 
@@ -18,6 +19,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         let why = format!("{version} {}", direction(peer));
         Some(Detection {
             subject: peer.name.clone(),
+            evidence: Some(Evidence::of_conversation(is_reverse(peer))),
             ..detection(row, severity, (TITLE, REMEDY), why)
         })
     });

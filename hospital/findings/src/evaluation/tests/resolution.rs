@@ -146,12 +146,28 @@ fn the_use_of_a_revoked_key_ends_only_while_the_nodes_answer() {
     site.refused.push(Refused {
         row: device("operator:eve", |_| {}),
         why: "its revoked key was used".to_owned(),
+        day_ms: site.now_ms(),
     });
     assert!(site.history().contains("opened"));
     (site.refused, site.are_nodes_silent) = (Vec::new(), true);
     assert_unresolved(&site.history());
     site.are_nodes_silent = false;
     assert_resolved(&site.history(), "No node has reported a call");
+}
+
+#[test]
+fn a_finding_whose_evidence_is_not_stored_stays_open() {
+    for rule in [Rule::DuplicateName, Rule::Indicator] {
+        let mut site = Site::default();
+        let entry = site.register.entries.entry(1).or_default();
+        entry.finding.number = 1;
+        entry.finding.rule = rule.as_str().to_owned();
+        let former = entry.occurrences.entry("ct-1".to_owned()).or_default();
+        former.device_id = "ct-1".to_owned();
+        former.state = "open".to_owned();
+
+        assert_unresolved(&site.history_of(device("ct-1", |_| {})));
+    }
 }
 
 #[test]
