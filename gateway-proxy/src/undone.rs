@@ -65,6 +65,16 @@ pub(crate) fn of_device(
     before: &ContainmentState,
     now: Option<&ContainmentState>,
 ) -> Option<String> {
+    let is_unchanged = now.is_some_and(|now| {
+        now.level == before.level
+            && (now.level == ContainLevel::None || now.services == before.services)
+            && now.gateway == before.gateway
+            && now.allowance.as_secs() == before.allowance.as_secs()
+    });
+    if is_unchanged {
+        return None;
+    }
+
     let describe = |state: &ContainmentState| {
         let order = if state.level == ContainLevel::None {
             "not contained".to_owned()
@@ -84,7 +94,7 @@ pub(crate) fn of_device(
     };
     let before = describe(before);
     let now = now.map_or_else(|| "not enrolled".to_owned(), describe);
-    (before != now).then(|| format!("device {device} was {before}, and is {now}"))
+    Some(format!("device {device} was {before}, and is {now}"))
 }
 
 /// How routes and services differ, each with all its fields, so that it can be entered again.

@@ -103,6 +103,9 @@ pub use sys::alloc::WipingAllocator;
 /// The bodies of documents, for Ward's own programs. They get further fields in any version.
 #[doc(hidden)]
 pub use ward_proto::documents::v1 as documents;
+/// The assessment of a cluster's health, for Ward's own programs. It may change in any version.
+#[doc(hidden)]
+pub use ward_proto::health;
 
 /// For Ward's own programs; it may change in any version. In a module, because `kms_client::*` must
 /// not hide the crates `log` and `time`.

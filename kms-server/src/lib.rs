@@ -24,11 +24,16 @@
 //! Keys and secrets:
 //!
 //! * How keys are used: `crypto/`
-//! * How a node unseals: `api/unseal.rs`
+//! * How a node unseals: `api/unseal.rs`; its job: `node/unseal.rs`
+//! * Stopping all use of keys: `api/seals/manual.rs`, and `check_manual_seal` in `api/context.rs`
+//! * How much an identity may decrypt: `quota/`
+//! * The reason for reading an archive: `api/crypto/archive_read.rs`
+//! * Moving archives to newer key versions: `api/rewraps/`
 //! * Rotation of keys by their periods: `node/key_rotation.rs`
 //! * Rotation of the root key and of terms: `node/term_rotation.rs`
 //! * Destruction of keys: `node/destruction_job.rs`
 //! * What postpones a destruction: `api/destructions/obstacles.rs`
+//! * The legal holds and the confirmed time that a node knows: `api/retention.rs`
 //! * Reading a secret: `api/crypto/read_secret.rs`
 //! * The other verbs of secrets: `api/secrets/`
 //!
@@ -40,6 +45,7 @@
 //! * What a step in a rotation of the authority waits for: `api/authorities/obstacles.rs`
 //! * What an invitation gives: `api/identities/invitation.rs`
 //! * Logins: `api/logins/`
+//! * What policies see of a login, such as its second factor: `api/session_principal.rs`
 //! * The keys of the login provider: `api/provider_keys.rs`
 //! * Recording the calls of revoked identities: `api/refusals.rs`
 //! * The limit on those records: `api/refused_calls.rs`
@@ -51,6 +57,7 @@
 //! * When a route is in force: `api/routes/list.rs`
 //! * The check of a reverse route: `api/routes/reverse_check.rs`
 //! * When a containment order is complete: `containment/`
+//! * Orders for plain text in an emergency: `api/policies/plaintext.rs`
 //! * What a member of an edge group sees: `api/member_scope.rs`
 //! * The pace of its requests: `api/member_pace.rs`
 //!
@@ -59,7 +66,9 @@
 //! * Their files: `backup/`
 //! * Their schedule: `node/backup_job.rs`
 //! * Their expiry: `node/backup_retention.rs`
-//! * A restore: `node/restore.rs`
+//! * Their folder or bucket: `backup/target.rs`
+//! * The copies of audit logs, and their expiry: `backup/audit_files.rs`
+//! * A restore: `node/restore.rs`; what it changes in the state: `../crates/state/src/restore.rs`
 //! * What a restore undid: `node/undone.rs`
 //! * The refusals for keys that it lost: `api/lost.rs`
 //!
@@ -70,7 +79,7 @@
 //! * The jobs for the cluster's time: `node/time_job.rs`
 //! * The pages for health and metrics: `node/pages/`
 //! * HELP lines of metrics: `node/pages/metrics.txt`
-//! * The status of gateways, seals and generations: `api/cluster/assess.rs`
+//! * The status of seals and generations: `api/cluster/assess.rs`
 //! * A node's own checks of seals and generations: `node/self_checks.rs`
 //! * The released bytes of what is stored: `stored/`
 

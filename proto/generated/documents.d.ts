@@ -114,6 +114,7 @@ declare namespace documents {
     step: string;
     state: string;
     detail: string;
+    evidence: string[];
   }
   interface ReportSignature {
     statement: string;

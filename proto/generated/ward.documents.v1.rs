@@ -352,6 +352,10 @@ pub struct StepResult {
     /// The evidence, or what is missing.
     #[prost(string, tag = "3")]
     pub detail: ::prost::alloc::string::String,
+    /// Of a lapse: the values that distinguish it from others of its device and step. For `no-traffic`
+    /// the peer; for `firmware` the image's version, and then the stated one if that is the failure.
+    #[prost(string, repeated, tag = "4")]
+    pub evidence: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// An operator's signature of a report's file.
 #[derive(serde::Serialize, serde::Deserialize)]

@@ -4503,6 +4503,9 @@ pub struct GetClusterStatusResponse {
     /// Only on request, for operators, and from a node that can open the policies.
     #[prost(message, optional, tag = "16")]
     pub security: ::core::option::Option<SecurityReview>,
+    /// Whether every seal needs people. For operators only; absent from older nodes.
+    #[prost(bool, optional, tag = "17")]
+    pub lacks_automatic_seal: ::core::option::Option<bool>,
 }
 /// What one person or one copied file can do to the cluster.
 #[derive(Clone, PartialEq, ::prost::Message)]

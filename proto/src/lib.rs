@@ -1,10 +1,11 @@
-//! The gRPC contract of Ward and its generated types; no logic.
+//! The gRPC contract of Ward, its generated types, and the assessment of a cluster's [`health`].
 //!
 //! One file a service under `../proto/`. Clients speak [`v1`], operators also [`admin::v1`], nodes
 //! among themselves [`peer::v1`]. None of their messages has `Debug` or `Serialize`: several carry
 //! secrets. The bodies of documents, [`documents::v1`], have both.
 
 mod assessment;
+pub mod health;
 mod reverse_routes;
 mod routes;
 mod rpc;

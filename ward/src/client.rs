@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use collector_api::CollectorClient;
+use common::error_detail::ErrorDetail;
 use futures::future::LocalBoxFuture;
 use kms_client::Client;
 use net::identity::IdentityDir;
@@ -48,9 +49,11 @@ fn call_kms_boxed(
             let why = format!("`ward up` does not run on {}, start it", dir.display());
             return Err(failure.of(why));
         }
+
         // The cluster can end a login before its certificate expires.
+        let has_advice = failure.detail() == Some(ErrorDetail::LoginNotRenewable);
         if *failure.reason() == Reason::CERTIFICATE_EXPIRED
-            && !failure.sentence().contains("`ward login`")
+            && !has_advice
             && identity_dir(global).is_ok_and(|folder| folder.is_login())
         {
             return Err(failure.and("run `ward login`"));

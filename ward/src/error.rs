@@ -7,6 +7,7 @@ use std::error::Error;
 use std::process::ExitCode;
 use std::{fmt, io};
 
+use common::error_detail::ErrorDetail;
 use common::reason::Reason as KmsReason;
 use common::status::Status;
 
@@ -14,6 +15,7 @@ use common::status::Status;
 pub(crate) struct Failure {
     reason: Reason,
     sentence: String,
+    detail: Option<ErrorDetail>,
     is_wrong_usage: bool,
 }
 
@@ -92,6 +94,7 @@ impl Failure {
         Self {
             reason,
             sentence: sentence.into(),
+            detail: None,
             is_wrong_usage: false,
         }
     }
@@ -155,6 +158,10 @@ impl Failure {
         &self.reason
     }
 
+    pub(crate) fn detail(&self) -> Option<ErrorDetail> {
+        self.detail
+    }
+
     /// Whether doing the same again may work, since others have to come up first.
     pub(crate) fn may_pass(&self) -> bool {
         let named = |reason: &&KmsReason| reason.as_str() == self.reason.0;
@@ -190,7 +197,10 @@ impl Error for Failure {}
 
 impl From<common::error::Error> for Failure {
     fn from(error: common::error::Error) -> Self {
-        Self::with_reason(&error.reason().to_string(), &error)
+        Self {
+            detail: error.detail(),
+            ..Self::with_reason(&error.reason().to_string(), &error)
+        }
     }
 }
 

@@ -26,20 +26,29 @@
 //!
 //! * `ward up`: `stack/`
 //! * `ward init`, `ward token` and `ward enroll`: `commands/join/`
+//! * `ward init --restore`: `commands/backups/restore.rs`
 //! * The first node of a cluster: `first_node.rs`
 //! * The settings files that these commands write: `host/`
 //! * Loading firewall rules: `host/firewall/`
-//! * Making a box: `host/box_files.rs`
+//! * What a box takes over from its uplink: `host/box_ports.rs`
+//! * Its files for systemd-networkd: `host/box_files.rs`; its rules: `host/firewall/bridge.rs`
+//! * The rules that watch a router or a mirror port: `host/discovery_rules.rs`
 //! * The checks of `--check` and `ward doctor`: `checks/`
 //!
 //! Others:
 //!
 //! * Which identity a command uses: `client.rs`
 //! * An operator's key under a passphrase or in a token: `protected_key/`
+//! * `ward ca`: `commands/authorities/`; `ward service`: `commands/routes/services.rs`
+//! * `ward provider`: `commands/login/provider.rs`
+//! * `ward device reconcile`: `commands/devices/report.rs`
+//! * `ward cluster revoke-gateway` and `confirm-gateway-off`: `gateway_revocation.rs`
 //! * Which audit logs a command reads: `audit_logs.rs`
 //! * A router that follows the segments: `commands/segments/follow.rs`
-//! * Following a sensor's log: `sightings/follow.rs`
+//! * Importing scans and sensors' logs: `sightings/`; following a log: `sightings/follow.rs`
 //! * The agent's options and token file: `commands/agent/`
+//! * The demo: `demo/`
+//! * The checks and notes of a containment: `containment/`
 
 mod allowed_texts;
 mod archive_location;
@@ -60,7 +69,6 @@ mod demo;
 mod duration;
 mod error;
 mod first_node;
-mod gateway_health;
 mod gateway_revocation;
 mod gateway_socket;
 mod grant;

@@ -1,13 +1,15 @@
 //! Says what could not be read.
 
-use inventory::NO_COLLECTOR;
+use inventory::Notice;
 
 use crate::output::{Format, print_note};
 
 /// Prints each notice to standard error. That no collector is registered is no news to a script.
-pub(crate) fn print_notices(notices: &[String], format: Format) {
-    let is_news = |notice: &&String| format == Format::Text || *notice != NO_COLLECTOR;
-    notices.iter().filter(is_news).for_each(print_plain);
+pub(crate) fn print_notices(notices: &[Notice], format: Format) {
+    let is_news = |notice: &&Notice| format == Format::Text || **notice != Notice::NoCollector;
+    for notice in notices.iter().filter(is_news) {
+        print_plain(notice.to_string());
+    }
 }
 
 /// Prints a line to standard error that may have text which a device or a file chose.

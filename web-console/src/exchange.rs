@@ -70,7 +70,7 @@ pub(crate) fn with_cookie(mut response: Response, cookie: &str) -> Response {
     response
 }
 
-/// The response to a request that failed: `{"reason": …, "message": …}`.
+/// The response to a request that failed: `{"reason": …, "message": …, "detail": …}`.
 pub(crate) fn failure(error: &Error) -> Response {
     let statuses = [
         (Reason::InvalidArgument, StatusCode::BAD_REQUEST),
@@ -84,7 +84,11 @@ pub(crate) fn failure(error: &Error) -> Response {
     ];
     let reason = error.reason();
     let status = statuses.into_iter().find(|(listed, _)| *listed == reason);
-    let body = serde_json::json!({"reason": reason.as_str(), "message": error.message()});
+    let body = serde_json::json!({
+        "reason": reason.as_str(),
+        "message": error.message(),
+        "detail": error.detail().as_ref().map(ToString::to_string),
+    });
     let mut response = content(JSON, body.to_string());
     *response.status_mut() = status.map_or(StatusCode::SERVICE_UNAVAILABLE, |(_, it)| it);
     response

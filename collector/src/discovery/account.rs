@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use collector_api::v1::{ImportAccount, ImportAssumptions, ImportRows, ImportSightingsResponse};
+use common::released_text::discovery::row_warning;
 
 use crate::limits::{ACCOUNT_RANGES_MAX, ACCOUNT_SINGLE_ROWS_MAX, IMPORT_WARNINGS_MAX};
 
@@ -69,11 +70,18 @@ impl Account {
         let with = |outcome| rows.iter().filter(move |range| range.outcome == outcome);
         let [skipped, refused]: [u64; 2] =
             [SKIPPED, REFUSED].map(|outcome| with(outcome).map(|range| range.count).sum());
-        let first_refused = with(REFUSED).take(IMPORT_WARNINGS_MAX);
-        let first_refused = first_refused.map(|row| format!("line {}: {}", row.line, row.reason));
+
+        let mut warnings = Vec::from_iter(self.warnings);
+        let mut row_warnings = Vec::new();
+        for row in with(REFUSED).take(IMPORT_WARNINGS_MAX) {
+            row_warnings.push(warnings.len() as u64);
+            warnings.push(row_warning(row.line, &row.reason));
+        }
+
         ImportSightingsResponse {
             unreadable: refused,
-            warnings: self.warnings.into_iter().chain(first_refused).collect(),
+            warnings,
+            row_warnings,
             account: Some(ImportAccount {
                 read: taken + skipped + refused,
                 taken,

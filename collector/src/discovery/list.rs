@@ -146,6 +146,7 @@ fn identity(matcher: &Matcher<'_>, address: IpAddr, host: &Host) -> v1::Host {
         device_id: device_id.to_owned(),
         confidence: confidence.to_owned(),
         evidence: found.evidence,
+        match_reason: found.reason,
         ..v1::Host::default()
     }
 }

@@ -61,6 +61,8 @@ pub(crate) enum Confidence {
 pub(crate) struct Match<'a> {
     pub(crate) device: Option<(&'a str, Confidence)>,
     pub(crate) evidence: String,
+    /// With a device: why it is or may be that one.
+    pub(crate) reason: String,
 }
 
 /// The devices by their addresses, and how many hosts share each MAC address.
@@ -140,7 +142,7 @@ impl<'a> Matcher<'a> {
             .and_then(|mac| self.by_mac.get(mac))
             .map_or(&[][..], Vec::as_slice);
         let (with_address, is_routed) = self.with_address(address, host);
-        let (device, confidence, evidence) = match (with_mac, with_address) {
+        let (device, confidence, reason) = match (with_mac, with_address) {
             ([one], [other]) if one.device_id != other.device_id => {
                 let other = other.device_id;
                 (
@@ -181,7 +183,8 @@ impl<'a> Matcher<'a> {
         };
         Match {
             device: Some((id, confidence)),
-            evidence: format!("this {verb} {id}: {evidence}"),
+            evidence: format!("this {verb} {id}: {reason}"),
+            reason,
         }
     }
 }
@@ -196,6 +199,7 @@ fn unknown(evidence: &str) -> Match<'static> {
     Match {
         device: None,
         evidence: evidence.to_owned(),
+        reason: String::new(),
     }
 }
 

@@ -4,10 +4,11 @@
 use collector_api::event::EventKind;
 use collector_api::v1::{Audited, AuditedMessages};
 use common::text::counted;
-use inventory::rule_audit::{is_learning, refused_by_rule};
+use inventory::rule_audit::is_learning;
 use kms_client::model::GatewayRole;
+use protocols::filter::ReportedViolation;
 
-use super::messages::{is_query, kind_of};
+use super::messages::is_query;
 use super::{Ignored, Ingest, validate};
 use crate::limits::COUNT_MAX;
 use crate::model::audit;
@@ -58,12 +59,13 @@ impl Ingest<'_> {
         detail: &str,
         digest: &str,
     ) -> bool {
-        let Some((rule, class)) = refused_by_rule(detail) else {
+        let violation = ReportedViolation::parse(detail);
+        let Some(kind) = violation.message_kind() else {
             return false;
         };
         let declared = self.declarations.map(|it| &it.declared.routes);
         let mut routes = declared.into_iter().flatten().map(|(route, _)| route);
         let route = routes.find(|it| it.device == device_id && it.service == service);
-        !is_query(kind_of(class)) && is_learning(rule, digest, route)
+        !is_query(kind) && is_learning(violation.code, digest, route)
     }
 }

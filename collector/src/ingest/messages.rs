@@ -8,6 +8,7 @@ use common::time::DAY_MS;
 use findings::Severity;
 use inventory::Field;
 use inventory::same_model;
+use protocols::filter::ReportedViolation;
 
 use super::{Ingest, validate};
 use crate::fingerprint;
@@ -48,11 +49,12 @@ impl Ingest<'_> {
         detail: &str,
         remark: &str,
     ) {
-        let (cause, class) = detail.split_once(": ").unwrap_or((detail, detail));
-        if GATEWAY_FAULTS.contains(&cause) {
+        let violation = ReportedViolation::parse(detail);
+        if violation.is_gateway_fault() {
             return;
         }
-        let kind = kind_of(class);
+
+        let kind = violation.message_kind().unwrap_or(violation.code);
         let action = query(kind, service)
             .unwrap_or_else(|| format!("sent {service} an unexpected message ({detail})"));
         let sentence = format!("{device_id} {action}; {remark}");
@@ -251,11 +253,6 @@ fn query(kind: &str, service: &str) -> Option<String> {
     Some(format!("asked {service} for {object} ({kind})"))
 }
 
-/// `C-FIND` of `C-FIND-RQ 1.2.840.10008.5.1.4.31`.
-pub(super) fn kind_of(class: &str) -> &str {
-    class.split_once("-RQ").map_or(class, |(kind, _)| kind)
-}
-
 pub(super) fn is_query(kind: &str) -> bool {
     QUERIES.iter().any(|(known, _)| *known == code(kind))
 }
@@ -274,5 +271,3 @@ const QUERIES: [(&str, &str); 5] = [
 ];
 /// A server's answers to HL7 queries, which have their own alarm.
 const RESPONSES: [&str; 5] = ["ADR", "QCK", "RDY", "RSP", "RTB"];
-/// Causes of refusals that say nothing about the message.
-const GATEWAY_FAULTS: [&str; 2] = ["no_room", "bug"];

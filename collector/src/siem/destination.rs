@@ -124,7 +124,7 @@ impl Destination {
 pub(crate) fn update_metrics(status: &v1::SiemDestination) {
     let labels = [("destination", status.name.clone())];
     gauge!("ward_collector_siem_backlog_records", &labels).set(status.backlog as f64);
-    gauge!("ward_collector_siem_failing", &labels).set(u8::from(!status.error.is_empty()));
+    gauge!("ward_collector_siem_failing", &labels).set(u8::from(status.is_failing()));
     counter!("ward_collector_siem_missing_total", &labels).absolute(status.missing);
     counter!("ward_collector_siem_repeated_total", &labels).absolute(status.repeated);
     // Alerts on an increase need a first value.

@@ -1,6 +1,7 @@
 //! The collector's status, its readiness and its gauges.
 
-use collector_api::{STORE_LOST, v1};
+use collector_api::v1;
+use common::released_text::health::STORE_LOST;
 use common::time::{DAY_MS, is_future};
 use metrics::gauge;
 use segments::firewall_warning;
@@ -16,10 +17,11 @@ impl Collector {
         let now_ms = sys::clock::wall_ms();
         let view = self.directory.view();
         let mut warnings = self.faults();
-        warnings.extend(self.loss_warning(now_ms));
+        let loss_warning = self.loss_warning(now_ms);
+        warnings.extend(loss_warning.clone());
         warnings.extend(self.postponed());
         let siem = self.siem.status();
-        let failing = siem.iter().filter(|it| !it.error.is_empty());
+        let failing = siem.iter().filter(|destination| destination.is_failing());
         warnings.extend(failing.map(|it| format!("SIEM {}: {}.", it.name, it.error)));
         let firewalls = self.firewalls.list(sys::clock::monotonic(), now_ms);
         warnings.extend(firewalls.iter().filter_map(firewall_warning));
@@ -41,6 +43,7 @@ impl Collector {
             store_bytes: locked(&self.health).usage.bytes,
             store_bytes_max: self.store_bytes_max,
             warnings,
+            loss_warning,
             siem,
             firewalls,
             reporters: reporters.collect(),

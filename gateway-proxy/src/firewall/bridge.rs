@@ -1,5 +1,6 @@
 //! What `firewall.json` says of a box's bridge.
 
+use common::released_text::route_errors::RouteFault;
 use serde::{Deserialize, Serialize};
 
 use crate::config::Inline;
@@ -29,15 +30,20 @@ impl BridgeFault {
                 "the box's bridge or its device port is missing or down; compare `[inline]` in \
                  gateway.toml with `ip link`"
             }
-            Self::Swapped => routes::CABLES_SWAPPED_ERROR,
+            Self::Swapped => {
+                "the box is plugged in the wrong way round: the network is at the device's port; \
+                 swap its two cables"
+            }
         }
     }
 
     /// The error of a route. Without the bridge nothing shows that the device cannot pass.
     pub(crate) fn route_error(self) -> String {
         match self {
-            Self::Incomplete => format!("{}: {}", routes::RULES_NOT_LOADED, self.explanation()),
-            Self::Swapped => self.explanation().to_owned(),
+            Self::Incomplete => {
+                RouteFault::NoFirewallRules.message(&format!(": {}", self.explanation()))
+            }
+            Self::Swapped => RouteFault::CablesSwapped.message(""),
         }
     }
 }

@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use common::ids::DeviceId;
+use common::released_text::route_errors::RouteFault;
 use common::status::Status;
 use protocols::protocol::Protocol;
-use routes::{EntryName, RULES_NOT_LOADED};
+use routes::EntryName;
 
 use super::bridge::BridgeFault;
 use super::loaded::{LoadedRules, has_routing, read_json};
@@ -193,14 +194,16 @@ impl RequiredRules {
         } else {
             ("", "passes", "do not")
         };
-        match name {
+        let consequence = match name {
             EntryName::Route { device, .. } if self.is_edge => {
-                format!("{RULES_NOT_LOADED}{caveat}, so {device} {passes} unencrypted")
+                format!("{caveat}, so {device} {passes} unencrypted")
             }
             EntryName::Route { .. } | EntryName::Service(_) => {
-                format!("{RULES_NOT_LOADED}{caveat}, so the server's answers {lost} arrive")
+                format!("{caveat}, so the server's answers {lost} arrive")
             }
-        }
+        };
+
+        RouteFault::NoFirewallRules.message(&consequence)
     }
 
     fn add_service(&mut self, service: &Service) {
@@ -285,7 +288,10 @@ mod tests {
             assert_eq!(check.by_device().remove(&device), fault, "{loaded:?}");
             assert_eq!(check.not_loaded().len(), errors, "{loaded:?}");
             let cause = required.cause(&name, &check);
-            assert!(routes::lacks_firewall_rules(&cause));
+            assert_eq!(
+                RouteFault::from_message(&cause),
+                Some(RouteFault::NoFirewallRules)
+            );
             assert_eq!(cause.contains("may pass"), fault == Some(Unrecorded));
             let json = serde_json::to_vec(&loaded).unwrap();
             std::fs::write(LoadedRules::path(dir.path()), json).unwrap();

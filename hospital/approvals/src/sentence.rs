@@ -23,8 +23,8 @@ pub fn sentence(request: &ApprovalRequest) -> String {
     }
     let name = request.approval.request_name();
     let resource = &request.approval.resource;
-    let fields = request.fields().unwrap_or_default();
-    of_fields(name, &fields).unwrap_or_else(|| title(name, resource))
+    let values = request.values().unwrap_or_default();
+    of_fields(name, &values).unwrap_or_else(|| title(name, resource))
 }
 
 /// Whether its [`sentence`] has more than its [`title`].
@@ -79,12 +79,15 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
 }
 
 /// The sentence of a request whose [`ApprovalRequest::fields`] say more than its [`title`].
-fn of_fields(request: &str, lines: &[String]) -> Option<String> {
-    let pairs = || lines.iter().filter_map(|line| line.split_once(": "));
-    let field = |name: &str| pairs().find(|it| it.0 == name).map(|it| it.1);
+fn of_fields(request: &str, values: &[(String, String)]) -> Option<String> {
+    let field = |name: &str| {
+        let (_, value) = values.iter().find(|(path, _)| path == name)?;
+        Some(value.as_str())
+    };
     let number = |name: &str| field(name)?.parse::<u64>().ok();
-    let roles = pairs().filter(|it| it.0.starts_with("operator_roles["));
-    let roles = roles.map(|it| it.1).collect::<Vec<_>>().join(", ");
+    let roles = (0..values.len()).map_while(|index| field(&format!("operator_roles[{index}]")));
+    let roles = roles.collect::<Vec<_>>().join(", ");
+
     let parts = match request {
         "CreateJoinToken" => vec![
             Some(match (field("role")?, field("id")) {
@@ -201,7 +204,7 @@ mod tests {
             ("CreateJoinToken", "role: node", "invite a new node"),
             (
                 "PutPolicy",
-                "policy_id: lab\ntext:\n  | ttl_ms: 1000\nttl_ms: 3600000",
+                "policy_id: lab\nttl_ms: 3600000",
                 "put the policy lab in force for 1h",
             ),
             (
@@ -215,8 +218,12 @@ mod tests {
                 "let people log in through https://login.example",
             ),
         ] {
-            let lines: Vec<_> = fields.lines().map(str::to_owned).collect();
-            assert_eq!(of_fields(request, &lines).unwrap(), expected);
+            let values: Vec<_> = fields
+                .lines()
+                .map(|line| line.split_once(": ").unwrap())
+                .map(|(path, value)| (path.to_owned(), value.to_owned()))
+                .collect();
+            assert_eq!(of_fields(request, &values).unwrap(), expected);
         }
     }
 

@@ -9,10 +9,12 @@ use common::reason::Reason;
 use common::text::{counted, identity, series};
 use common::time::{HOUR_MS, parse_rfc3339};
 use kms_client::Client;
+use kms_client::model::ContainLevel;
 use memchr::memmem::Finder;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
+use crate::order::Order;
 use crate::search::search_cluster;
 
 /// The signatures of the logs are not checked.
@@ -38,6 +40,9 @@ pub struct HistoryEntry {
     pub outcome: String,
     /// How many equal calls have followed each other.
     pub count: u64,
+    /// Equal calls within this time are one action.
+    #[serde(skip)]
+    window_ms: u64,
 }
 
 impl DeviceHistory {
@@ -101,7 +106,7 @@ struct Record {
     resource: String,
     outcome: String,
     reason: String,
-    order: String,
+    order: Order,
     text: String,
     account: String,
 }
@@ -149,6 +154,9 @@ impl<'a> Reader<'a> {
         let Some(what) = what else {
             return;
         };
+
+        // One reading of an archive asks for many keys.
+        let is_reading = record.action == "UnwrapDataKey";
         self.entries.push(HistoryEntry {
             time_ms,
             who: who(&record.principal),
@@ -156,6 +164,7 @@ impl<'a> Reader<'a> {
             what,
             outcome: record.outcome,
             count: 1,
+            window_ms: if is_reading { HOUR_MS } else { ACTION_MS },
         });
         if self.entries.len() >= 2 * ENTRIES_MAX {
             self.compact();
@@ -182,8 +191,8 @@ impl<'a> Reader<'a> {
             (true, false) => "removed a route",
             (true, true) => "changed its routes",
         };
-        match record.order.rsplit_once(" by operator/") {
-            Some((_, approver)) => Some(format!("{what} (approved by {approver})")),
+        match record.order.approver() {
+            Some(approver) => Some(format!("{what} (approved by {approver})")),
             None => Some(what.to_owned()),
         }
     }
@@ -192,12 +201,9 @@ impl<'a> Reader<'a> {
     fn compact(&mut self) {
         self.entries.sort_by_key(|it| std::cmp::Reverse(it.time_ms));
         self.entries.dedup_by(|older, newer| {
-            // One reading of an archive asks for many keys.
-            let is_reading = newer.what == OPENED_ARCHIVE;
-            let apart_ms = if is_reading { HOUR_MS } else { ACTION_MS };
             let is_repeated = (&older.who, &older.what) == (&newer.who, &newer.what)
                 && older.outcome == newer.outcome
-                && newer.time_ms - older.time_ms < apart_ms;
+                && newer.time_ms - older.time_ms < newer.window_ms;
             if is_repeated {
                 newer.count += older.count;
             }
@@ -242,20 +248,24 @@ impl Record {
             action == self.action && rest.is_some_and(is_end)
         };
         let (_, _, phrase) = PHRASES.iter().find(|it| is_match(it.0, it.1))?;
-        let detail = |name: &str| self.order.split(' ').find_map(|it| it.strip_prefix(name));
-        let what = match (self.action.as_str(), self.order.split(' ').next()) {
-            ("ContainDevice", Some("observe")) => "put it under observation",
-            ("ContainDevice", Some("restrict")) => "restricted it",
-            ("ContainDevice", Some("isolate")) => "isolated it",
+
+        let what = match (self.action.as_str(), self.order.level()) {
+            ("ContainDevice", Some(ContainLevel::Observe)) => "put it under observation",
+            ("ContainDevice", Some(ContainLevel::Restrict)) => "restricted it",
+            ("ContainDevice", Some(ContainLevel::Isolate)) => "isolated it",
             (_, _) => *phrase,
         };
         if self.action == "UpdateDevice"
-            && let Some(fields) = detail("changed=").filter(|it| !it.is_empty())
+            && let Some(fields) = self.order.value("changed").filter(|it| !it.is_empty())
         {
             let fields: Vec<_> = fields.split(',').map(|it| it.replace('_', " ")).collect();
             return Some(format!("changed its {}", series(&fields, "and")));
         }
-        match detail("case=").filter(|_| self.action.ends_with("Device")) {
+        match self
+            .order
+            .value("case")
+            .filter(|_| self.action.ends_with("Device"))
+        {
             Some(case) => Some(format!("{what} (case {case})")),
             None => Some(what.to_owned()),
         }
@@ -269,10 +279,8 @@ fn who(uri: &str) -> String {
 
 const ENTRIES_MAX: usize = 300;
 
-/// Equal calls within this time are one action.
+/// The usual window of a [`HistoryEntry`].
 const ACTION_MS: u64 = 10_000;
-
-const OPENED_ARCHIVE: &str = "opened its archive";
 
 const KEY: &str = "device/";
 const SECRET: &str = "secret/device/";
@@ -299,7 +307,7 @@ const PHRASES: &[(&str, &str, &str)] = &[
     ("EnableKeyVersion", KEY, "enabled a version of its key"),
     ("ScheduleDestruction", KEY, "scheduled a destruction of key material"),
     ("CancelDestruction", KEY, "cancelled a destruction of key material"),
-    ("UnwrapDataKey", KEY, OPENED_ARCHIVE),
+    ("UnwrapDataKey", KEY, "opened its archive"),
     ("AuthorizeArchiveListing", KEY, "listed its archive"),
     ("PutSecret", SECRET, "stored one of its passwords"),
     ("AddSecretVersion", SECRET, "stored one of its passwords"),

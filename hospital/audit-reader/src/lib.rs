@@ -8,6 +8,7 @@ mod error;
 mod export;
 mod folders;
 mod history;
+mod order;
 mod search;
 mod source;
 mod verify;

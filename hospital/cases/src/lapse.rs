@@ -1,5 +1,6 @@
 //! What went wrong during a case. It stays, whatever the checks say later.
 
+use common::released_text::case_results;
 use common::time::in_utc;
 use kms_client::documents::StepResult;
 use serde::Serialize;
@@ -16,6 +17,9 @@ pub struct Lapse {
     pub text: String,
     /// Whether an entry has it. If not, it is known only while its evidence lasts.
     pub is_stored: bool,
+    /// As [`StepResult::evidence`].
+    #[serde(skip)]
+    pub(crate) evidence: Vec<String>,
 }
 
 impl Lapse {
@@ -26,6 +30,7 @@ impl Lapse {
             step: step.to_owned(),
             text: text.chars().take(LINE_BYTES_MAX).collect(),
             is_stored: false,
+            evidence: Vec::new(),
         }
     }
 
@@ -40,23 +45,31 @@ impl Lapse {
         StepResult {
             step: self.step.clone(),
             state: "failed".to_owned(),
-            detail: format!("{} {} {}", self.time_ms, self.device, self.text),
+            detail: case_results::lapse_detail(self.time_ms, &self.device, &self.text),
+            evidence: self.evidence.clone(),
         }
     }
 
     pub(crate) fn of_result(result: &StepResult) -> Option<Self> {
-        let (time_ms, rest) = result.detail.split_once(' ')?;
-        let (device, text) = rest.split_once(' ')?;
+        let (time_ms, device, text) = case_results::lapse_fields(&result.detail)?;
+        let evidence = if result.evidence.is_empty() {
+            case_results::lapse_evidence(&result.step, text)
+        } else {
+            result.evidence.clone()
+        };
+
         Some(Self {
             is_stored: true,
-            ..Self::new(time_ms.parse().ok()?, device, &result.step, text)
+            evidence,
+            ..Self::new(time_ms, device, &result.step, text)
         })
     }
 
-    /// A failure of `firmware` has the time at which it was noticed, so that is no part of it.
-    pub(crate) fn key(&self) -> (&str, &str, Option<u64>) {
+    /// Lapses with equal keys are the same, however the versions that found them word them.
+    pub(crate) fn key(&self) -> (&str, &str, &[String], Option<u64>) {
+        // A failure of `firmware` has the time at which it was noticed, so that is no part of it.
         let time_ms = (self.step != "firmware").then_some(self.time_ms);
-        (&self.device, &self.text, time_ms)
+        (&self.device, &self.step, &self.evidence, time_ms)
     }
 }
 

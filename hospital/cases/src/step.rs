@@ -89,6 +89,12 @@ pub struct Verdict {
     /// When the device was last contained again after a return, or 0. Earlier skips do not count.
     #[serde(skip)]
     pub(crate) again_ms: u64,
+    /// Whether the order is complete only by an operator's statement.
+    #[serde(skip)]
+    pub(crate) is_stated: bool,
+    /// Of a failure that becomes a lapse: its [`StepResult::evidence`].
+    #[serde(skip)]
+    pub(crate) evidence: Vec<String>,
 }
 
 #[derive(Debug, Clone, Serialize)]
@@ -128,6 +134,7 @@ impl State {
             step: step.to_owned(),
             state: self.as_str().to_owned(),
             detail: detail.chars().take(LINE_BYTES_MAX).collect(),
+            evidence: Vec::new(),
         }
     }
 }
@@ -174,6 +181,8 @@ impl Verdict {
             state,
             detail: detail.into(),
             again_ms: 0,
+            is_stated: false,
+            evidence: Vec::new(),
         }
     }
 
@@ -262,8 +271,7 @@ pub(crate) fn checked(case: &Case, check: Check, decide: impl Fn(&str) -> Verdic
         devices.push(DeviceVerdict { device, verdict });
     }
     // The summary shows the first device, and must not hide that another rests on a statement.
-    let is_stated = |verdict: &Verdict| verdict.detail.contains("complete by statement of");
-    devices.sort_by_key(|it| (it.verdict.state, !is_stated(&it.verdict)));
+    devices.sort_by_key(|device| (device.verdict.state, !device.verdict.is_stated));
     let Verdict { state, detail, .. } = worst(&devices).unwrap_or_else(|| match skips.first() {
         Some((skip, _)) => Verdict::of_answer(skip),
         None => Verdict::new(State::Unknown, "the case has no device"),
@@ -330,9 +338,12 @@ mod tests {
     fn a_summary_shows_an_order_that_rests_on_a_statement() {
         let step = checked(&case_of(&["a", "b"]), Check::Order, |device| match device {
             "a" => Verdict::new(State::Passed, "it is isolated"),
-            _ => Verdict::new(State::Passed, "complete by statement of alice"),
+            _ => Verdict {
+                is_stated: true,
+                ..Verdict::new(State::Passed, "a fact")
+            },
         });
-        assert!(step.detail.starts_with("b: complete by statement of"));
+        assert!(step.detail.starts_with("b: a fact"));
     }
 
     #[test]

@@ -91,7 +91,7 @@ fn with_readers(error: Error) -> Error {
          viewers do not",
         error.message()
     );
-    Error::new(Reason::Denied, message)
+    error.reworded(message)
 }
 
 /// Stores those of the lapses of `case` and of `found` that no entry has.
@@ -165,7 +165,7 @@ pub(crate) async fn append(
              repeat it",
             error.message()
         );
-        Error::new(error.reason(), message)
+        error.reworded(message)
     })
 }
 
@@ -189,7 +189,7 @@ pub(crate) async fn summarise(client: &Client, id: &str) -> Result<Case, Error> 
                      any `ward case note {id}` updates them",
                     error.message()
                 );
-                Error::new(error.reason(), message)
+                error.reworded(message)
             })?,
         }
     }

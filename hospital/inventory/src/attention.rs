@@ -17,6 +17,9 @@ pub struct Attention {
     pub urgent: bool,
     /// For people, such as `Silent: 3 devices`.
     pub message: String,
+    /// For rows, the parts of `message`, from which a page makes it with its own format of numbers.
+    pub title: Option<&'static str>,
+    pub noun: Option<&'static str>,
     pub count: usize,
     /// The ids of the first of them, the most critical first.
     pub ids: Vec<String>,
@@ -68,6 +71,8 @@ impl Snapshot {
             kind,
             urgent,
             message,
+            title: None,
+            noun: None,
             count: 0,
             ids: Vec::new(),
         };
@@ -81,7 +86,10 @@ impl Snapshot {
         all
     }
 
-    fn of_rows(&self, (kind, urgent, title): (AttentionKind, bool, &str)) -> Option<Attention> {
+    fn of_rows(
+        &self,
+        (kind, urgent, title): (AttentionKind, bool, &'static str),
+    ) -> Option<Attention> {
         let rows = self.rows.iter();
         let mut rows: Vec<_> = rows.filter(|row| kind.concerns(row, self.now_ms)).collect();
         rows.sort_by_key(|row| row.criticality_rank());
@@ -95,6 +103,8 @@ impl Snapshot {
             kind,
             urgent,
             message: format!("{title}: {}", counted_ungrouped(rows.len(), noun)),
+            title: Some(title),
+            noun: Some(noun),
             count: rows.len(),
             ids: first.map(|row| row.id.clone()).collect(),
         })
@@ -121,7 +131,12 @@ impl Snapshot {
                 None if self.is_observed => {
                     Some((false, format!("Gateway {id} has never reported")))
                 }
-                _ => None,
+                Some(_) | None => {
+                    let unconfirmed = format!("Gateway {id} may have no contact with the cluster");
+                    row.gateway
+                        .is_lease_unconfirmed
+                        .then_some((false, unconfirmed))
+                }
             }
         })
     }

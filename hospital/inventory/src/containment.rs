@@ -1,6 +1,7 @@
 //! What commands and pages say of a device's containment orders, and of what they do not cut.
 
 use std::collections::{BTreeSet, HashMap};
+use std::fmt;
 use std::net::IpAddr;
 
 use collector_api::v1::Firewall;
@@ -13,7 +14,7 @@ use ipnet::IpNet;
 use kms_client::model::{
     BypassedRoute, ContainLevel, Containment, EntryStatus, GatewayCondition, Route,
 };
-use routes::{FIREWALL_UNCONFIRMED, RULES_NOT_LOADED};
+use routes::FIREWALL_UNCONFIRMED;
 use serde::Serialize;
 
 use crate::limits::AT_ONCE_MAX;
@@ -83,11 +84,18 @@ pub fn action(order: &Containment) -> String {
 /// `complete`, with the operators by whose statements it is; they are SPIFFE URIs.
 #[must_use]
 pub fn completion(stated_by: &[String]) -> String {
-    let ids = stated_by.iter().filter_map(|uri| uri.rsplit('/').next());
-    match ids.collect::<Vec<_>>().join(", ").as_str() {
-        "" => "complete".to_owned(),
-        operators => format!("complete by statement of {operators}"),
+    match statement(stated_by) {
+        Some(statement) => format!("complete {statement}"),
+        None => "complete".to_owned(),
     }
+}
+
+/// Such as `by statement of alice`; `None` without operators.
+#[must_use]
+pub fn statement(stated_by: &[String]) -> Option<String> {
+    let ids = stated_by.iter().filter_map(|uri| uri.rsplit('/').next());
+    let operators = ids.collect::<Vec<_>>().join(", ");
+    (!operators.is_empty()).then(|| format!("by statement of {operators}"))
 }
 
 /// For an edge whose last report lacks firewall rules. The cluster does not know whether the kernel
@@ -101,8 +109,8 @@ pub fn bypass_notes(id: &str, routes: &[BypassedRoute]) -> Vec<String> {
         let edge = &route.gateway_id;
         let cause = match &route.service {
             Some(service) => format!(
-                "route {id} → {service} is not in force at {edge}: {RULES_NOT_LOADED} or not \
-                 confirmed"
+                "route {id} → {service} is not in force at {edge}: its firewall rules are not \
+                 loaded or not confirmed"
             ),
             None => format!("{edge} does not confirm the firewall rules of many routes"),
         };
@@ -136,12 +144,45 @@ pub fn enrolment_advice(group: &str) -> String {
     )
 }
 
-/// Ends the note about devices without a single address.
-pub const BLOCK_ADVICE: &str = "block it in the network too";
+/// How a contained device could connect under another id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum AddressNote {
+    /// Routes of other devices accept its address.
+    Covered {
+        device_id: String,
+        address: IpAddr,
+        /// The first of those routes, for people.
+        routes: String,
+    },
+    /// No route names a single address of these devices.
+    NoSingleAddress(Vec<String>),
+}
+
+impl fmt::Display for AddressNote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Covered {
+                device_id,
+                address,
+                routes,
+            } => write!(
+                f,
+                "warning: the address {address} of {device_id} is also covered by {routes}, which \
+                 this order does not cut; narrow that `from`, or block the address in the network"
+            ),
+            Self::NoSingleAddress(ids) => write!(
+                f,
+                "note: the cluster's routes have no single `from` address for {}, so a route of \
+                 another id could accept the same host; block it in the network too",
+                first_of(ids, 5)
+            ),
+        }
+    }
+}
 
 /// Says where the orders for `ids` do not hold for the devices' addresses. `routes` are all routes.
 #[must_use]
-pub fn address_notes(routes: &[(Route, EntryStatus)], ids: &[String]) -> Vec<String> {
+pub fn address_notes(routes: &[(Route, EntryStatus)], ids: &[String]) -> Vec<AddressNote> {
     let ids: BTreeSet<_> = ids.iter().collect();
     let mut own = HashMap::<_, BTreeSet<_>>::new();
     let mut others = Covering::default();
@@ -159,25 +200,21 @@ pub fn address_notes(routes: &[(Route, EntryStatus)], ids: &[String]) -> Vec<Str
     for id in ids {
         let addresses = own.remove(id).unwrap_or_default();
         if addresses.is_empty() {
-            without.push(id);
+            without.push(id.clone());
         }
         for address in addresses {
             let covering = others.of(address);
             if !covering.is_empty() {
-                notes.push(format!(
-                    "warning: the address {address} of {id} is also covered by {covering}, which \
-                     this order does not cut; narrow that `from`, or block the address in the \
-                     network"
-                ));
+                notes.push(AddressNote::Covered {
+                    device_id: id.clone(),
+                    address,
+                    routes: covering.to_owned(),
+                });
             }
         }
     }
     if !without.is_empty() {
-        notes.push(format!(
-            "note: the cluster's routes have no single `from` address for {}, so a route of \
-             another id could accept the same host; {BLOCK_ADVICE}",
-            first_of(&without, 5)
-        ));
+        notes.push(AddressNote::NoSingleAddress(without));
     }
     notes
 }
@@ -239,6 +276,21 @@ pub fn covers(firewall: &Firewall, address: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_unconfirmed_firewall_rules_get_a_note() {
+        let mut condition = GatewayCondition::default();
+        assert_eq!(firewall_note("edge", &condition), None);
+
+        condition.faults.push(kms_client::model::GatewayFault {
+            reason: FIREWALL_UNCONFIRMED.to_owned(),
+            effect: "at_risk".to_owned(),
+            devices: 3,
+            lasts: std::time::Duration::from_secs(12),
+        });
+        let note = firewall_note("edge", &condition).unwrap();
+        assert!(note.contains("at least 12 s"), "{note}");
+    }
 
     #[test]
     fn a_release_names_the_case_that_it_ends() {

@@ -7,14 +7,17 @@ use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::documents::Class;
+use kms_client::health::{Problem, Verdict};
 use kms_client::model::{
     Absence, Absences, CollectorEndpoint, Device, Document, EdgeGroups, EntryStatus,
-    GatewayCondition, GatewayRole, KeyState, Route, Service, StoredReverseRoute,
+    GatewayCondition, GatewayRole, GatewayStatus, KeyState, Route, Service, StoredReverseRoute,
 };
+use routes::{FIREWALL_UNCONFIRMED, NO_FIREWALL_RULES};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::field::{DeviceDocument, Fields, standard_criticality};
+use crate::notice::Notice;
 
 /// The cluster's half of a snapshot.
 #[derive(Debug, Clone, Default)]
@@ -39,8 +42,8 @@ pub struct Declared {
     pub absences: BTreeMap<String, Stored<Absences>>,
     /// Where the collector is, if one is registered.
     pub collector: Option<CollectorEndpoint>,
-    /// What could not be read; sentences for people.
-    pub notices: Vec<String>,
+    /// What could not be read.
+    pub notices: Vec<Notice>,
     /// Whether `documents` could not be read, so that contacts and asset numbers are missing.
     pub lacks_documents: bool,
     /// Whether `routes` could not be read, so that a missing one may exist.
@@ -63,12 +66,49 @@ pub struct Gateway {
     pub role: GatewayRole,
     /// For how long it had been without a lease when the cluster was read, if it was.
     pub without_lease_ms: Option<u64>,
+    /// Whether its last known lease had expired, and a failed node may have granted a later one.
+    pub is_lease_unconfirmed: bool,
     /// What it does not do for its devices, such as `ARCHIVE_STALLED`.
     pub faults: Vec<String>,
     /// Its last report, with the details of `faults`.
     pub condition: GatewayCondition,
     /// If it lacks data keys: the devices whose keys are disabled, as far as that could be read.
     pub disabled_keys: BTreeSet<String>,
+}
+
+impl Gateway {
+    fn new(status: GatewayStatus, mut condition: GatewayCondition, verdict: &Verdict) -> Self {
+        let is_lease_unconfirmed = verdict.problem() == Some(&Problem::LeaseUnconfirmed);
+        if is_lease_unconfirmed {
+            // The report may be hours old. Only what qualifies a containment is still shown.
+            let of_firewall = [NO_FIREWALL_RULES, FIREWALL_UNCONFIRMED];
+            condition
+                .faults
+                .retain(|fault| of_firewall.contains(&&*fault.reason));
+        }
+
+        let without_lease_ms = match verdict.problem() {
+            Some(Problem::LeaseExpired(since)) => since.as_millis().try_into().ok(),
+            Some(_) | None => None,
+        };
+        let faults = condition.faults.iter().map(|fault| fault.reason.clone());
+
+        Self {
+            id: status.id,
+            role: status.role,
+            without_lease_ms,
+            is_lease_unconfirmed,
+            faults: faults.collect(),
+            condition,
+            disabled_keys: BTreeSet::new(),
+        }
+    }
+
+    /// Whether its last known lease has expired.
+    #[must_use]
+    pub fn may_lack_lease(&self) -> bool {
+        self.without_lease_ms.is_some() || self.is_lease_unconfirmed
+    }
 }
 
 /// An edge of which nothing is known.
@@ -78,6 +118,7 @@ impl Default for Gateway {
             id: String::new(),
             role: GatewayRole::Edge,
             without_lease_ms: None,
+            is_lease_unconfirmed: false,
             faults: Vec::new(),
             condition: GatewayCondition::default(),
             disabled_keys: BTreeSet::new(),
@@ -142,13 +183,13 @@ impl Declared {
             documents: notices.bodies("contacts", documents),
             absences: notices.bodies("absences", absences),
             collector: notices.or_empty("observations", collector),
-            notices: notices.sentences(),
+            notices: notices.into_list(),
         };
         for Stored { value: class, .. } in declared.classes.values_mut() {
             class.criticality = standard_criticality(&class.criticality).to_owned();
         }
         if registered == Some(false) {
-            declared.notices.push(NO_COLLECTOR.to_owned());
+            declared.notices.push(Notice::NoCollector);
         }
         Ok(declared)
     }
@@ -229,23 +270,19 @@ async fn read_documents(
 }
 
 async fn gateways(client: &Client) -> Result<Vec<Gateway>, Error> {
-    let (status, health) = client.cluster_and_gateways().await?;
-    let health: BTreeMap<_, _> = health.iter().map(|it| (&it.gateway_id, it)).collect();
-    let gateways = status.gateways.into_iter().map(|gateway| {
-        let health = health.get(&gateway.id).copied();
-        let without_lease = health.and_then(|it| it.without_lease());
-        let condition = health.and_then(|it| it.condition.as_ref());
-        let faults = condition.iter().flat_map(|it| &it.faults);
-        Gateway {
-            role: gateway.role,
-            without_lease_ms: without_lease.and_then(|it| it.as_millis().try_into().ok()),
-            faults: faults.map(|fault| fault.reason.clone()).collect(),
-            id: gateway.id,
-            condition: condition.cloned().unwrap_or_default(),
-            disabled_keys: BTreeSet::new(),
-        }
-    });
-    let mut gateways: Vec<_> = gateways.collect();
+    let report = client.cluster_report().await?;
+    let leases = report.gateways.into_iter();
+    let mut conditions: BTreeMap<_, _> = leases
+        .filter_map(|lease| Some((lease.gateway_id, lease.condition?)))
+        .collect();
+
+    let mut gateways = Vec::new();
+    for status in report.status.gateways {
+        let condition = conditions.remove(&status.id).unwrap_or_default();
+        let verdict = report.health.gateway(&status.id);
+        gateways.push(Gateway::new(status, condition, verdict));
+    }
+
     for gateway in &mut gateways {
         if gateway.faults.iter().any(|fault| fault == NO_DATA_KEY) {
             gateway.disabled_keys = Box::pin(disabled_keys(client)).await;
@@ -294,9 +331,9 @@ impl Notices {
         bodies.collect()
     }
 
-    fn sentences(self) -> Vec<String> {
-        let sentence = |(cause, what): (_, Vec<_>)| format!("without {}: {cause}", what.join(", "));
-        self.0.into_iter().map(sentence).collect()
+    fn into_list(self) -> Vec<Notice> {
+        let notice = |(cause, parts)| Notice::ClusterUnread { parts, cause };
+        self.0.into_iter().map(notice).collect()
     }
 }
 
@@ -305,5 +342,37 @@ pub(crate) const NO_DATA_KEY: &str = "NO_DATA_KEY";
 
 const DEVICE_KEYS: &str = "device/";
 
-pub const NO_COLLECTOR: &str = "no collector is registered, so only what was declared is shown; \
-                            `ward collector register` names one";
+#[cfg(test)]
+mod tests {
+    use kms_client::model::GatewayFault;
+
+    use super::*;
+
+    #[test]
+    fn a_gateway_with_an_unconfirmed_lease_is_not_off_and_may_still_lack_one() {
+        let status = GatewayStatus {
+            id: "edge".to_owned(),
+            role: GatewayRole::Edge,
+            address: None,
+            pid: 1,
+            announced_ms: 1,
+        };
+        let fault = |reason: &str| GatewayFault {
+            reason: reason.to_owned(),
+            effect: "at_risk".to_owned(),
+            devices: 1,
+            lasts: std::time::Duration::ZERO,
+        };
+        let outdated = GatewayCondition {
+            faults: [NO_DATA_KEY, NO_FIREWALL_RULES, FIREWALL_UNCONFIRMED]
+                .map(fault)
+                .into(),
+            ..GatewayCondition::default()
+        };
+
+        let gateway = Gateway::new(status, outdated, &Problem::LeaseUnconfirmed.into());
+        assert_eq!(gateway.without_lease_ms, None);
+        assert_eq!(gateway.faults, [NO_FIREWALL_RULES, FIREWALL_UNCONFIRMED]);
+        assert!(gateway.may_lack_lease());
+    }
+}

@@ -22,7 +22,8 @@ pub fn match_declared_macs(hosts: &mut [Host], devices: &[Device]) {
         if let Some([id]) = by_mac.get(&host.mac).map(Vec::as_slice) {
             host.device_id.clone_from(id);
             "certain".clone_into(&mut host.confidence);
-            host.evidence = format!("this is {id}: it has its declared MAC address");
+            "it has its declared MAC address".clone_into(&mut host.match_reason);
+            host.evidence = format!("this is {id}: {}", host.match_reason);
         }
     }
 }

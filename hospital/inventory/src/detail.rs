@@ -13,6 +13,7 @@ use serde::Serialize;
 use crate::declared::Declared;
 use crate::diagnose::Diagnosis;
 use crate::limits::{COLLECTOR_WAIT, EVENTS_MAX};
+use crate::notice::Notice;
 use crate::observed::{Observed, within};
 use crate::row::{Compared, Row};
 use crate::snapshot::{Snapshot, read_both};
@@ -34,8 +35,8 @@ pub struct Detail {
     pub events: Vec<v1::Event>,
     /// Whether it gets through, and why not.
     pub diagnosis: Diagnosis,
-    /// What could not be read or was lost; sentences for people.
-    pub notices: Vec<String>,
+    /// What could not be read or was lost.
+    pub notices: Vec<Notice>,
 }
 
 /// The collector's answers about one device.

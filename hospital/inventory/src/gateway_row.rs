@@ -72,7 +72,7 @@ impl GatewayRow {
     /// Whether it may not know a containment order, or devices may pass it.
     pub(crate) fn may_miss_orders(&self) -> bool {
         let mut faults = self.gateway.faults.iter();
-        self.gateway.without_lease_ms.is_some() || faults.any(|fault| fault == NO_FIREWALL_RULES)
+        self.gateway.may_lack_lease() || faults.any(|fault| fault == NO_FIREWALL_RULES)
     }
 }
 

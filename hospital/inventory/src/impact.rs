@@ -16,6 +16,7 @@ use crate::addresses::current_addresses;
 use crate::containment::{covers, drops};
 use crate::field::{Field, MOST_CRITICAL, needs_naming};
 use crate::limits::{IMPACT_COLLECTOR_WAIT, IMPACT_DESCRIBED_MAX};
+use crate::notice::Notice;
 use crate::observed::{Observed, within};
 use crate::row::{Protection, Row, RowRoute};
 use crate::snapshot::{Snapshot, read_both};
@@ -82,7 +83,7 @@ impl Impact {
         client: &Client,
         ids: &[String],
         order: &ContainOrder,
-    ) -> Result<(BTreeMap<String, Self>, Vec<String>), Error> {
+    ) -> Result<(BTreeMap<String, Self>, Vec<Notice>), Error> {
         let ports = tokio::time::timeout(IMPACT_COLLECTOR_WAIT, Box::pin(filtered_ports(client)));
         let (snapshot, ports) =
             futures::join!(Box::pin(Snapshot::load_for_order(client, ids)), ports);

@@ -7,13 +7,19 @@
 //! # Where to change what
 //!
 //! * The fields that people declare of a device: `field/table.rs`
-//! * A device's name, state and protection: `join.rs`
+//! * A device's name and state: `join.rs`
+//! * The protection of a conversation: `protection.rs`; of the whole device: `join.rs`
 //! * Its class: `class.rs`
 //! * The addresses that it has now: `addresses.rs`
 //! * When two spellings are the same software version: `software_version.rs`
 //! * Searching, filtering and sorting rows: `query.rs`
 //! * What needs attention: `attention.rs`
 //! * The sentences of `ward device diagnose`: `diagnose/`
+//! * Whether a route's audited rules can be enforced: `rule_audit.rs`
+//! * What stops when a device is contained: `impact.rs`
+//! * Planned absences: `edit.rs`
+//! * Importing a list: `import/`; what its statuses mean: `import/status.rs`
+//! * Exporting the inventory: `export/`
 //! * Reading all documents of a kind, such as decisions, patches or firmware: `documents.rs`
 
 pub mod addresses;
@@ -31,12 +37,12 @@ pub mod edit;
 pub mod export;
 mod field;
 mod gateway_row;
-pub mod health;
 mod impact;
 pub mod import;
 mod join;
 mod last_metre;
 pub mod limits;
+mod notice;
 mod observed;
 pub mod phrases;
 mod port_mode;
@@ -53,10 +59,10 @@ pub mod testing;
 pub mod version_change;
 
 pub use attention::{Attention, AttentionKind};
-pub use declared::{Declared, Gateway, NO_COLLECTOR, Stored};
+pub use declared::{Declared, Gateway, Stored};
 pub use declared_mac::match_declared_macs;
 pub use detail::Detail;
-pub use diagnose::{Cause, Diagnosis};
+pub use diagnose::{Advice, AdviceStep, Cause, DeviceTask, Diagnosis};
 pub use field::{
     DeviceDocument, FIELDS, Field, FieldSpec, Fields, MOST_CRITICAL, Mds2Answer, criticality_rank,
     is_sensitive, needs_naming, password_max_age, same_model, standard_criticality,
@@ -65,6 +71,7 @@ pub use gateway_row::GatewayRow;
 pub use impact::Impact;
 pub use join::history_start_ms;
 pub use kms_client::documents::Class;
+pub use notice::Notice;
 pub use observed::{Observed, collector_client, within};
 pub use port_mode::{PortMode, release_warning};
 pub use query::{Query, Sort};

@@ -17,6 +17,8 @@ use crate::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT, REFUSALS_MAX, REFUSAL
 pub struct Observed {
     /// The collector's clock when it answered; `None` if it did not, or there is none.
     pub now_ms: Option<u64>,
+    /// The error, if the collector did not answer.
+    pub failure: Option<String>,
     /// Whether it is a former answer, which shows nothing good of the present.
     pub is_outdated: bool,
     /// By id.
@@ -152,6 +154,7 @@ impl Observed {
         };
         Self {
             now_ms: Some(status.now_ms),
+            failure: None,
             is_outdated: false,
             devices,
             hosts,
@@ -166,6 +169,7 @@ impl Observed {
     #[must_use]
     pub fn failed(error: &Error) -> Self {
         Self {
+            failure: Some(error.to_string()),
             notices: vec![format!("only what was declared is shown: {error}")],
             ..Self::default()
         }

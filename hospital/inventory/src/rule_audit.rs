@@ -7,6 +7,7 @@ use collector_api::v1;
 use common::status::Status;
 use common::text::{counted, first_of};
 use common::time::{DAY_MS, age, age_of};
+use protocols::filter::ReportedViolation;
 use routes::{Route, RulesDigest};
 use serde::Serialize;
 
@@ -58,7 +59,10 @@ impl RuleAudit {
         let start_ms = since_ms.max(row.map_or(0, |it| it.history_start_ms));
         let last_ms = audits.iter().map(|it| it.last_ms).fold(start_ms, u64::max);
         let edge = snapshot.edge(&route.edge);
-        let is_unchecked = |it: &v1::AuditedMessages| refused_by_rule(&it.detail).is_none();
+        // After input that was not understood, the rest of its connection was not checked.
+        let is_unchecked = |messages: &v1::AuditedMessages| {
+            ReportedViolation::parse(&messages.detail).class.is_none()
+        };
         let readiness = if others > 0 || messages.iter().any(is_unchecked) {
             Status::bad("some of its traffic could not be checked or listed", "")
         } else if !edge.is_some_and(GatewayRow::is_reporting) {
@@ -102,13 +106,6 @@ pub fn conversations<'a>(row: &'a Row, service: &str) -> Vec<&'a v1::Conversatio
     let all = peers.filter_map(|peer| peer.conversation.as_ref());
     all.filter(|it| it.id.as_ref().is_some_and(|id| !id.reverse))
         .collect()
-}
-
-/// The rule and the kind of message in the `detail` of an audited message. `None` for input that
-/// was not understood: the rest of its connection was not checked, however long that lasts.
-#[must_use]
-pub fn refused_by_rule(detail: &str) -> Option<(&str, &str)> {
-    detail.split_once(": ")
 }
 
 /// Whether `digest` names rules in which `rule` is the empty list that learning starts with.

@@ -15,6 +15,7 @@ use crate::declared::Declared;
 use crate::diagnose::{Diagnoser, Diagnosis};
 use crate::gateway_row::GatewayRow;
 use crate::join::{Join, Parts};
+use crate::notice::Notice;
 use crate::observed::{Observed, collector_client};
 use crate::refusals::Refusals;
 use crate::row::{Row, RowReverseRoute};
@@ -32,10 +33,12 @@ pub struct Snapshot {
     /// By id.
     pub gateways: Vec<GatewayRow>,
     pub groups: EdgeGroups,
-    /// What could not be read; sentences for people.
-    pub notices: Vec<String>,
+    /// What could not be read.
+    pub notices: Vec<Notice>,
     /// What the collector says of itself; sentences for people.
     pub warnings: Vec<String>,
+    /// The one of `warnings` that says that the collector has lost its store.
+    pub loss_warning: Option<String>,
     /// How many observed devices the declared half lacks. If it grows, that half is out of date.
     pub unlisted: usize,
     pub lacks_routes: bool,
@@ -109,8 +112,9 @@ impl Snapshot {
             lacks_routes: declared.lacks_routes,
             is_outdated: observed.is_outdated,
             refusals: Refusals::new(&observed.refusals, declared, now_ms),
-            notices: [&declared.notices[..], &observed.notices].concat(),
+            notices: notices(declared, observed),
             warnings: observed.status.warnings.clone(),
+            loss_warning: observed.status.loss_warning.clone(),
             firewalls: firewalls(observed),
             ..Self::default()
         };
@@ -151,10 +155,9 @@ impl Snapshot {
     /// The notices, and the collector's warning if it has lost its store: a device that seems to be
     /// never seen may have been seen before.
     #[must_use]
-    pub fn notices_with_loss(&self) -> Vec<String> {
-        let is_loss = |it: &&String| it.starts_with(collector_api::STORE_LOST);
-        let loss = self.warnings.iter().filter(is_loss);
-        self.notices.iter().chain(loss).cloned().collect()
+    pub fn notices_with_loss(&self) -> Vec<Notice> {
+        let loss = self.loss_warning.clone().map(Notice::Warning);
+        self.notices.iter().cloned().chain(loss).collect()
     }
 
     /// Diagnoses a row, from the same evidence as its state.
@@ -233,6 +236,13 @@ pub(crate) async fn read_both<T: Default, F: Future<Output = T>>(
     };
     let declared = Box::pin(Declared::read(client, only, endpoint));
     futures::future::try_join(declared, Box::pin(observed)).await
+}
+
+fn notices(declared: &Declared, observed: &Observed) -> Vec<Notice> {
+    let unread = observed.notices.iter().cloned();
+    let mut notices = declared.notices.clone();
+    notices.extend(unread.map(Notice::CollectorUnread));
+    notices
 }
 
 /// All parts but hosts, and how many observed devices are not declared.

@@ -1,32 +1,96 @@
 //! Warns when a change of routes could let a contained device connect under another id.
 
+use std::fmt;
+use std::net::IpAddr;
+
 use kms_client::model::{ContainLevel, RouteChanges};
 use kms_client::{Client, Error};
 use routes::EntryName;
 
 /// Whether the change has been made.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
     Planned,
     Stored,
 }
 
+/// How a change of routes concerns a contained device.
+#[derive(PartialEq, Eq)]
+pub enum Warning {
+    RouteRemoved {
+        device: String,
+    },
+    /// The `route` of another device accepts its address.
+    AddressCovered {
+        device: String,
+        address: IpAddr,
+        other_device: String,
+        route: EntryName,
+        stage: Stage,
+    },
+    /// Why the devices or routes could not be read.
+    NotRead(String),
+}
+
+impl Warning {
+    /// Returns the sentence without a label.
+    #[must_use]
+    pub fn message(&self) -> String {
+        match self {
+            Self::RouteRemoved { device } => format!(
+                "{device} is contained, and without its route anybody who may add routes can give \
+                 its address to another id; block the address in the network"
+            ),
+            Self::AddressCovered {
+                device,
+                address,
+                other_device,
+                route,
+                stage,
+            } => {
+                let can = match stage {
+                    Stage::Planned => "could then",
+                    Stage::Stored => "can now",
+                };
+                format!(
+                    "{device} is contained, and {can} connect from {address} as {other_device}; \
+                     narrow the `from` of {route}, or block the address in the network"
+                )
+            }
+            Self::NotRead(error) => {
+                format!("whether this concerns a contained device could not be read: {error}")
+            }
+        }
+    }
+}
+
+/// The line for a terminal.
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let label = match self {
+            Self::RouteRemoved { .. } | Self::AddressCovered { .. } => "warning: ",
+            Self::NotRead(_) => "",
+        };
+        write!(f, "{label}{}", self.message())
+    }
+}
+
 /// A warning for each contained device whose address a route now covers, or whose route is removed;
 /// or a line that says why this is not known.
-pub async fn warnings(client: &Client, changes: &RouteChanges, stage: Stage) -> Vec<String> {
+pub async fn warnings(client: &Client, changes: &RouteChanges, stage: Stage) -> Vec<Warning> {
     if changes.routes.is_empty() && changes.remove.is_empty() {
         return Vec::new();
     }
     Box::pin(read(client, changes, stage))
         .await
-        .unwrap_or_else(|error| {
-            vec![format!(
-                "whether this concerns a contained device could not be read: {error}"
-            )]
-        })
+        .unwrap_or_else(|error| vec![Warning::NotRead(error.to_string())])
 }
 
-async fn read(client: &Client, changes: &RouteChanges, stage: Stage) -> Result<Vec<String>, Error> {
+async fn read(
+    client: &Client,
+    changes: &RouteChanges,
+    stage: Stage,
+) -> Result<Vec<Warning>, Error> {
     let mut contained = client.list_devices().await?;
     contained.retain(|device| device.containment.level >= ContainLevel::Restrict);
     if contained.is_empty() {
@@ -39,17 +103,12 @@ async fn read(client: &Client, changes: &RouteChanges, stage: Stage) -> Result<V
             && is_contained(device)
             && changes.routes.iter().all(|it| it.device != *device)
         {
-            warnings.push(format!(
-                "warning: {device} is contained, and without its route anybody who may add routes \
-                 can give its address to another id; block the address in the network"
-            ));
+            warnings.push(Warning::RouteRemoved {
+                device: device.clone(),
+            });
         }
     }
     let stored: Vec<_> = changes.routes.iter().map(|it| (it, it.sources())).collect();
-    let can = match stage {
-        Stage::Planned => "could then",
-        Stage::Stored => "can now",
-    };
     for (own, _) in client.list_routes(None).await?.routes {
         if !is_contained(&own.device) {
             continue;
@@ -57,13 +116,13 @@ async fn read(client: &Client, changes: &RouteChanges, stage: Stage) -> Result<V
         for address in own.single_sources() {
             let mut others = stored.iter().filter(|(it, _)| it.device != own.device);
             if let Some((route, _)) = others.find(|(_, from)| from.contains(address)) {
-                warnings.push(format!(
-                    "warning: {} is contained, and {can} connect from {address} as {}; narrow \
-                     the `from` of {}, or block the address in the network",
-                    own.device,
-                    route.device,
-                    route.name()
-                ));
+                warnings.push(Warning::AddressCovered {
+                    device: own.device.clone(),
+                    address,
+                    other_device: route.device.clone(),
+                    route: route.name(),
+                    stage,
+                });
             }
         }
     }

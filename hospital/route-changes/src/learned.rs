@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use inventory::rule_audit::{conversations, refused_by_rule};
+use inventory::rule_audit::conversations;
 use inventory::{Row, Snapshot, Source};
+use protocols::filter::ReportedViolation;
 use routes::{AllowMode, Route, check};
 use serde::Serialize;
 
@@ -123,10 +124,8 @@ fn senders(rows: &[&Row], route: &Route) -> Senders {
             let seen = conversation.message_kinds.iter().map(String::as_str);
             let seen = seen.filter(|_| route.protocol == "hl7");
             let audited = conversation.audit.iter().flat_map(|it| &it.messages);
-            let audited = audited.filter_map(|message| match refused_by_rule(&message.detail)? {
-                ("hl7" | "sop_classes", kind) => kind.rsplit(' ').next(),
-                _ => None,
-            });
+            let audited = audited
+                .filter_map(|message| ReportedViolation::parse(&message.detail).missing_value());
             for kind in seen.chain(audited) {
                 let devices = senders.entry(kind.to_owned()).or_default();
                 devices.insert(row.id.clone());

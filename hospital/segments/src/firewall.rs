@@ -17,6 +17,21 @@ pub struct FirewallEffect {
     pub state: FirewallState,
     /// For people.
     pub message: String,
+    /// Whether a box confirms that nothing of its device passes, not even within its subnet.
+    #[serde(skip)]
+    pub is_port_isolated: bool,
+}
+
+impl FirewallEffect {
+    /// Makes an effect that is not the isolation of a port.
+    #[must_use]
+    pub fn new(state: FirewallState, message: String) -> Self {
+        Self {
+            state,
+            message,
+            is_port_isolated: false,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -41,7 +56,7 @@ pub fn containment_effect(
     order: &Containment,
 ) -> Option<FirewallEffect> {
     let is_cut = order.level >= ContainLevel::Restrict;
-    let effect = |state, message| Some(FirewallEffect { state, message });
+    let effect = |state, message| Some(FirewallEffect::new(state, message));
     let own = firewalls
         .iter()
         .filter(|it| addresses.iter().any(|ip| covers(it, *ip)));

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use common::released_text::segment_script::FIRST_LINE;
 use ipnet::IpNet;
 
 use crate::entry::{Direction, Permit, Transport};
@@ -14,8 +15,6 @@ use crate::plan::Plan;
 use crate::rules::Rules;
 
 pub const TABLE: &str = "inet ward_segments";
-
-pub const FIRST_LINE: &str = "# Ward's segments. Load them with `nft -f FILE`; to undo that:\n";
 
 /// The script for `nft -f`.
 #[must_use]

@@ -119,7 +119,7 @@ impl<'a> Boxes<'a> {
     #[must_use]
     pub fn effect(&self, order: &Containment) -> Option<FirewallEffect> {
         let is_cut = order.level >= ContainLevel::Restrict;
-        let effect = |state, message| Some(FirewallEffect { state, message });
+        let effect = |state, message| Some(FirewallEffect::new(state, message));
         if let Some(problem) = self.problem() {
             if is_cut {
                 return effect(FirewallState::Unknown, format!("not known: {problem}"));
@@ -135,7 +135,8 @@ impl<'a> Boxes<'a> {
         let mut applied = None;
         for (reporter, port) in &self.0 {
             let id = &reporter.gateway;
-            let action = match port.mode.parse().unwrap_or(PortMode::Audit) {
+            let mode = port.mode.parse().unwrap_or(PortMode::Audit);
+            let action = match mode {
                 PortMode::Audit => {
                     let message = format!(
                         "its other traffic passes {id}, which does not filter its port; see \
@@ -156,20 +157,16 @@ impl<'a> Boxes<'a> {
                     return effect(FirewallState::NotApplied, message);
                 }
                 PortMode::Enforce => "drops on its port what its segment does not permit",
-                PortMode::Isolate => ISOLATES,
+                PortMode::Isolate => "drops all its traffic, also within its subnet",
             };
-            applied = effect(FirewallState::Applied, format!("{id} {action}"));
+            applied = Some(FirewallEffect {
+                state: FirewallState::Applied,
+                message: format!("{id} {action}"),
+                is_port_isolated: is_cut && mode == PortMode::Isolate,
+            });
         }
         applied
     }
-}
-
-const ISOLATES: &str = "drops all its traffic, also within its subnet";
-
-/// Whether a box confirms that nothing of its device passes.
-#[must_use]
-pub fn is_isolation(effect: &FirewallEffect) -> bool {
-    effect.state == FirewallState::Applied && effect.message.ends_with(ISOLATES)
 }
 
 fn confirms(reporter: &Reporter, port: &PortStatus) -> bool {
@@ -180,7 +177,7 @@ fn confirms(reporter: &Reporter, port: &PortStatus) -> bool {
 #[must_use]
 pub fn unconfirmed_release(edge: &str, state: FirewallState) -> FirewallEffect {
     let message = release_warning(edge);
-    FirewallEffect { state, message }
+    FirewallEffect::new(state, message)
 }
 
 /// One answer from those of a device's box and of the routers. It is not applied while the box is
@@ -196,6 +193,7 @@ pub fn combined(
             Some(FirewallEffect {
                 state: if is_open { port.state } else { routers.state },
                 message: format!("{}; {}", routers.message, port.message),
+                is_port_isolated: false,
             })
         }
         (port, routers) => port.or(routers),
@@ -270,7 +268,7 @@ mod tests {
         use FirewallState::{Applied, Pending, Unknown};
         let effect = |state| {
             let message = String::new();
-            Some(FirewallEffect { state, message })
+            Some(FirewallEffect::new(state, message))
         };
         for (port, routers) in [(Pending, Applied), (Unknown, Applied), (Applied, Unknown)] {
             assert_eq!(combined(effect(port), effect(routers)).unwrap().state, port);
@@ -286,6 +284,7 @@ mod tests {
         };
         for (mode, epoch, member, state) in [
             ("isolate", 2, "box-1", FirewallState::Applied),
+            ("enforce", 2, "box-1", FirewallState::Applied),
             ("isolate", 2, "edge-1", FirewallState::Unknown),
             ("isolate", 1, "box-1", FirewallState::Pending),
             ("audit", 0, "box-1", FirewallState::NotApplied),
@@ -303,8 +302,10 @@ mod tests {
                 }),
                 ..Reporter::default()
             };
-            let effect = Boxes::of([&reporter], "mon-1").effect(&order);
-            assert_eq!(effect.unwrap().state, state, "{reporter:?}");
+            let effect = Boxes::of([&reporter], "mon-1").effect(&order).unwrap();
+            let is_isolated = mode == "isolate" && state == FirewallState::Applied;
+            assert_eq!(effect.state, state, "{reporter:?}");
+            assert_eq!(effect.is_port_isolated, is_isolated, "{reporter:?}");
             assert_eq!(Boxes::of([&reporter], "mon-2").effect(&order), None);
 
             let release = Containment {

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use common::backoff::Backoff;
 use common::error::Error;
+use common::error_detail::ErrorDetail;
 use common::reason::Reason;
 use net::identity::{Identity, IdentityDir};
 use tokio::task::spawn_blocking;
@@ -99,7 +100,8 @@ impl Inner {
         })?;
         if dir.is_login() {
             let message = "the certificate of a login is never renewed; run `ward login`";
-            return Err(Error::new(Reason::CertificateExpired, message));
+            let error = Error::new(Reason::CertificateExpired, message);
+            return Err(error.with_detail(Some(ErrorDetail::LoginNotRenewable)));
         }
         let lock = timeout(remaining(end), self.renewal.lock()).await;
         let _lock = lock.map_err(|_| {

@@ -4,9 +4,11 @@ use std::error::Error as _;
 use std::time::Duration;
 
 use common::error::Error;
+use common::error_detail::{DETAIL_METADATA, ErrorDetail};
 use common::reason::{
     IDENTITY_METADATA, LEADER_METADATA, REASON_METADATA, RETRY_AFTER_METADATA, Reason,
 };
+use common::released_text;
 use net::identity::CertificateInfo;
 use tonic::{Code, Status};
 
@@ -105,7 +107,13 @@ fn refusal(reason: Reason, status: &Status) -> AttemptFailure {
         message => message.to_owned(),
     };
     let identity_refusal = text(IDENTITY_METADATA).and_then(|name| name.parse().ok());
+    let detail = match text(DETAIL_METADATA) {
+        Some(sent) => ErrorDetail::parse(sent),
+        None => released_text::errors::detail(reason, &message),
+    };
+
     let error = Error::new(reason, message)
+        .with_detail(detail)
         .with_retry_after(retry_after(status))
         .with_identity_refusal(identity_refusal);
     AttemptFailure {
@@ -176,5 +184,23 @@ fn by_code(code: Code) -> (Reason, RetryTarget) {
         | Code::FailedPrecondition
         | Code::Internal
         | Code::DataLoss => (Reason::Internal, RetryTarget::None),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use common::reason::IDENTITY_ENDED;
+
+    use super::*;
+
+    #[test]
+    fn the_message_gives_the_detail_only_if_the_node_sends_none() {
+        let detail = |status: &Status| refusal(Reason::Denied, status).error.detail();
+        let mut status = Status::permission_denied(IDENTITY_ENDED);
+        assert_eq!(detail(&status), Some(ErrorDetail::IdentityEnded));
+
+        let sent = "forbidden".parse().unwrap();
+        status.metadata_mut().insert(DETAIL_METADATA, sent);
+        assert_eq!(detail(&status), Some(ErrorDetail::Forbidden));
     }
 }

@@ -203,7 +203,7 @@ impl Shared {
             }
         };
         match result.wait_for(Option::is_some).await.as_deref() {
-            Ok(Some(Err(error))) => Err(Error::new(error.reason(), error.message())),
+            Ok(Some(Err(error))) => Err(error.reworded(error.message())),
             // Evicted while it was fetched: the caller tries again.
             Ok(Some(Ok(())) | None) | Err(_) => Ok(()),
         }

@@ -8,7 +8,7 @@ use envelope::id::ClusterId;
 use prost::Message;
 use ward_proto::admin::v1 as admin;
 
-use super::approval_fields::lines;
+use super::approval_fields;
 use super::{RouteChanges, malformed_answer, route_from_wire};
 
 /// The id of one approval.
@@ -87,7 +87,18 @@ impl ApprovalRequest {
     ///
     /// `VERSION_NEWER` when this version does not know every field of the request.
     pub fn fields(&self) -> Result<Vec<String>, Error> {
-        lines(&self.approval.message, &self.request)
+        Ok(approval_fields::read(&self.approval.message, &self.request)?.lines)
+    }
+
+    /// The path and the value of each of the [`fields`](Self::fields) that has one line. For Ward's
+    /// own programs; it may change in any version.
+    ///
+    /// # Errors
+    ///
+    /// As [`fields`](Self::fields).
+    #[doc(hidden)]
+    pub fn values(&self) -> Result<Vec<(String, String)>, Error> {
+        Ok(approval_fields::read(&self.approval.message, &self.request)?.values)
     }
 
     /// The name and the body of the document, if the request writes one of this kind.

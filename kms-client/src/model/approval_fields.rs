@@ -5,11 +5,20 @@ use common::error::Error;
 use common::reason::Reason;
 use prost_reflect::{DescriptorPool, DynamicMessage, MapKey, Value};
 
-/// The fields of an encoded request, a line each; texts of several lines are indented.
+/// The fields that a request sets.
+#[derive(Default)]
+pub(super) struct Fields {
+    /// A line each; texts of several lines are indented.
+    pub(super) lines: Vec<String>,
+    /// The path and the value of each field that has one line.
+    pub(super) values: Vec<(String, String)>,
+}
+
+/// Reads the fields of an encoded request.
 ///
 /// # Errors
 /// When this version does not know the message, or a field of it: nobody approves half a request.
-pub(super) fn lines(message: &str, request: &[u8]) -> Result<Vec<String>, Error> {
+pub(super) fn read(message: &str, request: &[u8]) -> Result<Fields, Error> {
     let unknown = || {
         let message = "this version does not know the whole request: approve with a newer one";
         Error::new(Reason::VersionNewer, message)
@@ -18,7 +27,7 @@ pub(super) fn lines(message: &str, request: &[u8]) -> Result<Vec<String>, Error>
     let name = format!("ward.admin.v1.{message}");
     let kind = pool.get_message_by_name(&name).ok_or_else(unknown)?;
     let message = DynamicMessage::decode(kind, request).map_err(|_| unknown())?;
-    let mut all = Vec::new();
+    let mut all = Fields::default();
     if put_message(&mut all, "", &message) {
         Ok(all)
     } else {
@@ -27,7 +36,7 @@ pub(super) fn lines(message: &str, request: &[u8]) -> Result<Vec<String>, Error>
 }
 
 /// Whether every field is known.
-fn put_message(all: &mut Vec<String>, path: &str, message: &DynamicMessage) -> bool {
+fn put_message(all: &mut Fields, path: &str, message: &DynamicMessage) -> bool {
     let mut known = message.unknown_fields().next().is_none();
     let mut fields: Vec<_> = message.fields().collect();
     fields.sort_by_key(|(field, _)| field.number());
@@ -42,7 +51,7 @@ fn put_message(all: &mut Vec<String>, path: &str, message: &DynamicMessage) -> b
 }
 
 fn put_value(
-    all: &mut Vec<String>,
+    all: &mut Fields,
     path: &str,
     value: &Value,
     named: Option<&prost_reflect::EnumDescriptor>,
@@ -63,17 +72,19 @@ fn put_value(
             })
         }
         Value::String(text) if text.contains('\n') => {
-            all.push(format!("{path}:"));
-            all.extend(text.lines().map(|line| format!("  | {}", visible(line))));
+            all.lines.push(format!("{path}:"));
+            all.lines
+                .extend(text.lines().map(|line| format!("  | {}", visible(line))));
             true
         }
         Value::String(text) => put(all, path, &visible(text)),
         Value::Bytes(bytes) => match str::from_utf8(bytes) {
             // That of a document, which people wrote.
             Ok(text) if path == "body" => {
-                all.push("body:".to_owned());
+                all.lines.push("body:".to_owned());
                 let lines = json_lines(text).into_iter();
-                all.extend(lines.map(|line| format!("  | {}", visible(&line))));
+                all.lines
+                    .extend(lines.map(|line| format!("  | {}", visible(&line))));
                 true
             }
             Ok(_) | Err(_) => put(all, path, &hex::encode(bytes)),
@@ -130,8 +141,9 @@ fn json_lines(text: &str) -> Vec<String> {
 /// Deeper levels of JSON are not indented further.
 const INDENTS_MAX: usize = 16;
 
-fn put(all: &mut Vec<String>, path: &str, value: &str) -> bool {
-    all.push(format!("{path}: {value}"));
+fn put(all: &mut Fields, path: &str, value: &str) -> bool {
+    all.lines.push(format!("{path}: {value}"));
+    all.values.push((path.to_owned(), value.to_owned()));
     true
 }
 
@@ -173,6 +185,22 @@ mod tests {
     use ward_proto::admin::v1::{PutPolicyRequest, PutQuotaRequest, QuotaClass, QuotaLimit};
 
     use super::*;
+
+    fn lines(message: &str, request: &[u8]) -> Result<Vec<String>, Error> {
+        Ok(read(message, request)?.lines)
+    }
+
+    #[test]
+    fn the_lines_of_a_text_are_no_values() {
+        let request = PutPolicyRequest {
+            text: "ttl_ms: 1000\n".to_owned(),
+            ttl_ms: 7,
+            ..PutPolicyRequest::default()
+        };
+
+        let fields = read("PutPolicyRequest", &request.encode_to_vec()).unwrap();
+        assert_eq!(fields.values, [("ttl_ms".to_owned(), "7".to_owned())]);
+    }
 
     #[test]
     fn every_field_is_shown_and_nothing_is_hidden() {

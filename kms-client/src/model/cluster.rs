@@ -11,6 +11,7 @@ use common::reason::Reason;
 use common::status::Status;
 use envelope::id::ClusterId;
 use net::identity::NodeId;
+use ward_proto::health::{Health, NodeFault};
 use ward_proto::v1;
 
 use super::backup::backup_status_from_wire;
@@ -247,6 +248,9 @@ pub struct ClusterReport {
     pub generation_status: Option<Status>,
     /// The edge groups.
     pub groups: EdgeGroups,
+    /// The assessment of all this, for Ward's own programs.
+    #[doc(hidden)]
+    pub health: Health,
 }
 
 impl ClusterReport {
@@ -254,35 +258,31 @@ impl ClusterReport {
     #[must_use]
     pub fn problems_of(&self, node: &NodeStatus) -> Vec<String> {
         let text = |problem: &NodeProblem| {
-            if *problem == NodeProblem::Other && self.clocks_ahead.contains(&node.id) {
-                return "clock far ahead".to_owned();
-            }
-            problem_text(*problem, node.last_contact)
+            let fault = NodeFault {
+                kind: problem_to_wire(*problem, self.clocks_ahead.contains(&node.id)),
+                last_contact: node.last_contact,
+            };
+            fault.to_string()
         };
         node.ailments.iter().map(text).collect()
     }
 }
 
-fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String {
-    let text = match problem {
-        NodeProblem::Unreachable => "does not answer",
-        NodeProblem::Silent => {
-            return match last_contact {
-                Some(ago) => format!("no contact with the leader for {} s", ago.as_secs()),
-                None => "no contact with the leader yet".to_owned(),
-            };
-        }
-        NodeProblem::Behind => "behind",
-        NodeProblem::Sealed => "sealed",
-        NodeProblem::AuditUnavailable => "cannot write its audit log",
-        NodeProblem::StorageFull => "disk full",
-        NodeProblem::ClockBehind => "clock far behind",
-        NodeProblem::LogTorn => "log lost its end, catching up",
-        NodeProblem::Stopping => "stopping",
-        NodeProblem::Leaving => "being removed",
-        NodeProblem::Other => "a problem that this version does not know; a newer ward names it",
-    };
-    text.to_owned()
+fn problem_to_wire(problem: NodeProblem, is_clock_ahead: bool) -> v1::Ailment {
+    match problem {
+        NodeProblem::Unreachable => v1::Ailment::Unreachable,
+        NodeProblem::Silent => v1::Ailment::Silent,
+        NodeProblem::Behind => v1::Ailment::Behind,
+        NodeProblem::Sealed => v1::Ailment::Sealed,
+        NodeProblem::AuditUnavailable => v1::Ailment::AuditUnavailable,
+        NodeProblem::StorageFull => v1::Ailment::StorageFull,
+        NodeProblem::ClockBehind => v1::Ailment::ClockBehind,
+        NodeProblem::LogTorn => v1::Ailment::LogTorn,
+        NodeProblem::Stopping => v1::Ailment::Stopping,
+        NodeProblem::Leaving => v1::Ailment::Leaving,
+        NodeProblem::Other if is_clock_ahead => v1::Ailment::ClockAhead,
+        NodeProblem::Other => v1::Ailment::Unspecified,
+    }
 }
 
 /// Who sealed the cluster by hand.
@@ -298,6 +298,8 @@ pub struct ManualSeal {
 pub(crate) fn cluster_report_from_wire(
     mut status: v1::GetClusterStatusResponse,
 ) -> Result<ClusterReport, Error> {
+    let health = Health::assess(&status, sys::clock::wall_ms());
+
     let hinted = status.nodes.iter().filter(|it| !it.seal_hint.is_empty());
     let seal_hints = hinted.map(|node| (NodeId(node.node_id), node.seal_hint.clone()));
     let postponed = status.nodes.iter().flat_map(|it| &it.postponed);
@@ -306,6 +308,7 @@ pub(crate) fn cluster_report_from_wire(
         .iter()
         .filter(|node| node.ailments.contains(&v1::Ailment::ClockAhead.into()));
     Ok(ClusterReport {
+        health,
         seal_status: status.seal_status.take().map(Status::from),
         generation_status: status.generation_status.take().map(Status::from),
         groups: status.groups.drain(..).collect(),

@@ -1,5 +1,6 @@
 //! The request that a second operator is asked to approve.
 
+use common::error_detail::ErrorDetail;
 use common::reason::Reason;
 use common::time::rfc3339;
 use envelope::approval::{approval_id, request_sha256};
@@ -185,7 +186,8 @@ pub(crate) fn approval_required(call: &RequestContext, requested: &Applied) -> A
         let message = format!(
             "a policy requires a second operator whom you have not invited: let one {approve}"
         );
-        return ApiError::new(Reason::ApprovalRequired, message);
+        return ApiError::new(Reason::ApprovalRequired, message)
+            .with_detail(ErrorDetail::AwaitsApproval(*approval_id));
     };
     let (who, alternative) = if is_anybody_listed {
         let alternative = format!(". Or let a listed operator {approve}");
@@ -198,13 +200,14 @@ pub(crate) fn approval_required(call: &RequestContext, requested: &Applied) -> A
          not listed. Let an administrator list it with `ward provider edit --subject SUBJECT=ID`, \
          then log in and ask again{alternative}"
     );
-    ApiError::new(Reason::ApprovalRequired, message)
+    ApiError::new(Reason::ApprovalRequired, message).with_detail(ErrorDetail::ProposerUnlisted)
 }
 
 /// Less than a sealed record may have.
 const REQUEST_BYTES_MAX: usize = 40 * 1_024;
 
-/// How the audit record of an approved write names the approval.
+/// How the audit record of an approved write names the approval. This is part of the audit format,
+/// which `audit_reader` reads, so it never changes.
 pub(crate) fn approval_note(approval_id: &ApprovalId, approver: &str) -> String {
     format!("{} by operator/{approver}", resource(approval_id))
 }

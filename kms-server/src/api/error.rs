@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::error_detail::ErrorDetail;
 use common::reason::{IDENTITY_ENDED, IdentityRefusal, Reason};
 
 /// Why a request fails, as the caller learns it.
@@ -22,6 +23,8 @@ pub(crate) struct ApiError {
     pub(crate) retry_after: Option<Duration>,
     /// For `Denied` of an identity that has ended: why.
     pub(crate) identity: Option<IdentityRefusal>,
+    /// What Ward's own programs need to know besides the reason.
+    pub(crate) detail: Option<ErrorDetail>,
     /// For `Denied` by policies: which, for the audit record alone.
     pub(crate) denied_by: Arc<[String]>,
 }
@@ -35,8 +38,14 @@ impl ApiError {
             leader: None,
             retry_after: None,
             identity: None,
+            detail: None,
             denied_by: Arc::new([]),
         }
+    }
+
+    pub(crate) fn with_detail(mut self, detail: ErrorDetail) -> Self {
+        self.detail = Some(detail);
+        self
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
@@ -52,6 +61,7 @@ impl ApiError {
     pub(crate) fn identity_ended(refusal: IdentityRefusal) -> Self {
         Self {
             identity: Some(refusal),
+            detail: Some(ErrorDetail::IdentityEnded),
             ..Self::new(Reason::Denied, IDENTITY_ENDED)
         }
     }

@@ -5,9 +5,11 @@
 
 use std::sync::Arc;
 
+use common::error_detail::{DETAIL_METADATA, ErrorDetail};
 use common::reason::{
     IDENTITY_METADATA, LEADER_METADATA, REASON_METADATA, RETRY_AFTER_METADATA, Reason,
 };
+use common::released_text;
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 
@@ -16,7 +18,7 @@ use crate::audit::AuditError;
 use crate::backup::BackupError;
 use crate::ca::CaError;
 use crate::crypto::CryptoError;
-use crate::policy::Denied;
+use crate::policy::{DenialReason, Denied};
 use crate::raft::{BarrierError, ProposeError, RemovalError, TransferError, WaitError};
 use crate::seal::{CollectError, RecordError, SealError, ShareError};
 use crate::state::Refusal;
@@ -29,6 +31,11 @@ impl From<ApiError> for Status {
         if let Some(refusal) = failure.identity {
             let refusal = MetadataValue::from_static(refusal.as_str());
             status.metadata_mut().insert(IDENTITY_METADATA, refusal);
+        }
+        if let Some(detail) = failure.detail
+            && let Ok(detail) = detail.to_string().parse()
+        {
+            status.metadata_mut().insert(DETAIL_METADATA, detail);
         }
         // An address that is no valid header value is left out.
         if let Some(leader) = failure.leader.and_then(|address| address.parse().ok()) {
@@ -70,6 +77,10 @@ impl From<Status> for ApiError {
             Some(reason) => Self {
                 leader,
                 identity,
+                detail: match text(DETAIL_METADATA) {
+                    Some(sent) => ErrorDetail::parse(sent),
+                    None => released_text::errors::detail(reason, status.message()),
+                },
                 ..Self::new(reason, status.message())
             },
             None => Self::new(
@@ -295,9 +306,12 @@ impl From<RecordError> for ApiError {
 
 impl From<Denied> for ApiError {
     fn from(denied: Denied) -> Self {
+        let is_forbidden = denied.because == DenialReason::Forbidden;
+
         // The names of the policies are for the audit record, not for the caller.
         Self {
             denied_by: Arc::clone(&denied.policies),
+            detail: is_forbidden.then_some(ErrorDetail::Forbidden),
             ..Self::new(Reason::Denied, denied.to_string())
         }
     }
@@ -458,6 +472,17 @@ mod tests {
     fn every_reason_has_a_code_that_is_no_success() {
         for &reason in Reason::ALL {
             assert_ne!(code(reason), Code::Ok, "{reason}");
+        }
+    }
+
+    #[test]
+    fn a_follower_learns_the_detail_of_a_current_or_a_released_leader() {
+        let current = ApiError::new(Reason::Denied, "any text").with_detail(ErrorDetail::NoRole);
+        let released = ApiError::new(Reason::Denied, released_text::errors::NO_ROLE);
+
+        for refusal in [current, released] {
+            let received = ApiError::from(Status::from(refusal));
+            assert_eq!(received.detail, Some(ErrorDetail::NoRole));
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use common::error::Error;
+use common::error_detail::ErrorDetail;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
@@ -105,6 +106,8 @@ async fn a_change_waits_for_another_operator_and_is_done_once() {
     let id = hex::encode(waiting.approval.id);
     let hint = format!("ward approve {id}");
     assert!(refused.message().contains(&hint), "{refused}");
+    let detail = ErrorDetail::AwaitsApproval(waiting.approval.id);
+    assert_eq!(refused.detail(), Some(detail));
     assert_eq!(waiting.approval.proposer, "bob");
     assert_eq!(waiting.approval.message, "PutPolicyRequest");
     assert_eq!(waiting.approval.resource, "lab");

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use common::error_detail::ErrorDetail;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::login::LoginKind::{self, Console, Tool};
@@ -332,7 +333,9 @@ async fn requester_and_approver_learn_beforehand_what_prevents_an_approval() {
     admin.put_policy("two", two).await.unwrap();
     let uma = hospital.client("3", "staff", Tool).await;
     let requested = uma.create_join_token(Role::App, Some("lab"), TTL).await;
-    let text = requested.err().unwrap().to_string();
+    let refused = requested.err().unwrap();
+    assert_eq!(refused.detail(), Some(ErrorDetail::ProposerUnlisted));
+    let text = refused.to_string();
     assert!(text.contains(r#"your subject "3" is not listed"#), "{text}");
 
     let id = bob.list_approvals().await.unwrap()[0].id;

@@ -5,6 +5,7 @@ use std::fmt;
 use std::fmt::Write;
 use std::time::Duration;
 
+use crate::error_detail::ErrorDetail;
 use crate::reason::{IdentityRefusal, Reason};
 
 /// What went wrong and what to do about it.
@@ -17,6 +18,7 @@ pub struct Error {
     message: String,
     retry_after: Option<Duration>,
     identity_refusal: Option<IdentityRefusal>,
+    detail: Option<ErrorDetail>,
     source: Option<Box<dyn StdError + Send + Sync>>,
 }
 
@@ -32,6 +34,7 @@ impl Error {
             message: message.into(),
             retry_after: None,
             identity_refusal: None,
+            detail: None,
             source: None,
         }
     }
@@ -54,6 +57,21 @@ impl Error {
     pub fn with_identity_refusal(mut self, refusal: Option<IdentityRefusal>) -> Self {
         self.identity_refusal = refusal;
         self
+    }
+
+    /// Adds a detail. For Ward's own programs; it may change in any version.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_detail(mut self, detail: Option<ErrorDetail>) -> Self {
+        self.detail = detail;
+        self
+    }
+
+    /// Makes an error with the same reason and detail. For Ward's own programs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reworded(&self, message: impl Into<String>) -> Self {
+        Self::new(self.reason, message).with_detail(self.detail)
     }
 
     /// Attaches the underlying error, which `source` then returns.
@@ -81,6 +99,13 @@ impl Error {
     #[must_use]
     pub fn identity_refusal(&self) -> Option<IdentityRefusal> {
         self.identity_refusal
+    }
+
+    /// Returns the detail. For Ward's own programs; it may change in any version.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn detail(&self) -> Option<ErrorDetail> {
+        self.detail
     }
 
     /// Returns what happened and what to do, for people.

@@ -17,6 +17,7 @@ pub mod document;
 pub mod duration;
 #[warn(missing_docs)]
 pub mod error;
+pub mod error_detail;
 pub mod feed;
 pub mod generation;
 pub mod ids;

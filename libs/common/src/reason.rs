@@ -16,7 +16,7 @@ pub const LEADER_METADATA: &str = "ward-leader";
 pub const RETRY_AFTER_METADATA: &str = "ward-retry-after-ms";
 
 /// The message with which a node refuses, as [`Reason::Denied`], an identity that was revoked or
-/// has joined elsewhere since. It distinguishes that from the refusal of a policy.
+/// has joined elsewhere since. Released programs compare messages with it, so it never changes.
 pub const IDENTITY_ENDED: &str = "this identity was revoked or has a new key; join again";
 
 /// The gRPC metadata key for [`Reason::Denied`]: why the identity is refused, an

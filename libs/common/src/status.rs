@@ -131,9 +131,6 @@ impl fmt::Display for Status {
     }
 }
 
-/// The status of seals of which none opens by itself. It is neither good nor bad, but it is known.
-pub const NO_AUTOMATIC_SEAL: &str = "none is automatic: after a restart, people must enter shares";
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -53,7 +53,7 @@ pub enum FilterDecision {
 }
 
 /// A rule of a route, named as in the settings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Rule {
     Hl7,
@@ -138,12 +138,72 @@ impl From<ViolationReason> for FilterViolation {
     }
 }
 
+/// Writes the format that [`ReportedViolation`] reads.
 impl fmt::Display for FilterViolation {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.class {
             Some(class) => write!(out, "{}: {class}", self.reason.as_str()),
             None => out.write_str(self.reason.as_str()),
         }
+    }
+}
+
+/// A [`FilterViolation`] as gateways report it and the collector stores it: `REASON` or
+/// `REASON: CLASS`, such as `sop_classes: C-FIND-RQ 1.2.840.10008.5.1.4.31`. The format is
+/// released.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReportedViolation<'a> {
+    /// The name of the reason, which may be one of a newer gateway.
+    pub code: &'a str,
+    /// `None` for input that was not understood.
+    pub class: Option<&'a str>,
+}
+
+impl<'a> ReportedViolation<'a> {
+    #[must_use]
+    pub fn parse(detail: &'a str) -> Self {
+        let (code, class) = detail.split_once(": ").unzip();
+        Self {
+            code: code.unwrap_or(detail),
+            class,
+        }
+    }
+
+    /// Returns `None` for a reason of a newer gateway.
+    #[must_use]
+    pub fn reason(self) -> Option<ViolationReason> {
+        use ViolationReason::{BufferFull, Bug, Malformed, TooLarge};
+
+        [Malformed, TooLarge, BufferFull, Bug]
+            .into_iter()
+            .find(|reason| reason.as_str() == self.code)
+            .or_else(|| self.code.parse().ok().map(ViolationReason::Rule))
+    }
+
+    /// Returns whether the gateway could not check the message, whatever it contained.
+    #[must_use]
+    pub fn is_gateway_fault(self) -> bool {
+        matches!(
+            self.reason(),
+            Some(ViolationReason::BufferFull | ViolationReason::Bug)
+        )
+    }
+
+    /// Returns the kind of message as conversations list it, such as `C-FIND` or `ORU^R01`.
+    #[must_use]
+    pub fn message_kind(self) -> Option<&'a str> {
+        let class = self.class?;
+        Some(class.split_once("-RQ").map_or(class, |(kind, _)| kind))
+    }
+
+    /// Returns the HL7 type or SOP class that the rule lacks. The values of other rules are not
+    /// reported, since devices choose them freely.
+    #[must_use]
+    pub fn missing_value(self) -> Option<&'a str> {
+        let ViolationReason::Rule(Rule::Hl7 | Rule::SopClasses) = self.reason()? else {
+            return None;
+        };
+        self.class?.rsplit(' ').next()
     }
 }
 
@@ -180,4 +240,48 @@ pub enum ParseStop {
     Short,
     /// They are none of the protocol's, or could be read in two ways.
     Malformed,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_violation_is_read_as_it_was_written() {
+        for (reason, class, detail) in [
+            (
+                ViolationReason::Rule(Rule::Hl7),
+                Some("QRY^A19"),
+                "hl7: QRY^A19",
+            ),
+            (ViolationReason::Malformed, None, "malformed"),
+            (ViolationReason::TooLarge, None, "too_large"),
+            (ViolationReason::BufferFull, None, "no_room"),
+            (ViolationReason::Bug, None, "bug"),
+        ] {
+            let violation = FilterViolation {
+                reason,
+                class: class.map(str::to_owned),
+            };
+            assert_eq!(violation.to_string(), detail);
+
+            let reported = ReportedViolation::parse(detail);
+            assert_eq!((reported.reason(), reported.class), (Some(reason), class));
+        }
+    }
+
+    #[test]
+    fn a_violation_names_the_kind_and_the_missing_value() {
+        for (detail, kind, value) in [
+            ("sop_classes: C-FIND-RQ 1.2", Some("C-FIND"), Some("1.2")),
+            ("hl7: QRY^A19", Some("QRY^A19"), Some("QRY^A19")),
+            ("http: PUT", Some("PUT"), None),
+            ("newer_rule: PUT", Some("PUT"), None),
+            ("malformed", None, None),
+        ] {
+            let reported = ReportedViolation::parse(detail);
+            assert_eq!(reported.message_kind(), kind);
+            assert_eq!(reported.missing_value(), value);
+        }
+    }
 }

@@ -240,30 +240,11 @@ pub const FROM_ANY: &str = "any";
 /// take a route that listens at its server's address for a loop unless it has a profile.
 pub const INLINE: &str = "inline";
 
-/// How a gateway's error for an entry without firewall rules begins. Nodes store only the text of
-/// an error, so it never changes.
-pub const RULES_NOT_LOADED: &str = "its firewall rules are not loaded";
-
-/// Whether a gateway's error says that the entry lacks its firewall rules.
-#[must_use]
-pub fn lacks_firewall_rules(message: &str) -> bool {
-    message.starts_with(RULES_NOT_LOADED)
-}
-
-/// The reason of the same fault in a gateway's health.
+/// The reason in a gateway's health while an entry lacks its firewall rules.
 pub const NO_FIREWALL_RULES: &str = "NO_FIREWALL_RULES";
 
 /// The reason in a gateway's health while its host lacks the address of a listener.
 pub const ADDRESS_LOST: &str = "ADDRESS_LOST";
-
-/// An edge's error for each route of such a listener. Nodes store only the text, so it never
-/// changes.
-pub const ADDRESS_MISSING: &str = "the host no longer has the address that this route listens on";
-
-/// A box's error for each route while its cables are swapped. Nodes store only the text, so it
-/// never changes.
-pub const CABLES_SWAPPED_ERROR: &str = "the box is plugged in the wrong way round: the network is \
-                                        at the device's port; swap its two cables";
 
 /// The reason in a gateway's health while nothing checks rules that were loaded by hand.
 pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";

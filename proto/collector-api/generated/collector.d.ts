@@ -237,6 +237,7 @@ declare namespace collector {
     reporters: Reporter[];
     siem: SiemDestination[];
     firewalls: Firewall[];
+    loss_warning: string | null;
   }
   interface Host {
     address: string;
@@ -255,6 +256,7 @@ declare namespace collector {
     alerts: HostAlert[];
     logged_since_ms: number;
     logged_until_ms: number;
+    match_reason: string;
   }
   interface HostAlert {
     kind: string;
@@ -302,6 +304,7 @@ declare namespace collector {
     warnings: string[];
     imported: ImportedFindings | null;
     account: ImportAccount | null;
+    row_warnings: number[];
   }
   interface ImportedFindings {
     findings: number;

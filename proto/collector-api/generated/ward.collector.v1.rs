@@ -869,6 +869,9 @@ pub struct ImportSightingsResponse {
     /// What became of each row.
     #[prost(message, optional, tag = "7")]
     pub account: ::core::option::Option<ImportAccount>,
+    /// The positions, from 0, of those `warnings` that are about refused rows.
+    #[prost(uint64, repeated, tag = "8")]
+    pub row_warnings: ::prost::alloc::vec::Vec<u64>,
 }
 /// The rows of a file: elements of sets, scanned hosts, entries of logs, and any other text. Headers
 /// and empty lines are no rows.
@@ -1005,6 +1008,9 @@ pub struct Host {
     /// The end of that period.
     #[prost(uint64, tag = "16")]
     pub logged_until_ms: u64,
+    /// With a device: why it is or may be that one; a clause for people.
+    #[prost(string, tag = "17")]
+    pub match_reason: ::prost::alloc::string::String,
 }
 /// An open port.
 #[derive(serde::Serialize)]
@@ -2264,6 +2270,10 @@ pub struct GetCollectorStatusResponse {
     /// Those that have reported since the collector's start, by id.
     #[prost(message, repeated, tag = "8")]
     pub firewalls: ::prost::alloc::vec::Vec<Firewall>,
+    /// Present for a week after the store was found to lack records that it once had: the one of
+    /// `warnings` that says so. Older collectors never set it.
+    #[prost(string, optional, tag = "9")]
+    pub loss_warning: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// A gateway that has reported.
 #[derive(serde::Serialize)]

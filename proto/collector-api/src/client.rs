@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
+use common::released_text::health::loss_warning;
+use common::released_text;
 use net::dialer;
 use net::identity::{Identity, Role};
 use net::tls::{self, ExpectedPeer};
@@ -116,11 +118,13 @@ impl CollectorClient {
         &self,
         request: v1::GetCollectorStatusRequest,
     ) -> Result<v1::GetCollectorStatusResponse, Error> {
-        self.call(
-            "/ward.collector.v1.QueryService/GetCollectorStatus",
-            request,
-        )
-        .await
+        let path = "/ward.collector.v1.QueryService/GetCollectorStatus";
+        let mut status: v1::GetCollectorStatusResponse = self.call(path, request).await?;
+
+        if status.loss_warning.is_none() {
+            status.loss_warning = loss_warning(&status.warnings).cloned();
+        }
+        Ok(status)
     }
 
     /// Sends a file of nftables, nmap or Zeek.
@@ -128,11 +132,13 @@ impl CollectorClient {
         &self,
         request: v1::ImportSightingsRequest,
     ) -> Result<v1::ImportSightingsResponse, Error> {
-        self.call(
-            "/ward.collector.v1.DiscoveryService/ImportSightings",
-            request,
-        )
-        .await
+        let path = "/ward.collector.v1.DiscoveryService/ImportSightings";
+        let mut answer: v1::ImportSightingsResponse = self.call(path, request).await?;
+
+        if answer.unreadable > 0 && answer.row_warnings.is_empty() {
+            answer.row_warnings = released_text::discovery::row_warnings(&answer.warnings);
+        }
+        Ok(answer)
     }
 
     /// Lists the hosts that were seen outside of Ward's routes.
@@ -140,8 +146,15 @@ impl CollectorClient {
         &self,
         request: v1::ListHostsRequest,
     ) -> Result<v1::ListHostsResponse, Error> {
-        self.call("/ward.collector.v1.DiscoveryService/ListHosts", request)
-            .await
+        let path = "/ward.collector.v1.DiscoveryService/ListHosts";
+        let mut answer: v1::ListHostsResponse = self.call(path, request).await?;
+
+        for host in &mut answer.hosts {
+            if !host.device_id.is_empty() && host.match_reason.is_empty() {
+                host.match_reason = released_text::discovery::match_reason(&host.evidence).into();
+            }
+        }
+        Ok(answer)
     }
 
     /// Lists the connections of the hosts in some networks.

@@ -16,6 +16,7 @@
 //! * A state of a finding: `finding.rs`
 //! * The facts of a finding's evidence: `evidence.rs`
 //! * A fact's name: `fact.rs`
+//! * When a SIEM destination is healthy: `siem.rs`
 //!
 //! A new variant of such an enum also needs its name in `tests.rs`.
 
@@ -30,6 +31,7 @@ pub mod finding;
 pub mod limits;
 pub mod password;
 pub mod refusal;
+mod siem;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -38,9 +40,6 @@ pub mod tls;
 pub use client::CollectorClient;
 pub use device_table::DeviceTable;
 pub use status::to_status;
-
-/// How the warning in a collector's status begins when its store lacks records that it once had.
-pub const STORE_LOST: &str = "The collector's store was lost or restored";
 
 #[allow(
     missing_docs,

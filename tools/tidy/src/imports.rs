@@ -123,6 +123,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("libs/envelope/src/", &["ring::rand"]),
     ("kms-server/crates/state/src/", &[]),
     ("libs/protocols/src/", &[]),
+    ("proto/src/health/", &[]),
 ];
 
 /// What does more than to compute: files, sockets, threads, clocks, randomness.

@@ -15,7 +15,7 @@ use kms_client::Client;
 use kms_client::documents::Port;
 use kms_client::model::{ContainLevel, Device};
 use routes::INLINE;
-use segments::port::{Boxes, combined, is_isolation, unconfirmed_release};
+use segments::port::{Boxes, combined, unconfirmed_release};
 use segments::{FirewallEffect, FirewallState, addresses_to_stop, containment_effect};
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::{sleep, timeout};
@@ -84,7 +84,7 @@ impl<'a> Firewalls<'a> {
             return (None, None);
         };
         let mut port = Box::pin(self.of_boxes(source, device)).await;
-        if port.as_ref().is_some_and(is_isolation) {
+        if port.as_ref().is_some_and(|effect| effect.is_port_isolated) {
             self.isolated_ports.fetch_add(1, Ordering::Relaxed);
         }
         if let Some(effect) = &mut port
@@ -169,7 +169,7 @@ impl<'a> Firewalls<'a> {
                 format!("its other traffic passes {edge}, which does not filter its port"),
             )
         };
-        Some(FirewallEffect { state, message })
+        Some(FirewallEffect::new(state, message))
     }
 
     /// The list of any one device's routes has all gateways.
@@ -198,7 +198,7 @@ impl<'a> Firewalls<'a> {
         let unknown = |message: &str| {
             let state = FirewallState::Unknown;
             let message = message.to_owned();
-            Some(FirewallEffect { state, message })
+            Some(FirewallEffect::new(state, message))
         };
         let matters = source.has_segments && order.level != ContainLevel::Observe;
         loop {

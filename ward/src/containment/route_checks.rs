@@ -1,7 +1,7 @@
 //! What the routes say of a containment order: whether its services exist, and whether a device
 //! could connect under another id.
 
-use inventory::containment::{address_notes, bypass_notes};
+use inventory::containment::{AddressNote, address_notes, bypass_notes};
 use kms_client::Client;
 use kms_client::model::{
     ContainLevel, ContainOrder, ContainmentReport, PendingGateway, RouteList, StoredReverseRoute,
@@ -61,9 +61,27 @@ pub(crate) async fn addresses(client: &Client, ids: &[String], level: ContainLev
 
 /// The sentences of [`addresses`], and those about firewall rules that nothing checks.
 pub(crate) async fn notes(client: &Client, ids: &[String]) -> Vec<String> {
+    selected_notes(client, ids, |_| true).await
+}
+
+/// The [`notes`] for devices that their boxes isolate. A box needs no address of its device.
+pub(crate) async fn notes_for_isolated_ports(client: &Client, ids: &[String]) -> Vec<String> {
+    let applies = |note: &AddressNote| !matches!(note, AddressNote::NoSingleAddress(_));
+    selected_notes(client, ids, applies).await
+}
+
+async fn selected_notes(
+    client: &Client,
+    ids: &[String],
+    applies: fn(&AddressNote) -> bool,
+) -> Vec<String> {
     let (routes, firewall) = futures::join!(Box::pin(routes(client)), firewall_warnings(client));
     let addresses = match routes {
-        Some((list, _)) => address_notes(&list.routes, ids),
+        Some((list, _)) => address_notes(&list.routes, ids)
+            .into_iter()
+            .filter(applies)
+            .map(|note| note.to_string())
+            .collect(),
         None => {
             vec!["whether routes of other ids accept the same address could not be read".into()]
         }

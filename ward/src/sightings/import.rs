@@ -146,6 +146,7 @@ fn add_unpacking(answer: &mut ImportSightingsResponse, parts: &Parts) {
     const CUT_OFF: &str = "the gzip file is cut off here, and its rest is missing";
     if parts.is_cut_off {
         answer.unreadable += 1;
+        answer.row_warnings.push(answer.warnings.len() as u64);
         answer
             .warnings
             .push(format!("line {}: {CUT_OFF}", parts.lines + 1));

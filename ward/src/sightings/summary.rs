@@ -23,10 +23,11 @@ impl Output for Summary<'_> {
         }
         // An older collector sends no account. Otherwise that has the refused lines.
         let account = self.answer.account.as_ref();
-        let warnings = self.answer.warnings.iter();
-        let warnings =
-            warnings.filter(|warning| account.is_none() || !warning.starts_with("line "));
-        lines.extend(warnings.map(|warning| format!("  {warning}")));
+        let warnings = match account {
+            Some(_) => general_warnings(self.answer),
+            None => self.answer.warnings.clone(),
+        };
+        lines.extend(warnings.iter().map(|warning| format!("  {warning}")));
         if let Some(account) = account {
             lines.extend(account.assumed.iter().map(|assumed| {
                 let notes = assumed.notes.iter().flat_map(|note| ["; ", note]);
@@ -41,6 +42,15 @@ impl Output for Summary<'_> {
         }
         lines.join("\n") + "\n"
     }
+}
+
+/// The warnings that are not about single rows.
+pub(super) fn general_warnings(answer: &ImportSightingsResponse) -> Vec<String> {
+    (0..)
+        .zip(&answer.warnings)
+        .filter(|(position, _)| !answer.row_warnings.contains(position))
+        .map(|(_, warning)| warning.clone())
+        .collect()
 }
 
 pub(crate) fn counts(account: &ImportAccount) -> String {

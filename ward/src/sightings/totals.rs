@@ -7,7 +7,7 @@ use collector_api::v1::{ImportAccount, ImportSightingsResponse};
 use common::text::{grouped, size};
 use serde::Serialize;
 
-use super::summary::{REFUSED, counts};
+use super::summary::{REFUSED, counts, general_warnings};
 use crate::output::Output;
 
 /// The rows of a log since the start of the command.
@@ -40,18 +40,19 @@ impl Totals {
         }
     }
 
-    pub(super) fn add(&mut self, mut answer: ImportSightingsResponse) {
+    pub(super) fn add(&mut self, answer: ImportSightingsResponse) {
+        // The others repeat the refused rows, with their numbers in the part.
+        let warnings = general_warnings(&answer);
+        if !warnings.is_empty() {
+            self.warnings = warnings;
+        }
+
         let account = answer.account.unwrap_or_default();
         self.account.read += account.taken + account.skipped;
         self.account.taken += account.taken;
         self.account.skipped += account.skipped;
         for rows in account.rows.iter().filter(|rows| rows.outcome == REFUSED) {
             self.add_refused(&rows.reason, rows.count);
-        }
-        // These repeat the refused rows, with their numbers in the part.
-        answer.warnings.retain(|it| !it.starts_with("line "));
-        if !answer.warnings.is_empty() {
-            self.warnings = answer.warnings;
         }
     }
 
@@ -122,5 +123,17 @@ mod tests {
         let expected = "log: 7 rows read: 0 taken, 0 skipped, 7 refused\n  \
             6 refused: cut off\n  1 refused: no time\n";
         assert_eq!(totals.text(), expected);
+    }
+
+    #[test]
+    fn warnings_about_rows_are_left_out_in_any_wording() {
+        let mut totals = Totals::default();
+        totals.add(ImportSightingsResponse {
+            warnings: vec!["line ends differ".to_owned(), "row 3 is cut off".to_owned()],
+            row_warnings: vec![1],
+            ..ImportSightingsResponse::default()
+        });
+
+        assert_eq!(totals.warnings, ["line ends differ"]);
     }
 }

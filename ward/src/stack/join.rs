@@ -3,7 +3,8 @@
 //! Each step stores its join token before it uses it, and looks for a stored one first: a start
 //! that was killed half-way continues where it stopped, with the same keys and the same node ids.
 
-use common::reason::{IDENTITY_ENDED, Reason as KmsReason};
+use common::error_detail::ErrorDetail;
+use common::reason::Reason as KmsReason;
 use kms_client::model::{Inventory, NewDevice};
 use kms_client::{Client, JoinToken, join};
 use net::identity::{IdentityDir, NodeId, Role};
@@ -102,7 +103,9 @@ pub(crate) async fn gateway(
         }
     };
     match accepted.await {
-        Err(failure) if failure.sentence() == IDENTITY_ENDED => Err(revoked(name, &identity)),
+        Err(failure) if failure.detail() == Some(ErrorDetail::IdentityEnded) => {
+            Err(revoked(name, &identity))
+        }
         settled => settled,
     }
 }
@@ -129,7 +132,8 @@ pub(crate) async fn enroll(
 }
 
 fn is_refused_by_policy(error: &common::error::Error) -> bool {
-    let is_denied = error.reason() == KmsReason::Denied && error.message() != IDENTITY_ENDED;
+    let has_ended = error.detail() == Some(ErrorDetail::IdentityEnded);
+    let is_denied = error.reason() == KmsReason::Denied && !has_ended;
     is_denied || error.reason() == KmsReason::ApprovalRequired
 }
 

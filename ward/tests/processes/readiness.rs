@@ -5,6 +5,7 @@ use std::net::{SocketAddr, TcpListener};
 use rustix::process::{Signal, kill_process};
 
 use crate::collector::page;
+use crate::console::api::Console;
 use crate::harness::{Stack, wait_for};
 use crate::nodes::Nodes;
 use crate::routes::{run, with_lab};
@@ -24,6 +25,47 @@ fn until_served(address: SocketAddr, path: &str, expected: &[&str]) {
     });
 }
 
+/// Waits until tool, console and metrics all say that the node, its seal and the core gateway are
+/// healthy, that no backup is verified, and this of the edge gateway.
+fn until_all_agree(stack: &Stack, console: &Console, is_edge_healthy: bool) {
+    let edge_state = if is_edge_healthy { "good" } else { "bad" };
+
+    wait_for(&format!("the tool to call the edge {edge_state}"), || {
+        let status = stack.json(&["cluster", "status"]);
+        let gateways = status["gateways"].as_array()?;
+        let gateway = |id: &str| gateways.iter().find(|gateway| gateway["id"] == id);
+        let agrees = status["healthy"] == true
+            && status["seal_status"]["state"] == "good"
+            && status["backups"].get("verified_age_s")?.is_null()
+            && gateway("core")?["healthy"] == true
+            && gateway("edge")?["healthy"] == is_edge_healthy;
+        agrees.then_some(())
+    });
+
+    wait_for(&format!("the console to call it {edge_state}"), || {
+        let system = console.get("/api/system");
+        let gateways = system["gateways"].as_array()?;
+        let gateway = |id: &str| gateways.iter().find(|gateway| gateway["name"] == id);
+        let agrees = system["nodes"][0]["state"] == "good"
+            && system["seals"][0]["state"] == "good"
+            && system["backups"][0]["state"] == "bad"
+            && gateway("core")?["state"] == "good"
+            && gateway("edge")?["state"] == edge_state;
+        agrees.then_some(())
+    });
+
+    let edge_gauge = u8::from(is_edge_healthy);
+    let metrics = [
+        "\nward_cluster_healthy 1",
+        "\nward_seals_healthy 1",
+        "\nward_backup_verified_age_seconds inf",
+        "\nward_gateway_healthy{gateway=\"core\"} 1",
+        &format!("\nward_gateway_healthy{{gateway=\"edge\"}} {edge_gauge}"),
+    ];
+    let node = address(stack, "node-1/node.toml", ["listen", "ops"]);
+    until_served(node, "/metrics", &metrics);
+}
+
 pub(crate) fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> SocketAddr {
     let text = std::fs::read_to_string(stack.dir().join(file)).unwrap();
     let settings: toml::Table = text.parse().unwrap();
@@ -34,6 +76,7 @@ pub(crate) fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> Soc
 #[ignore = "ci: real processes"]
 fn a_process_that_cannot_do_its_job_is_named() {
     let (stack, _server) = with_lab();
+    let console = Console::open(&stack);
     let node = address(&stack, "node-1/node.toml", ["listen", "ops"]);
     let edge = address(&stack, "edge/gateway.toml", ["ops", "listen"]);
     let collector = address(&stack, "collector/collector.toml", ["ops", "listen"]);
@@ -52,9 +95,11 @@ fn a_process_that_cannot_do_its_job_is_named() {
     until_served(edge, "/ready", &[" 503 ", "ROUTE_NOT_APPLIED: 1 of 1"]);
     until_printed(&stack, "cluster status", "gateways: not healthy: edge (");
     until_printed(&stack, &format!("doctor {config}"), "fail  process");
+    until_all_agree(&stack, &console, false);
     drop(taken);
     until_printed(&stack, "route list", "in force");
     until_served(node, "/metrics", &["\nward_gateways_unhealthy 0"]);
+    until_all_agree(&stack, &console, true);
 
     signal("node-1", Signal::STOP);
     until_served(collector, "/ready", &[" 503 ", "the cluster"]);
@@ -69,11 +114,7 @@ fn a_process_that_cannot_do_its_job_is_named() {
     signal("node-1", Signal::CONT);
     until_printed(&stack, "route list", "pending at edge");
     until_printed(&stack, "cluster status", "edge (no lease for");
-    let metrics = [
-        "ward_gateway_healthy{gateway=\"edge\"} 0",
-        "\nward_cluster_healthy 1",
-    ];
-    until_served(node, "/metrics", &metrics);
+    until_all_agree(&stack, &console, false);
     signal("edge", Signal::CONT);
     until_printed(&stack, "route list", "in force");
     until_served(collector, "/ready", &[" 200 "]);

@@ -16,10 +16,12 @@ export class ApiError extends Error {
   /**
    * @param {string} reason
    * @param {string} message
+   * @param {string | null} detail An `ErrorDetail`: `NAME` or `NAME=ARGUMENT`.
    */
-  constructor(reason, message) {
+  constructor(reason, message, detail = null) {
     super(message);
     this.reason = reason;
+    this.detail = detail;
   }
 
   /** @param {unknown} error */
@@ -51,7 +53,7 @@ async function request(method, path, read, body) {
   } catch {
     throw new ApiError("UNAVAILABLE", "the console does not answer; does `ward console` run?");
   }
-  throw new ApiError(failure.reason, failure.message);
+  throw new ApiError(failure.reason, failure.message, failure.detail);
 }
 
 /**

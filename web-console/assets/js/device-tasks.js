@@ -9,16 +9,6 @@ import { editRoute, identifyHost } from "./routes.js";
 
 /** @typedef {(message: string) => Promise<void>} Done */
 
-/** The commands that a diagnosis names, and the action of the button that does the same. */
-/** @type {[RegExp, string][]} */
-const COMMANDS = [
-  [/^ward route add ID /, "connect"],
-  [/^ward route add /, "add-route"],
-  [/^ward route edit .*--(from|listen|help|end-connections)/, "correct-route"],
-  [/^ward device absence .*--end/, "end-absence"],
-  [/^ward device absence /, "plan-absence"],
-];
-
 /** @param {() => Promise<void>} refresh */
 export function deviceListButtons(refresh) {
   return [
@@ -66,19 +56,32 @@ export function taskButtons(data) {
  * @param {DeviceData} data
  */
 export function adviceForBrowser(data) {
-  let instead = data.findings ? "$&" : "Its findings are not known.";
-  if (data.findings?.some((it) => it.state === "open")) instead = "Review its open findings.";
-  const advice = data.diagnosis.advice.replace("Nothing to do.", instead);
-  return advice.replace(/\((ward [^)]+)\)/g, (text, command) => {
-    if (command.startsWith("ward device release ") && data.buttons.release) return "(“Release”)";
-    const action = COMMANDS.find(([pattern]) => pattern.test(command))?.[1];
-    // The advice may be about a reverse route, which only the tool changes.
-    if (action === "correct-route" && data.row.reverse_routes?.length) return text;
-    const service = /--service (\S+)/.exec(command)?.[1];
-    const offered = tasks(data).filter(([it]) => it === action);
-    const task = offered.find(([, , value]) => value === service) ?? offered[0];
-    return task ? `(“${task[1]}”)` : text;
+  const steps = data.advice_steps.map((step) => {
+    if (typeof step === "string") return step;
+    const label = buttonLabel(data, step.task);
+    return `${step.before} (${label ? `“${label}”` : step.command})${step.after}`;
   });
+  if (steps.length > 0) return steps.join(" ");
+
+  // The diagnosis has nothing to do, but it does not consider findings.
+  if (!data.findings) return "Its findings are not known.";
+  const hasOpenFinding = data.findings.some((finding) => finding.state === "open");
+  return hasOpenFinding ? "Review its open findings." : data.diagnosis.advice;
+}
+
+/**
+ * The label of the button for a task, if the page has one.
+ * @param {DeviceData} data
+ * @param {AdvisedCommand["task"]} task
+ */
+function buttonLabel(data, { action, service }) {
+  if (action === "release") return data.buttons.release ? "Release" : undefined;
+  // Only the tool can change all routes of a device that has reverse routes.
+  if (action === "correct-route" && data.row.reverse_routes?.length) return undefined;
+
+  const offered = tasks(data).filter(([name]) => name === action);
+  const [, label] = offered.find(([, , value]) => value === service) ?? offered[0] ?? [];
+  return label;
 }
 
 /**

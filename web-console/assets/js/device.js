@@ -6,7 +6,7 @@ import { what } from "./columns.js";
 import { alarms, firmware, rules, segments } from "./controls.js";
 import { adviceForBrowser, taskButtons, taskHandlers } from "./device-tasks.js";
 import { h, onAction, update } from "./dom.js";
-import { DAY_MS, count, date, dateTime, plain, sentence } from "./format.js";
+import { DAY_MS, count, date, dateTime, diagnosisText, plain, sentence } from "./format.js";
 import { HISTORY_ROLES } from "./history.js";
 import {
   FIELDS,
@@ -170,7 +170,8 @@ function heading({ row, buttons, may_read_audit: mayReadAudit, now_ms: nowMs }) 
 /** @param {DeviceData} data */
 function diagnosis(data) {
   const { row, pending, statement, warnings, controls } = data;
-  const { status, why } = data.diagnosis;
+  const { status } = data.diagnosis;
+  const why = diagnosisText(data.diagnosis);
   const advice = adviceForBrowser(data);
   const isFine = status.state === "good";
   const tone = isFine ? "good" : STATES[row.state][2] === "bad" ? "bad" : "warn";
@@ -184,7 +185,7 @@ function diagnosis(data) {
       "p",
       { class: `note ${tone}` },
       icon(isFine ? "check" : "alert"),
-      h("span", {}, h("b", {}, sentence(why)), h("span", { class: "advice" }, withCode(advice))),
+      h("span", {}, h("b", {}, why), h("span", { class: "advice" }, withCode(advice))),
     ),
     waiting &&
       note(

@@ -151,10 +151,12 @@ export class ChangeDialog {
   }
 
   /** @param {ApiError} error */
-  async #refused({ reason, message }) {
-    if (reason === "APPROVAL_REQUIRED" && !message.startsWith("the new version is stored")) {
-      const text = howToApprove(message);
-      const title = isUnlisted(message) ? "Not listed. " : "Waiting for a second operator. ";
+  async #refused(error) {
+    const { reason, message, detail } = error;
+    if (reason === "APPROVAL_REQUIRED" && detail !== "partly_stored") {
+      const text = howToApprove(error);
+      const isUnlisted = detail === "proposer_unlisted";
+      const title = isUnlisted ? "Not listed. " : "Waiting for a second operator. ";
       this.#say("info", h("b", {}, title), withCode(text));
       this.#waiting?.(text);
     } else if (reason === "CONFLICT" && this.#conflict) {
@@ -163,7 +165,7 @@ export class ChangeDialog {
     } else if (reason === "UNAVAILABLE" || reason === "DEADLINE") {
       this.#say("bad", sentence(message), " The change may have been made; look at the page.");
     } else {
-      this.#say("bad", withRemedy(message));
+      this.#say("bad", withRemedy(error));
     }
   }
 
@@ -197,27 +199,24 @@ export function dialogButton(privilege, label, open) {
 
 /**
  * The cluster does not say which condition of a policy has applied.
- * @param {string} message
+ * @param {ApiError} error
  */
-export function withRemedy(message) {
-  return sentence(message) + (message.includes("a policy forbids it") ? ` ${TRY}` : "");
-}
-
-/** @param {string} message */
-function isUnlisted(message) {
-  return message.includes("`ward provider edit --subject");
+export function withRemedy({ message, detail }) {
+  return sentence(message) + (detail === "forbidden" ? ` ${TRY}` : "");
 }
 
 /**
  * The cluster's message is written for the tool.
- * @param {string} message
+ * @param {ApiError} error
  */
-function howToApprove(message) {
-  const command = /`ward approve \w+`/.exec(message)?.[0];
-  if (!command || isUnlisted(message)) return sentence(message);
+function howToApprove({ message, detail }) {
+  const [name, approvalId] = detail?.split("=") ?? [];
+  if (name !== "awaits_approval") return sentence(message);
+
   return (
     "An operator with a key, whom you have not invited, approves it " +
-    `with ${command}. Then complete it on the page System, or repeat it here.`
+    `with \`ward approve ${approvalId}\`. ` +
+    "Then complete it on the page System, or repeat it here."
   );
 }
 

@@ -109,8 +109,13 @@ export function plain(text) {
  * @param {string} text
  */
 export function sentence(text) {
-  // The evidence about a host follows a full stop; other words there may be ids, and stay.
-  const first = /^[a-z](?=[a-z]*[ ,:])|(?<=\. )(no|several|this)(?= (enrolled|is|may) )/g;
-  const capital = plain(text).replace(first, (it) => it.charAt(0).toUpperCase() + it.slice(1));
+  const capital = plain(text).replace(/^[a-z](?=[a-z]*[ ,:])/, (letter) => letter.toUpperCase());
   return /[.?!]$/.test(capital) || capital === "" ? capital : `${capital}.`;
+}
+
+/** @param {Diagnosis} diagnosis */
+export function diagnosisText({ cause, why }) {
+  // The evidence about an unknown host follows a full stop. In other diagnoses an id may.
+  if (cause !== "not_enrolled") return sentence(why);
+  return sentence(why).replace(/(?<=\. )[a-z]/g, (letter) => letter.toUpperCase());
 }

@@ -183,7 +183,8 @@ function detail(row) {
 }
 
 /**
- * A sentence of the import, with the dialog's fields in place of the tool's options.
+ * A sentence of the import, with the dialog's fields in place of the tool's options. Only names
+ * of options and fields are replaced, wherever they stand.
  * @param {string} text
  */
 function forBrowser(text) {
@@ -200,6 +201,6 @@ function forBrowser(text) {
 
 /** @param {unknown} error */
 function rethrowForBrowser(error) {
-  const { reason, message } = ApiError.from(error);
-  throw new ApiError(reason, forBrowser(message));
+  const { reason, message, detail } = ApiError.from(error);
+  throw new ApiError(reason, forBrowser(message), detail);
 }

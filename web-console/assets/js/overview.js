@@ -3,7 +3,7 @@
 import { get } from "./api.js";
 import { WaitingApprovals } from "./approvals.js";
 import { h, svg, update } from "./dom.js";
-import { count, date, number, plain, sentence } from "./format.js";
+import { count, date, diagnosisText, number, plain } from "./format.js";
 import { drawGraph, highlightOnHover } from "./graph.js";
 import {
   ATTENTION,
@@ -189,7 +189,7 @@ function calm(status, counts) {
  * @param {number} nowMs
  */
 function attentionGroup(item, isBrief, nowMs) {
-  const { rows } = item;
+  const { rows, title, noun } = item;
   const [, shape, usual] = ATTENTION[item.kind] ?? STATES.unknown;
   const tone = item.kind === "gateway" && !item.urgent ? "warn" : usual;
   const href = devicesUrl({
@@ -197,7 +197,7 @@ function attentionGroup(item, isBrief, nowMs) {
     sort: item.kind === "new" ? "first_seen" : "state",
   });
   const more = item.count > rows.length && h("a", { href }, `Show all ${number(item.count)}`);
-  const message = plain(item.message).replace(/\d{4,}(?= \w+$)/, (it) => number(Number(it)));
+  const message = noun ? `${title}: ${count(item.count, noun)}` : plain(item.message);
   const line = (/** @type {DiagnosedRow} */ row) => {
     if (isBrief) return h("li", { "data-key": row.id }, deviceLink(row.id));
     const known = [row.what, row.place].filter(Boolean).join(" · ");
@@ -234,10 +234,10 @@ function explanation(kind, row, nowMs) {
     case "new":
       return `First seen ${ago(row.first_seen_ms, nowMs)}, ${firstSeenBy(row)}.`;
     case "silent":
-      if (row.diagnosis.cause !== "silent") return sentence(row.diagnosis.why);
+      if (row.diagnosis.cause !== "silent") return diagnosisText(row.diagnosis);
       return `Sent regularly until ${ago(row.last_seen_ms, nowMs)}, and nothing since.`;
     case "idle":
-      if (row.diagnosis.cause !== "idle") return sentence(row.diagnosis.why);
+      if (row.diagnosis.cause !== "idle") return diagnosisText(row.diagnosis);
       return `Last seen ${ago(row.last_seen_ms, nowMs)}.`;
     case "unknown":
       return `Last seen ${ago(row.last_seen_ms, nowMs)}${row.talks_to && `; ${row.talks_to}`}.`;
@@ -255,7 +255,7 @@ function explanation(kind, row, nowMs) {
     case "differs":
       return `Differs in: ${row.differences.map((field) => FIELDS[field]).join(", ")}.`;
     default:
-      return sentence(row.diagnosis.why);
+      return diagnosisText(row.diagnosis);
   }
 }
 

@@ -246,7 +246,7 @@ async function finish(dialog, id, answer, done) {
         "them, save the route again and tick that.",
     connections.unknown_at.length > 0 &&
       `Open connections at ${connections.unknown_at.join(", ")} may still use the former settings.`,
-    ...answer.warnings.map((it) => sentence(it.replace(/^warning: /, ""))),
+    ...answer.warnings.map(sentence),
   ];
   dialog.finish(
     answer.is_in_force

@@ -110,6 +110,12 @@ interface Diagnosis {
   advice: string;
   status: { state: "good" | "bad" | "unknown" };
 }
+interface AdvisedCommand {
+  before: string;
+  command: string;
+  after: string;
+  task: { action: string; service?: string | null };
+}
 interface DiagnosedRow extends Row {
   diagnosis: Diagnosis;
 }
@@ -137,6 +143,8 @@ interface Attention {
   kind: string;
   urgent: boolean;
   message: string;
+  title: string | null;
+  noun: string | null;
   count: number;
   rows: DiagnosedRow[];
 }
@@ -215,6 +223,7 @@ interface DeviceData {
   is_observed: boolean;
   row: Row;
   comparison: { field: Field; declared: string; observed: string; differs: boolean }[];
+  advice_steps: (string | AdvisedCommand)[];
   facts: collector.ObservedFact[];
   certificates: (collector.ObservedCertificate & { certificate: collector.CertificateSeen })[];
   events: collector.Event[];

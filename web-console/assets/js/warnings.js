@@ -7,6 +7,7 @@ import { note, withCode } from "./labels.js";
 import { load, store } from "./storage.js";
 
 const AWAY_MS = 7 * DAY_MS;
+const DURATION = /\b\d+ (s|min|h|(second|minute|hour|day)s?)\b/g;
 
 /**
  * Those that are not put away, and a line that counts the others.
@@ -58,9 +59,10 @@ function dismissed() {
 }
 
 /**
- * A warning whose age has grown is still the same one.
+ * The whole text is the key, whatever its wording, so that any new fact in it shows the warning
+ * again. Only durations are left out: a warning whose age has grown is still the same one.
  * @param {string} text
  */
 function keyOf(text) {
-  return text.replace(/\s/g, " ").replace(/\b\d+ (s|min|h|days?)\b/g, "AGE");
+  return text.replace(/\s/g, " ").replace(DURATION, "AGE");
 }

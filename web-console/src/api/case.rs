@@ -9,6 +9,7 @@ use cases::timeline::Timeline;
 use cases::{Lapse, Overview};
 use common::error::Error;
 use common::reason::Reason;
+use inventory::Notice;
 use inventory::containment::address_notes;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Deserialize;
@@ -170,9 +171,9 @@ async fn contain(state: &State, actor: &Actor, id: &str, requested: Order) -> Re
     }
     if proposal.order.level >= ContainLevel::Restrict && !declared.lacks_routes {
         let ids = Vec::from_iter(proposal.devices.iter().cloned());
-        proposal
-            .notices
-            .extend(address_notes(&declared.routes, &ids));
+        let notes = address_notes(&declared.routes, &ids);
+        let notices = notes.iter().map(|note| Notice::Warning(note.to_string()));
+        proposal.notices.extend(notices);
     }
     if requested.is_dry_run {
         let routes = declared.routes.iter().map(|(route, _)| route);
@@ -185,7 +186,10 @@ async fn contain(state: &State, actor: &Actor, id: &str, requested: Order) -> Re
     let mut contained = Box::pin(orders::contain(client, proposal, CASE_ORDER_WAIT)).await;
     if let Err(error) = Box::pin(contained.record(client)).await {
         let notice = format!("the orders hold, but writing to the case failed: {error}");
-        contained.proposal.notices.insert(0, notice);
+        contained
+            .proposal
+            .notices
+            .insert(0, Notice::Warning(notice));
     }
     Ok(json!(contained))
 }

@@ -103,7 +103,8 @@ impl Import {
         let declared = Box::pin(Declared::load(client)).await?;
         file.check_readable(&declared)?;
         let snapshot = Snapshot::join(&declared, &state.cache.get()?.observed);
-        answer.warnings.extend_from_slice(&snapshot.notices);
+        let notices = snapshot.notices.iter().map(ToString::to_string);
+        answer.warnings.extend(notices);
         let overwrite = Overwrite {
             version: self.any_version,
             identity: self.overwrite,

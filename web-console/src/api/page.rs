@@ -84,7 +84,7 @@ pub(super) async fn record_view(
     let recorded = write_record(state, person, id).await;
     recorded.map_err(|error| {
         let message = format!("this page is shown only with an audit record: {error}");
-        Error::new(error.reason(), message)
+        error.reworded(message)
     })?;
     session.set_recorded(id);
     Ok(())
@@ -108,7 +108,7 @@ pub(super) fn page(
     data: impl Serialize,
 ) -> Result<Response, Error> {
     let mut notices = state.cache.cluster.notices();
-    notices.extend_from_slice(&current.snapshot.notices);
+    notices.extend(current.snapshot.notices.iter().map(ToString::to_string));
     let status = Status {
         now_ms: current.snapshot.now_ms,
         is_observed: current.snapshot.is_observed,

@@ -8,7 +8,7 @@ use inventory::Field;
 use inventory::edit::{self, Changes};
 use kms_client::Client;
 use kms_client::model::{GatewayRole, RouteList};
-use route_changes::contained::{self, Stage};
+use route_changes::contained::{self, Stage, Warning};
 use route_changes::edit::{Edit, change, set_service};
 use route_changes::firewall::firewall_warnings;
 use route_changes::rollout::{Rollout, Wait};
@@ -129,7 +129,8 @@ impl Change {
         let edits = self.edits(&list, &device)?;
         let mut change = change(&list, Some(&device), &edits)?;
         let stored = change.store(client).await?;
-        let mut warnings = contained::warnings(client, &change.changes, Stage::Stored).await;
+        let warnings = contained::warnings(client, &change.changes, Stage::Stored).await;
+        let mut warnings: Vec<_> = warnings.iter().map(Warning::message).collect();
         match self.declare_mac(client, &device).await {
             Ok(()) => {}
             Err(error) if stored.is_none() => return Err(error),

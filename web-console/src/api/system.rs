@@ -1,27 +1,24 @@
 //! The health of Ward itself. Nothing of it is audited, so it is read for each request; what
 //! cannot be read is unknown. Only the routes are those of the cache.
 
-use std::collections::HashMap;
-
 use collector_api::{CollectorClient, v1};
 use common::error::Error;
-use common::status::{NO_AUTOMATIC_SEAL, Status};
-use common::text::{counted, first_of, grouped};
-use common::time::rounded;
+use common::status::Status;
+use common::text::{counted, grouped};
+use inventory::Declared;
 use inventory::phrases::clock;
-use inventory::{Declared, health};
-use kms_client::model::{BackupStatus, ClusterReport, EntryStatus, NodeStatus, SecurityWarning};
+use kms_client::health::{Health, Problem, Severity, Subject, Verdict};
+use kms_client::model::{EntryStatus, SecurityWarning};
 use serde::Serialize;
 use tokio::time::timeout;
 
 use super::page::{page, record_view};
-use crate::cache::cluster;
 use crate::exchange::Response;
 use crate::limits::{CLUSTER_STATUS_WAIT, SYSTEM_ITEMS_MAX};
 use crate::session::Session;
 use crate::state::State;
 
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 struct System {
     nodes: Vec<Item>,
     gateways: Vec<Item>,
@@ -37,11 +34,22 @@ struct System {
 #[derive(Serialize)]
 pub(super) struct Item {
     name: String,
-    /// `good`, `bad`, `unknown`, or what is known and neither good nor bad: `warning`, `pending`.
-    state: &'static str,
+    state: Label,
     text: String,
     /// The device that it is about.
     device: Option<String>,
+}
+
+/// The mark of a line, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Label {
+    Bad,
+    Unknown,
+    Warning,
+    /// A route that a gateway has not confirmed.
+    Pending,
+    Good,
 }
 
 pub(super) async fn respond(state: &State, session: &Session) -> Result<Response, Error> {
@@ -53,131 +61,117 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
         timeout(CLUSTER_STATUS_WAIT, report),
         Box::pin(siem(current.answering_collector()))
     );
-    let (report, review) = report.ok().and_then(Result::ok).unzip();
-    let section = |items: fn(&ClusterReport) -> Vec<Item>| {
-        let absent = || unknown("the cluster does not answer");
-        report.as_ref().map_or_else(absent, items)
-    };
-    let system = System {
-        nodes: section(nodes),
-        gateways: section(gateways),
-        routes: if report.is_some() {
-            routes(&current.declared)
-        } else {
-            unknown("the cluster does not answer")
+
+    let system = match report {
+        Ok(Ok((report, review))) => System {
+            routes: routes(&current.declared),
+            warnings: Some(review.warnings),
+            ..System::assessed(&report.health)
         },
-        backups: section(backups_and_restores),
-        seals: section(seals),
-        siem,
-        warnings: review.map(|it| it.warnings),
+        Ok(Err(_)) | Err(_) => System::unanswered(),
     };
-    page(state, &current, system)
+    page(state, &current, System { siem, ..system })
+}
+
+impl System {
+    /// Puts each verdict into its section.
+    fn assessed(health: &Health) -> Self {
+        let mut system = Self::default();
+        for (subject, verdict) in health.verdicts() {
+            let (section, name) = match subject {
+                Subject::Nodes => (&mut system.nodes, String::new()),
+                Subject::Node(id) => (&mut system.nodes, format!("node-{id}")),
+                Subject::Deletions => (&mut system.nodes, "Deletions".to_owned()),
+                Subject::Group(id) | Subject::Gateway(id) => (&mut system.gateways, id.clone()),
+                Subject::Backups => (&mut system.backups, String::new()),
+                Subject::KeyBackups => (&mut system.backups, "Keys".to_owned()),
+                Subject::BackupSchedule => (&mut system.backups, "Schedule".to_owned()),
+                Subject::Archives => (&mut system.backups, "Archives".to_owned()),
+                Subject::Generation if verdict.problem().is_none() => continue,
+                Subject::Generation => (&mut system.backups, "Restores".to_owned()),
+                Subject::ManualSeal => (&mut system.seals, String::new()),
+                Subject::NodeSeal(id) => (&mut system.seals, format!("node-{id}")),
+                Subject::AutomaticSeals => (&mut system.seals, "After a restart".to_owned()),
+            };
+            section.push(Item::new(name, verdict.into(), text(subject, verdict)));
+        }
+
+        system.shorten_gateways(health);
+        system
+    }
+
+    /// Lists the worst gateways first. A list that is empty or too long ends with a summary.
+    fn shorten_gateways(&mut self, health: &Health) {
+        let items = &mut self.gateways;
+        items.sort_by_key(|item| item.state);
+        if (1..=SYSTEM_ITEMS_MAX).contains(&items.len()) {
+            return;
+        }
+
+        let verdicts = health.verdicts();
+        let gateways = verdicts.filter(|(subject, _)| matches!(subject, Subject::Gateway(_)));
+        let name = format!("All {}", gateways.count());
+        let worst = items.first().map_or(Label::Warning, |item| item.state);
+
+        items.truncate(SYSTEM_ITEMS_MAX);
+        items.push(Item::new(name, worst, health.all_gateways().to_string()));
+    }
+
+    fn unanswered() -> Self {
+        let section = || unknown("the cluster does not answer");
+        Self {
+            nodes: section(),
+            gateways: section(),
+            routes: section(),
+            backups: section(),
+            seals: section(),
+            ..Self::default()
+        }
+    }
+}
+
+fn text(subject: &Subject, verdict: &Verdict) -> String {
+    match (subject, verdict) {
+        // With the age of the report, each of these lines would change at every poll.
+        (Subject::Gateway(_), Verdict::Good(evidence)) => evidence.seen().to_owned(),
+        (_, Verdict::Problem(problem @ Problem::SealedByHand { sealed_ms, .. })) => {
+            let since = clock(*sealed_ms, sys::clock::wall_ms());
+            format!("{problem} at {since}; {}", problem.remedy())
+        }
+        (_, _) => verdict.status().to_string(),
+    }
+}
+
+impl From<&Verdict> for Label {
+    fn from(verdict: &Verdict) -> Self {
+        match verdict.severity() {
+            None => Self::Good,
+            Some(Severity::Warning) => Self::Warning,
+            Some(Severity::Unknown) => Self::Unknown,
+            Some(Severity::Fault) => Self::Bad,
+        }
+    }
 }
 
 impl Item {
-    fn new(name: impl Into<String>, status: &Status) -> Self {
-        let state = match status {
-            Status::Good(_) => "good",
-            Status::Bad { .. } => "bad",
-            Status::Unknown { .. } => "unknown",
-        };
+    fn new(name: impl Into<String>, state: Label, text: impl Into<String>) -> Self {
         Self {
             name: name.into(),
             state,
-            text: status
-                .to_string()
-                .trim_start_matches("warning: ")
-                .to_owned(),
+            text: text.into(),
             device: None,
         }
-    }
-
-    /// A [`Status`] is also unknown for a fact that is neither a success nor a failure. With
-    /// `is_known`, this labels it as a warning. Good and bad stay as they are.
-    fn known_if(mut self, is_known: bool) -> Self {
-        if is_known && self.state == "unknown" {
-            self.state = "warning";
-        }
-        self
-    }
-
-    fn warning(name: impl Into<String>, fact: &str) -> Self {
-        Self::new(name, &Status::unknown(fact)).known_if(true)
     }
 }
 
 fn unknown(missing: &str) -> Vec<Item> {
-    vec![Item::new("", &Status::unknown(missing))]
-}
-
-fn nodes(report: &ClusterReport) -> Vec<Item> {
-    let health = report.status.health.filter(|it| it.told_by.is_some());
-    let mut whole = Item::new("", &cluster::nodes(report));
-    match health
-        .filter(|it| it.healthy)
-        .map(|it| it.failure_tolerance)
-    {
-        Some(0) => whole.text += "; the cluster stops if one node fails",
-        Some(spare) => {
-            let spare = counted(spare.into(), "node");
-            whole.text += &format!("; the cluster tolerates the failure of {spare}");
-        }
-        None => {}
-    }
-    let item = |node: &NodeStatus| {
-        let name = format!("node-{}", node.id.0);
-        let problems = report.problems_of(node);
-        let status = if !problems.is_empty() {
-            Status::bad(problems.join(", "), "")
-        } else if health.is_none() {
-            Status::unknown("no leader confirms that it takes part")
-        } else if node.voter {
-            Status::observed_now(format!("{} at {}", node.role.as_str(), node.api_address))
-        } else {
-            return Item::warning(name, "it is catching up, and has no vote yet");
-        };
-        Item::new(name, &status)
-    };
-    let mut items = vec![whole];
-    items.extend(report.status.nodes.iter().map(item));
-    items
-}
-
-/// Those that are not known to be healthy come first.
-fn gateways(report: &ClusterReport) -> Vec<Item> {
-    let all = &report.status.gateways;
-    let whole = health::summary(all.iter().map(|it| &*it.id), &report.gateways);
-    let by_id = report.gateways.iter().map(|it| (&*it.gateway_id, it));
-    let by_id: HashMap<_, _> = by_id.collect();
-    let mut items = Vec::new();
-    for group in report.groups.unserved() {
-        let status = Status::bad("the devices of this group have no gateway", "");
-        items.push(Item::new(group, &status));
-    }
-    for gateway in all {
-        let state = health::State::of(by_id.get(&*gateway.id).copied());
-        let status = match state.is_healthy() {
-            Some(true) => Status::observed_now("it reports that it serves its devices"),
-            Some(false) => Status::bad(state.to_string(), ""),
-            None => Status::unknown(state.to_string()),
-        };
-        let starts_or_stops =
-            matches!(state, health::State::Leased(Some(it)) if it.faults.is_empty());
-        items.push(Item::new(&gateway.id, &status).known_if(starts_or_stops));
-    }
-    items.sort_by_key(|it| (it.state == "good", it.state != "bad"));
-    if items.is_empty() || items.len() > SYSTEM_ITEMS_MAX {
-        let is_known = items.iter().all(|it| it.state != "unknown");
-        items.truncate(SYSTEM_ITEMS_MAX);
-        items.push(Item::new(format!("All {}", all.len()), &whole).known_if(is_known));
-    }
-    items
+    vec![Item::new("", Label::Unknown, missing)]
 }
 
 /// The routes and services that a gateway cannot apply.
 pub(super) fn failed_routes(declared: &Declared) -> Vec<Item> {
     let mut items = not_in_force(declared);
-    items.retain(|it| it.state == "bad");
+    items.retain(|item| item.state == Label::Bad);
     items.truncate(SYSTEM_ITEMS_MAX);
     items
 }
@@ -187,15 +181,15 @@ fn routes(declared: &Declared) -> Vec<Item> {
     if declared.lacks_routes {
         return unknown("the routes could not be read");
     } else if all == 0 {
-        return vec![Item::warning("", "the cluster has no route")];
+        return vec![Item::new("", Label::Warning, "the cluster has no route")];
     }
     let mut items = not_in_force(declared);
-    let failed = items.iter().filter(|it| it.state == "bad").count();
+    let failed = items.iter().filter(|item| item.state == Label::Bad).count();
     let pending = items.len() - failed;
     let in_force = all - items.len();
     let whole = Item {
         name: "Routes and services".to_owned(),
-        state: items.first().map_or("good", |it| it.state),
+        state: items.first().map_or(Label::Good, |item| item.state),
         text: format!("{failed} failed, {pending} pending, {in_force} in force"),
         device: None,
     };
@@ -206,15 +200,19 @@ fn routes(declared: &Declared) -> Vec<Item> {
 
 /// Those that have failed come first.
 fn not_in_force(declared: &Declared) -> Vec<Item> {
-    let item = |name: String, device: Option<&String>, status: &EntryStatus| Item {
-        device: device.cloned(),
-        state: if status.errors.is_empty() {
-            "pending"
-        } else {
-            "bad"
-        },
-        ..Item::new(name, &status.status())
+    let item = |name: String, device: Option<&String>, entry: &EntryStatus| {
+        let status = entry.status();
+        let label = match status {
+            Status::Good(_) => Label::Good,
+            Status::Bad { .. } => Label::Bad,
+            Status::Unknown { .. } => Label::Pending,
+        };
+        Item {
+            device: device.cloned(),
+            ..Item::new(name, label, status.to_string())
+        }
     };
+
     let mut items = Vec::new();
     for (route, status) in declared.routes.iter().filter(|it| !it.1.is_in_force()) {
         let name = format!("route to {}", route.service);
@@ -229,52 +227,7 @@ fn not_in_force(declared: &Declared) -> Vec<Item> {
     for (service, status) in declared.services.iter().filter(|it| !it.1.is_in_force()) {
         items.push(item(format!("Service {}", service.name), None, status));
     }
-    items.sort_by_key(|it| it.state != "bad");
-    items
-}
-
-fn backups_and_restores(report: &ClusterReport) -> Vec<Item> {
-    let absent = || unknown("the node that answered is too old to report backups");
-    let mut items = report.backups.as_ref().map_or_else(absent, backups);
-    let generation = report.generation_status.iter().filter(|it| !it.is_good());
-    items.extend(generation.map(|it| Item::new("Restores", it)));
-    items
-}
-
-fn backups(backups: &BackupStatus) -> Vec<Item> {
-    let coverage = health::of_backups(backups, sys::clock::wall_ms(), rounded);
-    let mut items = vec![Item::new("", &coverage).known_if(backups.unsaved_changes > 0)];
-    if let Some(failure) = &backups.failure {
-        let cause = format!("no backup is written: {failure}");
-        items.push(Item::new("Schedule", &Status::bad(cause, "")));
-    } else if backups.target.is_none() {
-        let fact = "none is set, so nothing makes backups or checks that they still exist";
-        items.push(Item::warning("Schedule", fact));
-    }
-    if !backups.archives_without_store.is_empty() {
-        let names = first_of(&backups.archives_without_store, SYSTEM_ITEMS_MAX);
-        let fact = format!("no backup includes the archive of {names}, which has no store");
-        items.push(Item::warning("Archives", &fact));
-    }
-    items
-}
-
-fn seals(report: &ClusterReport) -> Vec<Item> {
-    let mut items = Vec::new();
-    if let Some(seal) = &report.manual_seal {
-        let since = clock(seal.sealed_ms, sys::clock::wall_ms());
-        let cause = format!("the cluster was sealed by {} at {since}", seal.by);
-        let status = Status::bad(cause, "no key is used until `ward unseal`");
-        items.push(Item::new("", &status));
-    }
-    for (node, hint) in &report.seal_hints {
-        let status = Status::bad(format!("it is sealed: {hint}"), "");
-        items.push(Item::new(format!("node-{}", node.0), &status));
-    }
-    let absent = Status::unknown("the node did not report whether the nodes can unseal");
-    let status = report.seal_status.as_ref().unwrap_or(&absent);
-    let needs_people = *status == Status::unknown(NO_AUTOMATIC_SEAL);
-    items.push(Item::new("After a restart", status).known_if(needs_people));
+    items.sort_by_key(|item| item.state);
     items
 }
 
@@ -288,16 +241,19 @@ async fn siem(collector: Option<&CollectorClient>) -> Vec<Item> {
     };
     if answer.siem.is_empty() {
         let fact = "nothing is sent to a SIEM; add `[[siem]]` to the collector's settings";
-        return vec![Item::warning("", fact)];
+        return vec![Item::new("", Label::Warning, fact)];
     }
     let mut items = Vec::new();
-    for it in &answer.siem {
-        let mut item = Item::new(&it.name, &health::of_siem(it, answer.now_ms));
-        item.text += &format!("; waiting: {}", grouped(it.backlog));
-        items.push(item);
-        if it.missing > 0 {
-            let lost = format!("deleted before delivery: {}", counted(it.missing, "record"));
-            items.push(Item::new(&it.name, &Status::bad(lost, "")));
+    for destination in &answer.siem {
+        let status = destination.status(answer.now_ms);
+        let text = format!("{status}; waiting: {}", grouped(destination.backlog));
+        let label = Label::from(&Verdict::from(status));
+        items.push(Item::new(&destination.name, label, text));
+
+        if destination.missing > 0 {
+            let records = counted(destination.missing, "record");
+            let text = format!("deleted before delivery: {records}");
+            items.push(Item::new(&destination.name, Label::Bad, text));
         }
     }
     items
@@ -309,15 +265,15 @@ mod tests {
 
     #[test]
     fn a_known_fact_is_a_warning_and_never_good_news() {
-        let state = |status: &Status, is_known| Item::new("", status).known_if(is_known).state;
-        assert_eq!(state(&Status::unknown("no schedule"), true), "warning");
-        assert_eq!(state(&Status::unknown("no answer"), false), "unknown");
-        assert_eq!(state(&Status::bad("it is off", ""), true), "bad");
+        let label = |problem| Label::from(&Verdict::Problem(problem));
+        assert_eq!(label(Problem::NoBackupSchedule), Label::Warning);
+        assert_eq!(label(Problem::LeaseUnknown), Label::Unknown);
+        assert_eq!(label(Problem::GroupUnserved), Label::Bad);
     }
 
     #[test]
     fn no_routes_differ_from_routes_that_could_not_be_read() {
-        for (lacks_routes, expected) in [(false, "warning"), (true, "unknown")] {
+        for (lacks_routes, expected) in [(false, Label::Warning), (true, Label::Unknown)] {
             let declared = Declared {
                 lacks_routes,
                 ..Declared::default()

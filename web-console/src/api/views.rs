@@ -9,7 +9,7 @@ use common::error::Error;
 use common::reason::Reason;
 use common::time::DAY_MS;
 use inventory::limits::COLLECTOR_WAIT;
-use inventory::{Detail, Query, Row};
+use inventory::{AdviceStep, Detail, Query, Row};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::timeout;
@@ -74,6 +74,8 @@ struct RatedRow {
 struct Device {
     #[serde(flatten)]
     detail: Detail,
+    /// The advice of the diagnosis, with what its commands do.
+    advice_steps: Vec<AdviceStep>,
     /// `None` if the collector did not answer.
     history: Option<History>,
     #[serde(flatten)]
@@ -174,6 +176,7 @@ pub(super) async fn device(
     let is_sibling = |it: &&Row| it.is_in_service() && it.fingerprint() == row.fingerprint();
     let device = Device {
         controls: controls_of(&current, &detail.row),
+        advice_steps: detail.diagnosis.advice.steps().to_vec(),
         detail,
         history,
         orders,

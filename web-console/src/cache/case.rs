@@ -32,7 +32,7 @@ impl CaseCache {
         drop(reads);
         match answer.get_or_init(move || read).await {
             Ok(value) => Ok(value.clone()),
-            Err(error) => Err(Error::new(error.reason(), error.message())),
+            Err(error) => Err(error.reworded(error.message())),
         }
     }
 

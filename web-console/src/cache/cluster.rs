@@ -1,11 +1,13 @@
 //! The health of the cluster, for the notices of every page. Its status is not audited, so it can
 //! be polled.
 
+use std::mem::{Discriminant, discriminant};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use common::status::Status;
 use kms_client::Client;
-use kms_client::model::{ClusterReport, GatewayHealth};
+use kms_client::health::{Health, Problem, Subject, Verdict};
+use kms_client::model::GatewayHealth;
 use tokio::time::timeout;
 
 use crate::limits::CLUSTER_STATUS_WAIT;
@@ -25,7 +27,8 @@ struct Latest {
 #[derive(PartialEq)]
 struct GatewayState {
     id: String,
-    has_lease: bool,
+    /// Without its durations, which grow from one request to the next.
+    problem: Option<Discriminant<Problem>>,
     is_ready: bool,
     faults: Vec<String>,
 }
@@ -45,15 +48,17 @@ impl ClusterCache {
             latest.notices = vec![notice.to_owned()];
             return false;
         };
-        let others = [report.generation_status.clone(), report.seal_status.clone()];
-        let all = [nodes(&report)]
-            .into_iter()
-            .chain(others.into_iter().flatten());
-        latest.notices = all
+
+        let health = &report.health;
+        latest.notices = [Subject::Nodes, Subject::Generation, Subject::AutomaticSeals]
+            .iter()
+            .filter_map(|subject| health.verdict(subject).map(Verdict::status))
             .filter(Status::is_bad)
             .map(|status| status.to_string())
             .collect();
-        let gateways = report.gateways.iter().map(GatewayState::of).collect();
+
+        let state = |lease| GatewayState::new(health, lease);
+        let gateways = report.gateways.iter().map(state).collect();
         let before = latest.gateways.replace(gateways);
         before.is_some() && before != latest.gateways
     }
@@ -64,11 +69,12 @@ impl ClusterCache {
 }
 
 impl GatewayState {
-    fn of(health: &GatewayHealth) -> Self {
-        let condition = health.condition.clone().unwrap_or_default();
+    fn new(health: &Health, lease: &GatewayHealth) -> Self {
+        let verdict = health.gateway(&lease.gateway_id);
+        let condition = lease.condition.clone().unwrap_or_default();
         Self {
-            id: health.gateway_id.clone(),
-            has_lease: health.without_lease().is_none(),
+            id: lease.gateway_id.clone(),
+            problem: verdict.problem().map(discriminant),
             is_ready: condition.ready,
             faults: condition
                 .faults
@@ -77,30 +83,4 @@ impl GatewayState {
                 .collect(),
         }
     }
-}
-
-pub(crate) fn nodes(report: &ClusterReport) -> Status {
-    let Some(health) = report.status.health else {
-        return Status::unknown("the nodes do not report their health");
-    };
-    if health.healthy {
-        return Status::observed_now("the leader and all nodes answered");
-    }
-    let failing = report
-        .status
-        .nodes
-        .iter()
-        .filter(|node| !node.ailments.is_empty());
-    let failing = failing.map(|node| {
-        let problems = report.problems_of(node).join(", ");
-        format!("node-{} ({}) {problems}", node.id.0, node.api_address)
-    });
-    let mut causes: Vec<_> = failing.collect();
-    if health.told_by.is_none() {
-        causes.push("no leader answers".to_owned());
-    } else if health.failure_tolerance == 0 {
-        causes.push("one more failed node can stop it".to_owned());
-    }
-    let cause = format!("the cluster is not healthy: {}", causes.join("; "));
-    Status::bad(cause, "see `ward cluster status`")
 }

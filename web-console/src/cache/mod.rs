@@ -19,7 +19,7 @@ use common::error::Error;
 use common::reason::Reason;
 use firmware::Approved;
 use inventory::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT};
-use inventory::{Declared, NO_COLLECTOR, Observed, Snapshot};
+use inventory::{Declared, Notice, Observed, Snapshot};
 use kms_client::Client;
 use kms_client::model::WatchEventKind;
 use segments::load_segments;
@@ -305,7 +305,7 @@ impl Current {
     }
 
     fn set_declared(&mut self, client: &Client, mut declared: Declared) {
-        if declared.collector.is_none() && !declared.notices.iter().any(|it| it == NO_COLLECTOR) {
+        if declared.collector.is_none() && !declared.notices.contains(&Notice::NoCollector) {
             // Its address could not be read this time.
             declared.collector.clone_from(&self.declared.collector);
         }
@@ -323,12 +323,7 @@ impl Current {
 
     fn set_observed(&mut self, observed: Observed) {
         let has_answered = observed.now_ms.is_some();
-        self.collector_failure = (!has_answered).then(|| {
-            let notice = observed.notices.join("; ");
-            // The notice begins with what a command shows instead.
-            let cause = notice.split_once(": ").map(|(_, cause)| cause.to_owned());
-            cause.unwrap_or(notice)
-        });
+        self.collector_failure.clone_from(&observed.failure);
         if has_answered || self.observed.now_ms.is_none() {
             self.observed = Arc::new(observed);
             self.observed_at = boottime();

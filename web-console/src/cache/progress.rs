@@ -60,7 +60,8 @@ impl Progress {
             return shown;
         };
         if order.level >= ContainLevel::Restrict && row.state != State::Retired {
-            shown.warnings = address_notes(&declared.routes, std::slice::from_ref(&row.id));
+            let notes = address_notes(&declared.routes, std::slice::from_ref(&row.id));
+            shown.warnings = notes.iter().map(ToString::to_string).collect();
             let gateways = declared.gateways.iter();
             let notes =
                 gateways.filter_map(|gateway| firewall_note(&gateway.id, &gateway.condition));

@@ -52,7 +52,7 @@ impl Schedule {
 
 /// Whether nothing is missing, or expected to change without an event of the watch.
 pub(super) fn is_settled(declared: &Declared) -> bool {
-    let is_healthy = |it: &Gateway| it.without_lease_ms.is_none() && it.faults.is_empty();
+    let is_healthy = |gateway: &Gateway| !gateway.may_lack_lease() && gateway.faults.is_empty();
     declared.notices.is_empty()
         && declared.gateways.iter().all(is_healthy)
         && are_routes_in_force(declared)

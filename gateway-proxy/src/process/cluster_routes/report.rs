@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use common::generation::Generation;
 use common::ids::DeviceId;
+use common::released_text::route_errors::RouteFault;
 use kms_client::Client;
-use routes::{ADDRESS_MISSING, EntryError, EntryName, RouteProgress, RouteReport};
+use routes::{EntryError, EntryName, RouteProgress, RouteReport};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -82,15 +83,14 @@ impl Outcome {
             let bridge = rules.bridge_fault.map(BridgeFault::route_error);
             let cause = self.required_rules.cause(name, &rules);
             if let Ok(at) = self.errors.binary_search_by(|error| error.entry.cmp(name)) {
-                let cause = bridge.unwrap_or(cause);
-                checked.errors[at]
-                    .message
-                    .insert_str(0, &format!("{cause}; "));
+                // The cause comes first, since `RouteFault` is read from the beginning.
+                let message = &mut checked.errors[at].message;
+                *message = bridge.unwrap_or(cause) + "; " + message.as_str();
                 continue;
             }
             checked.errors.push(EntryError {
                 entry: name.clone(),
-                message: bridge.unwrap_or_else(|| format!("{cause}; {REMEDY}")),
+                message: bridge.unwrap_or_else(|| cause + "; " + REMEDY),
             });
             checked
                 .progress
@@ -110,7 +110,7 @@ impl Outcome {
         let failed = self.applied.extract_if(.., |name| lost.contains(name));
         self.errors.extend(failed.map(|entry| EntryError {
             entry,
-            message: ADDRESS_MISSING.to_owned(),
+            message: RouteFault::AddressLost.message(""),
         }));
         self
     }
@@ -240,7 +240,7 @@ mod tests {
         let (_, report, progress) = checked.report(&Waiting::new(), Duration::ZERO).unwrap();
         let expected = EntryError {
             entry: lost,
-            message: ADDRESS_MISSING.to_owned(),
+            message: RouteFault::AddressLost.message(""),
         };
         assert_eq!(report.errors, [expected, of_change]);
         assert_eq!(progress.waiting, []);

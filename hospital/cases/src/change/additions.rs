@@ -119,7 +119,7 @@ fn with_advice(error: Error) -> Error {
          collector; `ward device contain` needs no case",
         error.message()
     );
-    Error::new(error.reason(), message)
+    error.reworded(message)
 }
 
 const TITLE_CHARS_MAX: usize = 200;

@@ -58,7 +58,7 @@ pub async fn open(client: &Client, opening: Opening) -> Result<Case, Error> {
                 "case {id} is open, but may lack devices ({}); add them with `ward case edit {id}`",
                 error.message()
             );
-            Error::new(error.reason(), message)
+            error.reworded(message)
         })?
     } else {
         Box::pin(store::summarise(client, &id)).await?
@@ -87,7 +87,7 @@ async fn write_first(client: &Client, body: &CaseEntry, now_ms: u64) -> Result<S
         // An outage may have interrupted that opening, and then no list has the case.
         if let Err(error) = Box::pin(store::summarise(client, &id)).await {
             let message = format!("no case was opened, since {id} cannot be listed; try again");
-            return Err(Error::new(error.reason(), message).with_source(error));
+            return Err(error.reworded(message).with_source(error));
         }
     }
     let message = "no case was opened, since others are opening many; try again";

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use common::released_text::case_results;
 use common::text::first_of;
 use inventory::containment::{action, covers};
 use kms_client::model::ContainLevel;
@@ -40,14 +41,19 @@ pub(super) fn order(subject: &Subject<'_>) -> Known<Verdict> {
             return Ok(Verdict::new(State::Open, detail));
         }
         let mut detail = format!("it is {what} since {since}");
-        if !orders.stated_by.is_empty() {
+        let is_stated = !orders.stated_by.is_empty();
+        if is_stated {
             detail += &format!(
                 ", {}",
                 inventory::containment::completion(&orders.stated_by)
             );
         }
-        return Ok(Verdict::new(State::Passed, detail));
+        return Ok(Verdict {
+            is_stated,
+            ..Verdict::new(State::Passed, detail)
+        });
     };
+
     let mut detail = format!("it was {what} until {}", date_and_second(returned_ms));
     if period.is_unstaged {
         detail += ", and released without the staged return";
@@ -62,7 +68,8 @@ pub(super) fn order(subject: &Subject<'_>) -> Known<Verdict> {
         .into_iter()
         .filter(is_proof)
         .collect();
-    if let Some(stated) = proofs.iter().rfind(|entry| !entry.body.text.is_empty()) {
+    let stated = proofs.iter().rfind(|entry| !entry.body.text.is_empty());
+    if let Some(stated) = stated {
         detail += &format!("; the order was complete {}", stated.body.text);
     }
     let was_complete = at_return.is_some()
@@ -73,7 +80,11 @@ pub(super) fn order(subject: &Subject<'_>) -> Known<Verdict> {
             detail + "; nothing shows that the order was complete",
         ));
     }
-    Ok(Verdict::new(State::Passed, detail))
+
+    Ok(Verdict {
+        is_stated: stated.is_some(),
+        ..Verdict::new(State::Passed, detail)
+    })
 }
 
 pub(super) fn returned_by_other(subject: &Subject<'_>, other: &str) -> Verdict {
@@ -150,7 +161,10 @@ pub(super) fn contacts(subject: &Subject<'_>, period: &Period<'_>) -> Vec<Lapse>
             && is_permitted(subject, period, &crossing, time_ms) == Ok(false)
         {
             let text = format!("it was answered by {} after the order", connection.peer);
-            all.push(Lapse::new(time_ms, id, Check::NoTraffic.id(), &text));
+            all.push(Lapse {
+                evidence: vec![connection.peer.to_string()],
+                ..Lapse::new(time_ms, id, Check::NoTraffic.id(), &text)
+            });
         }
     }
     all
@@ -173,7 +187,7 @@ fn failure(subject: &Subject<'_>, period: &Period<'_>, since_ms: u64) -> Option<
         ));
     }
     let result = subject.recorded(Check::NoTraffic, State::Failed, since_ms)?;
-    let own = result.detail.strip_prefix(&format!("{id}: "));
+    let own = case_results::check_text(&result.detail, id);
     let detail = own.unwrap_or("it was answered past Ward between the order and its return");
     Some(detail.to_owned())
 }

@@ -67,7 +67,10 @@ pub(super) fn firmware(
     let mut images = known(&subject.sources.images)?.iter();
     if !images.any(|image| image.id == entry.body.subject && image.is_approved) {
         let detail = format!("the image of version {version} is no longer approved; {command}");
-        return Ok(Verdict::new(State::Failed, detail));
+        return Ok(Verdict {
+            evidence: vec![version.clone()],
+            ..Verdict::new(State::Failed, detail)
+        });
     }
     if let Some(returned_ms) = returned_ms? {
         // Without the collector, a device would seem to state nothing.
@@ -76,7 +79,10 @@ pub(super) fn firmware(
         let is_current = subject.sent_ms() > returned_ms.max(entry.written_ms);
         if is_current && !stated.is_empty() && !same_version(stated, version) {
             let detail = format!("it states version {stated}, and the image has {version}");
-            return Ok(Verdict::new(State::Failed, detail));
+            return Ok(Verdict {
+                evidence: vec![version.clone(), stated.to_owned()],
+                ..Verdict::new(State::Failed, detail)
+            });
         }
     }
     let detail = format!("an approved image of version {version} was checked for it");

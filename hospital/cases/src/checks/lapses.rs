@@ -104,7 +104,10 @@ fn of_device(subject: &Subject<'_>) -> Vec<Lapse> {
         let now_ms = subject.sources.snapshot.now_ms;
         let detail = verdict.detail;
         let text = format!("firmware failed: {detail}");
-        all.push(lapse(now_ms, Check::Firmware, &text));
+        all.push(Lapse {
+            evidence: verdict.evidence,
+            ..lapse(now_ms, Check::Firmware, &text)
+        });
     }
     all
 }

@@ -171,9 +171,21 @@ fn an_order_passes_only_if_it_was_seen_complete_during_the_case() {
     scene.expect(Check::Order, State::Unknown, "without the staged return");
     scene.write(ORDERED_MS + 1, Action::Contained.body("isolate", ""));
     scene.expect(Check::Order, State::Passed, "without the staged return");
+    assert!(
+        !scene
+            .facts
+            .check(&scene.case, Check::Order, "pump")
+            .is_stated
+    );
     let stated = Action::Contained.body("isolate", "by statement of alice");
     scene.write(ORDERED_MS + 2, stated);
     scene.expect(Check::Order, State::Passed, "by statement of alice");
+    assert!(
+        scene
+            .facts
+            .check(&scene.case, Check::Order, "pump")
+            .is_stated
+    );
 }
 
 #[test]
@@ -196,6 +208,7 @@ fn no_traffic_needs_a_sensor_and_a_failure_outlasts_the_return() {
         step: "no-traffic".into(),
         state: "failed".into(),
         detail: "pump: it was answered".into(),
+        evidence: Vec::new(),
     }];
     scene.write(
         RETURNED_MS,
@@ -254,6 +267,7 @@ fn firmware_passes_while_its_image_is_approved_and_the_device_states_no_other() 
     scene.order(ContainLevel::Isolate, RETURNED_MS + 1);
     scene.expect(Check::Firmware, State::Open, "contained again");
     assert_eq!(scene.store_lapses(), ["firmware"]);
+    assert_eq!(scene.case.lapses[0].evidence, ["4.2", "4.1"]);
 }
 
 #[test]
@@ -355,6 +369,33 @@ fn the_lapses_of_an_earlier_period_are_found_and_outlast_their_evidence() {
     assert_eq!(scene.store_lapses(), expected);
     scene.answer(OPENED_MS, NOW_MS);
     assert_eq!(scene.store_lapses(), expected);
+}
+
+#[test]
+fn a_stored_lapse_is_recognised_by_its_evidence_in_any_wording() {
+    let answered_ms = ORDERED_MS + MINUTE_MS;
+
+    for (text, peer, expected) in [
+        ("any text", Some("203.0.113.9"), 1),
+        ("any text", Some("203.0.113.8"), 2),
+        // As releases have stored them.
+        ("it was answered by 203.0.113.9 after the order", None, 1),
+        ("it was answered by 203.0.113.8 after the order", None, 2),
+    ] {
+        let stored = Lapse {
+            evidence: Vec::from_iter(peer.map(str::to_owned)),
+            ..Lapse::new(answered_ms, "pump", Check::NoTraffic.id(), text)
+        };
+        let body = CaseEntry {
+            results: vec![stored.result()],
+            ..Action::Lapsed.body("", "")
+        };
+        let mut scene = Scene::isolated();
+        scene.write(RETURNED_MS, body);
+        scene.answer(answered_ms, NOW_MS);
+
+        assert_eq!(scene.store_lapses().len(), expected, "{text}, {peer:?}");
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use common::error::Error;
 use common::reason::Reason;
 use common::text::first_of;
 use futures::{StreamExt, stream};
-use inventory::containment::{at_once, completion};
+use inventory::containment::{at_once, completion, statement};
 use kms_client::Client;
 use kms_client::documents::CaseEntry;
 use kms_client::model::{ContainLevel, ContainmentReport, PendingGateway};
@@ -38,6 +38,9 @@ pub struct Ordered {
     pub progress: Progress,
     /// Why it is not complete, or by whose statement it is; otherwise empty.
     pub detail: String,
+    /// The SPIFFE URIs of the operators by whose statements it is complete.
+    #[serde(skip)]
+    stated_by: Vec<String>,
     /// The cluster's last answer.
     #[serde(skip)]
     pub report: Option<ContainmentReport>,
@@ -86,18 +89,20 @@ impl Contained {
     /// For each statement, such as `complete by statement of alice`, the devices that rest on it.
     #[must_use]
     pub fn statements(&self) -> Vec<String> {
-        let mut devices = self.complete_by_detail();
-        devices.remove("");
-        let line = |(by, ids): (&str, Vec<&str>)| format!("{by}: {}", first_of(&ids, 3));
-        devices.into_iter().map(line).collect()
+        self.complete_by_operators()
+            .into_iter()
+            .filter(|(stated_by, _)| !stated_by.is_empty())
+            .map(|(stated_by, ids)| format!("{}: {}", completion(stated_by), first_of(&ids, 3)))
+            .collect()
     }
 
-    fn complete_by_detail(&self) -> BTreeMap<&str, Vec<&str>> {
-        let mut devices = BTreeMap::<&str, Vec<&str>>::new();
+    /// The devices with complete orders, by the operators whose statements they needed.
+    fn complete_by_operators(&self) -> BTreeMap<&[String], Vec<&str>> {
+        let mut devices = BTreeMap::<&[String], Vec<&str>>::new();
         for order in &self.orders {
             if order.progress == Progress::Complete {
                 devices
-                    .entry(&order.detail)
+                    .entry(&order.stated_by)
                     .or_default()
                     .push(&order.device);
             }
@@ -108,11 +113,11 @@ impl Contained {
     /// Writes the complete orders to the case, and the lapses of former ones. The orders hold also
     /// if this fails. Returns the devices whose `no-traffic` has restarted.
     pub async fn record(&self, client: &Client) -> Result<Vec<String>, Error> {
-        for (detail, ids) in self.complete_by_detail() {
-            let statement = detail.trim_start_matches("complete ");
+        for (stated_by, ids) in self.complete_by_operators() {
+            let text = statement(stated_by).unwrap_or_default();
             let body = CaseEntry {
                 devices: ids.into_iter().map(str::to_owned).collect(),
-                ..Action::Contained.body(self.proposal.level, statement)
+                ..Action::Contained.body(self.proposal.level, &text)
             };
             Box::pin(store::record(client, &self.proposal.case_id, |_| {
                 Ok(body.clone())
@@ -182,11 +187,13 @@ async fn follow(
     answer: Result<(ContainmentReport, Vec<String>), Error>,
     end: Instant,
 ) -> Ordered {
+    let mut stated_by = Vec::new();
     let (progress, detail, report) = match answer {
-        Ok((mut report, mut by)) => {
-            match wait_for_gateways(client, &mut report, &mut by, end).await {
-                None if by.is_empty() => (Progress::Complete, String::new(), Some(report)),
-                None => (Progress::Complete, completion(&by), Some(report)),
+        Ok((mut report, operators)) => {
+            stated_by = operators;
+            match wait_for_gateways(client, &mut report, &mut stated_by, end).await {
+                None if stated_by.is_empty() => (Progress::Complete, String::new(), Some(report)),
+                None => (Progress::Complete, completion(&stated_by), Some(report)),
                 Some(why) => (Progress::Incomplete, why, Some(report)),
             }
         }
@@ -199,6 +206,7 @@ async fn follow(
         device,
         progress,
         detail,
+        stated_by,
         report,
     }
 }

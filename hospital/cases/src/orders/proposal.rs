@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use common::error::Error;
 use inventory::containment::action;
-use inventory::{MOST_CRITICAL, Row, Snapshot, State};
+use inventory::{MOST_CRITICAL, Notice, Row, Snapshot, State};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment};
 use serde::Serialize;
@@ -30,7 +30,7 @@ pub struct Proposal {
     /// Those that cannot be included.
     pub left_out: BTreeMap<String, String>,
     /// What could not be read; sentences for people.
-    pub notices: Vec<String>,
+    pub notices: Vec<Notice>,
     /// The orders in force, on which this was decided.
     #[serde(skip)]
     pub(super) seen: BTreeMap<String, Containment>,

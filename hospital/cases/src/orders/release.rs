@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use common::error::Error;
+use common::released_text::case_results;
 use common::text::first_of;
 use inventory::containment::{action, at_once};
 use kms_client::Client;
@@ -225,7 +226,7 @@ fn results(
     let checks = Check::ALL.into_iter().filter(|check| precedes(*check, to));
     let results = checks.map(|check| {
         let verdict = facts.check(case, check, device);
-        let detail = format!("{device}: {}", verdict.detail);
+        let detail = case_results::check_detail(device, &verdict.detail);
         (verdict.state, verdict.state.result(check.id(), &detail))
     });
     results.unzip()

@@ -6,7 +6,7 @@ use common::error::Error;
 use common::reason::Reason;
 use findings::Findings;
 use findings::evaluation::Rule;
-use inventory::{Declared, NO_COLLECTOR, Snapshot};
+use inventory::{Declared, Notice, Snapshot};
 use kms_client::Client;
 use segments::load_segments;
 
@@ -31,7 +31,8 @@ impl Site {
     pub async fn load(client: &Client) -> Result<Self, Error> {
         let (declared, observed) = Snapshot::load_halves(client).await?;
         let snapshot = Snapshot::join(&declared, &observed);
-        if let Some(notice) = snapshot.notices.iter().find(|it| *it != NO_COLLECTOR) {
+        let is_failure = |notice: &&Notice| **notice != Notice::NoCollector;
+        if let Some(notice) = snapshot.notices.iter().find(is_failure) {
             let message = format!("this needs the whole inventory; repeat it later ({notice})");
             return Err(Error::new(Reason::Unavailable, message));
         }

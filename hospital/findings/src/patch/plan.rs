@@ -4,6 +4,8 @@ use std::collections::HashMap;
 
 use collector_api::finding::parse_number;
 use common::error::Error;
+use common::error_detail::ErrorDetail;
+use common::reason::Reason;
 use inventory::import::key_text;
 use inventory::{Field, edit, version_change};
 use kms_client::Client;
@@ -151,7 +153,13 @@ fn partly_stored(stored: &[Installation], failed: &str, error: Error) -> Error {
         [.., last] => format!("{} devices, up to {}", stored.len(), last.device),
     };
     let text = format!("the new version is stored for {devices}, but storing {failed} failed");
-    Error::new(error.reason(), format!("{text}: {error}"))
+    let error = error.reworded(format!("{text}: {error}"));
+
+    // The console shows its own text for a request that only waits, which would hide this one.
+    if error.reason() == Reason::ApprovalRequired {
+        return error.with_detail(Some(ErrorDetail::PartlyStored));
+    }
+    error
 }
 
 impl<'a> Planner<'a> {
@@ -545,6 +553,9 @@ mod tests {
         assert_eq!(failure(0).message(), "no");
         let expected = "the new version is stored for ct-1, but storing it failed: no";
         assert_eq!(failure(1).message(), expected);
+
+        let waiting = partly_stored(&stored, "it", Error::new(Reason::ApprovalRequired, "no"));
+        assert_eq!(waiting.detail(), Some(ErrorDetail::PartlyStored));
     }
 
     #[test]

@@ -98,7 +98,11 @@ impl WorkList {
         Ok(Self {
             items,
             devices,
-            warnings: [list.warnings, declared.notices].concat(),
+            warnings: list
+                .warnings
+                .into_iter()
+                .chain(declared.notices.iter().map(ToString::to_string))
+                .collect(),
         })
     }
 

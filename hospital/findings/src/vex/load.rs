@@ -9,7 +9,7 @@ use common::decision::DecisionOutcome;
 use common::error::Error;
 use common::reason::Reason;
 use futures::{StreamExt, TryStreamExt, stream};
-use inventory::{Declared, Detail, Row, Snapshot};
+use inventory::{Declared, Detail, Notice, Row, Snapshot};
 use kms_client::Client;
 use kms_client::model::{AccessQuery, Policy, Resource};
 use net::identity::Role;
@@ -50,7 +50,8 @@ pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Err
         ..v1::ListFindingsRequest::default()
     };
     let list = collector.list_findings(request).await?;
-    let warnings: Arc<[String]> = [list.warnings, declared.notices].concat().into();
+    let notices = declared.notices.iter().map(Notice::to_string);
+    let warnings: Arc<[String]> = list.warnings.into_iter().chain(notices).collect();
     let mut findings = HashMap::<_, Vec<_>>::new();
     let mut routes = HashMap::<_, Vec<_>>::new();
     for mut finding in list.findings {
@@ -109,11 +110,10 @@ async fn rows(
             (declared, snapshot.rows, snapshot.notices)
         }
     };
-    // The findings have the warning of a lost store.
-    let mut notices = notices
-        .iter()
-        .filter(|it| !it.starts_with(collector_api::STORE_LOST));
-    match notices.find(|it| !declared.notices.contains(it)) {
+
+    // The document lists the other notices as warnings; that of a lost store comes with findings.
+    let is_unobserved = |notice: &&Notice| matches!(notice, Notice::CollectorUnread(_));
+    match notices.iter().find(is_unobserved) {
         Some(notice) => {
             let message = format!("a VEX document needs the collector's observations ({notice})");
             Err(Error::new(Reason::Unavailable, message))

@@ -4,6 +4,8 @@ use common::status::{Evidence, Status};
 use common::time::rounded;
 use serde::Serialize;
 
+use super::advice::Advice;
+
 /// One line why, and one what to do. Both may have text that a device chose.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Diagnosis {
@@ -12,7 +14,7 @@ pub struct Diagnosis {
     pub reason: String,
     /// Why it does not get through, or that it does.
     pub why: String,
-    pub advice: String,
+    pub advice: Advice,
     /// Good only with a recent positive answer of a server.
     pub status: Status,
 }
@@ -61,42 +63,33 @@ impl Diagnosis {
         let seen = evidence.seen();
         let ago = rounded(evidence.age());
         let why = format!("gets through: {seen} {ago} ago, through {gateway}.");
-        Self::new(
-            Cause::None,
-            why,
-            NOTHING_TO_DO.to_owned(),
-            Status::Good(evidence),
-        )
+        Self::new(Cause::None, why, Advice::default(), Status::Good(evidence))
     }
 
-    pub(super) fn bad(cause: Cause, why: impl Into<String>, advice: impl Into<String>) -> Self {
+    pub(super) fn bad(cause: Cause, why: impl Into<String>, advice: impl Into<Advice>) -> Self {
         let why = why.into();
         let advice = advice.into();
-        let status = Status::bad(&why, &advice);
+        let status = Status::bad(&why, advice.to_string());
         Self::new(cause, why, advice, status)
     }
 
-    pub(super) fn unknown(cause: Cause, why: impl Into<String>, advice: impl Into<String>) -> Self {
+    pub(super) fn unknown(cause: Cause, why: impl Into<String>, advice: impl Into<Advice>) -> Self {
         let why = why.into();
         let status = Status::unknown(&why);
         Self::new(cause, why, advice.into(), status)
     }
 
-    pub(super) fn with_note(mut self, note: &str, advice: &str) -> Self {
+    pub(super) fn with_note(mut self, note: &str, advice: impl Into<Advice>) -> Self {
         self.why = format!("{} {note}", self.why);
         self.with_advice(advice)
     }
 
-    pub(super) fn with_advice(mut self, advice: &str) -> Self {
-        if self.advice == NOTHING_TO_DO {
-            advice.clone_into(&mut self.advice);
-        } else if !self.advice.contains(advice) {
-            self.advice = format!("{} {advice}", self.advice);
-        }
+    pub(super) fn with_advice(mut self, advice: impl Into<Advice>) -> Self {
+        self.advice = self.advice.then(advice);
         self
     }
 
-    fn new(cause: Cause, why: String, advice: String, status: Status) -> Self {
+    fn new(cause: Cause, why: String, advice: Advice, status: Status) -> Self {
         Self {
             cause,
             reason: String::new(),
@@ -106,5 +99,3 @@ impl Diagnosis {
         }
     }
 }
-
-const NOTHING_TO_DO: &str = "Nothing to do.";

@@ -1,20 +1,25 @@
 //! Why a device does not get through, and what to do.
 
+mod advice;
 mod answers;
 mod diagnosis;
+mod gateway_absence;
 mod path;
 mod reasons;
 mod refusal;
 mod reverse;
 mod unknown_source;
 
+use common::released_text::route_errors::RouteFault;
 use common::text::first_of;
 use common::time::age;
 use kms_client::model::{ContainLevel, EdgeGroups};
-use routes::{ADDRESS_MISSING, CABLES_SWAPPED_ERROR, NO_FIREWALL_RULES, lacks_firewall_rules};
+use routes::NO_FIREWALL_RULES;
 
+pub use self::advice::{Advice, AdviceStep, DeviceTask};
 use self::answers::Exchange;
 pub use self::diagnosis::{Cause, Diagnosis};
+use self::gateway_absence::GatewayAbsence;
 use self::path::Path;
 use self::unknown_source::UnknownSource;
 use crate::containment::enrolment_advice;
@@ -51,9 +56,7 @@ impl Diagnoser<'_> {
             .by_answers(&exchanges)
             .filter(|traffic| traffic.status.is_bad())
         {
-            Some(failure) => {
-                diagnosis.with_note(&format!("Also, {}", failure.why), &failure.advice)
-            }
+            Some(failure) => diagnosis.with_note(&format!("Also, {}", failure.why), failure.advice),
             None => diagnosis,
         };
         let unserved = self.unserved_group(row);
@@ -65,7 +68,7 @@ impl Diagnoser<'_> {
             .or_else(|| unserved.map(without_gateway))
             .or_else(|| route_failed(row))
             .or_else(|| reverse::failed(row))
-            .or_else(|| self.gateway_away(row))
+            .or_else(|| Some(self.gateway_absence(row)?.diagnose(row, now_ms)))
             .or_else(|| route_pending(row))
             .or_else(|| reverse::pending(row))
             .or_else(|| route_removed(row, &removed).filter(|_| exchanges.is_empty()))
@@ -141,7 +144,10 @@ impl Diagnoser<'_> {
         self.gateway_by_id(name).or_else(|| {
             let ids = self.groups.edges_named(name).into_iter();
             let members = ids.filter_map(|id| self.gateway_by_id(id));
-            members.max_by_key(|row| (row.outage().is_none(), row.is_reporting()))
+            members.max_by_key(|row| {
+                let has_lease = !row.gateway.may_lack_lease();
+                (row.outage().is_none(), has_lease, row.is_reporting())
+            })
         })
     }
 
@@ -170,18 +176,10 @@ impl Diagnoser<'_> {
     }
 
     fn with_absent_edge(&self, order: Diagnosis, row: &Row) -> Diagnosis {
-        let Some(absence) = self.gateway_away(row) else {
-            return order;
-        };
-        let why = absence.why.trim_start_matches("not known: ");
-        if row.containment.as_ref().is_some_and(|order| order.settled) {
-            return order.with_note(&format!("Also, {why}"), &absence.advice);
+        match self.gateway_absence(row) {
+            Some(absence) => absence.add_to_order(order, row, self.now_ms),
+            None => order,
         }
-        let note = format!("But {} may not know the order: {why}", row.gateway);
-        order.with_note(
-            &note,
-            &format!("See whether it is complete (ward device show {}).", row.id),
-        )
     }
 
     /// The cluster knows that an edge fails some devices, not which.
@@ -200,40 +198,26 @@ impl Diagnoser<'_> {
         if faults.iter().any(|fault| fault == NO_FIREWALL_RULES) {
             note += ": devices with a transparent route may pass unencrypted";
         }
-        diagnosis.with_note(
-            &(note + "."),
-            &format!("Check what {id} says (ward gateway status, on its host)."),
-        )
+        diagnosis.with_note(&(note + "."), Advice::check_gateway_status(id))
     }
 
-    fn gateway_away(&self, row: &Row) -> Option<Diagnosis> {
-        let id = &row.gateway;
-        let cause = Cause::GatewayNotReporting;
-        let gateway = self.gateway(id)?;
-        let check =
-            format!("Check that {id} runs and what it says (ward gateway status, on its host).");
+    fn gateway_absence(&self, row: &Row) -> Option<GatewayAbsence> {
+        let gateway = self.gateway(&row.gateway)?;
         if let Some(lasts_ms) = gateway.gateway.without_lease_ms {
-            let since = phrases::clock(self.now_ms.saturating_sub(lasts_ms), self.now_ms);
-            let why =
-                format!("its gateway {id} has had no contact with the cluster since {since}.");
-            return Some(Diagnosis::bad(cause, why, check));
+            let since_ms = self.now_ms.saturating_sub(lasts_ms);
+            return Some(GatewayAbsence::NoLease { since_ms });
         }
-        match &gateway.reporter {
-            Some(reporter)
-                if !reporter.reporting
-                    || reporter.last_report_ms + REPORT_AGE_MAX_MS < self.now_ms =>
-            {
-                let since = phrases::clock(reporter.last_report_ms, self.now_ms);
-                let why = format!("not known: its gateway {id} has not reported since {since}.");
-                Some(Diagnosis::unknown(cause, why, check))
-            }
-            None if self.is_observed => Some(Diagnosis::unknown(
-                cause,
-                format!("not known: its gateway {id} has never reported to the collector."),
-                format!("Set `address` under [collector] in the gateway.toml of {id}."),
-            )),
-            _ => None,
+
+        if gateway.gateway.is_lease_unconfirmed {
+            return Some(GatewayAbsence::LeaseUnconfirmed);
         }
+
+        let Some(reporter) = &gateway.reporter else {
+            return self.is_observed.then_some(GatewayAbsence::NeverReported);
+        };
+        let since_ms = reporter.last_report_ms;
+        let is_overdue = !reporter.reporting || since_ms + REPORT_AGE_MAX_MS < self.now_ms;
+        is_overdue.then_some(GatewayAbsence::NoReport { since_ms })
     }
 
     /// The diagnosis of a device that nothing is known to stop.
@@ -265,8 +249,11 @@ impl Diagnoser<'_> {
                 format!(
                     "silent since {since} ({ago}), longer than ever before; {gateway} has refused nothing."
                 ),
-                format!(
-                    "Check its power and its network, or plan its absence (ward device absence {id} --for 7d)."
+                Advice::command(
+                    DeviceTask::PlanAbsence,
+                    "Check its power and its network, or plan its absence",
+                    format!("ward device absence {id} --for 7d"),
+                    ".",
                 ),
             );
         }
@@ -292,9 +279,9 @@ impl Diagnoser<'_> {
             .is_some_and(|row| row.gateway.without_lease_ms.is_some());
         if is_core_away && !first.status.is_good() && first.cause != Cause::GatewayFailed {
             let note = format!("Its core gateway {core} has no contact with the cluster.");
-            let advice =
-                std::mem::replace(&mut first.advice, format!("First check that {core} runs."));
-            first = first.with_note(&note, &advice);
+            let check = format!("First check that {core} runs.");
+            let advice = std::mem::replace(&mut first.advice, check.into());
+            first = first.with_note(&note, advice);
         }
         let others = all.filter(|(diagnosis, _)| !diagnosis.status.is_good());
         let others: Vec<_> = others
@@ -352,7 +339,7 @@ impl Diagnoser<'_> {
             return Some(Diagnosis::bad(Cause::NotArchived, why, advice));
         }
         let note = format!("But {core} does not archive some devices ({fault}).");
-        Some(diagnosis.clone().with_note(&note, &advice))
+        Some(diagnosis.clone().with_note(&note, advice))
     }
 }
 
@@ -385,9 +372,11 @@ fn with_former_service(diagnosis: Diagnosis, row: &Row, removed: &[Exchange<'_>]
             "not confirmed: its open connection still went to its former service {service} \
              {ago} ago, and none has used its new route."
         ),
-        format!(
-            "End that connection (ward route edit {} --end-connections).",
-            row.id
+        Advice::command(
+            DeviceTask::CorrectRoute { service: None },
+            "End that connection",
+            format!("ward route edit {} --end-connections", row.id),
+            ".",
         ),
     )
 }
@@ -411,7 +400,7 @@ fn with_exposure(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
         let advice = format!(
             "Route the server's passive ports as {service}-data-PORT (docs/devices/network.md, FTP)."
         );
-        return diagnosis.with_note(&note, &advice);
+        return diagnosis.with_note(&note, advice);
     }
     diagnosis
 }
@@ -428,10 +417,7 @@ fn route_removed(row: &Row, removed: &[Exchange<'_>]) -> Option<Diagnosis> {
     Some(Diagnosis::bad(
         Cause::NoRoute,
         why,
-        format!(
-            "Add one (ward route add {} --service {service} --listen IP:PORT --from IP).",
-            row.id
-        ),
+        Advice::add_route(&row.id, service),
     ))
 }
 
@@ -444,9 +430,11 @@ fn not_in_service(row: &Row, now_ms: u64) -> Option<Diagnosis> {
         let evidence = row.hosts.first().map_or("", |host| &host.evidence);
         let why =
             format!("{address} is not enrolled, so Ward does not carry its traffic. {evidence}");
-        let advice = format!(
-            "If it is yours, give it a route (ward route add ID --from {address} --service \
-             SERVICE --listen IP:PORT)."
+        let advice = Advice::command(
+            DeviceTask::Connect,
+            "If it is yours, give it a route",
+            format!("ward route add ID --from {address} --service SERVICE --listen IP:PORT"),
+            ".",
         );
         return Some(Diagnosis::bad(Cause::NotEnrolled, why.trim_end(), advice));
     };
@@ -487,10 +475,7 @@ fn contained(row: &Row, unserved: Option<&str>, now_ms: u64) -> Option<Diagnosis
     Some(Diagnosis::bad(
         Cause::Contained,
         format!("contained since {since} by {by}{case}: {effect}."),
-        format!(
-            "When its cause is removed, release it (ward device release {}).",
-            row.id
-        ),
+        Advice::release("When its cause is removed, release it", &row.id),
     ))
 }
 
@@ -500,15 +485,23 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     let at = if gateway.is_empty() { "" } else { " at " };
     let service = &route.service;
     let message = message.trim_end_matches('.');
-    let advice = if lacks_firewall_rules(message) {
-        "On the gateway's host: systemctl enable --now ward-gateway-rules-follow."
-    } else if message.starts_with(CABLES_SWAPPED_ERROR) {
-        "Swap the box's two cables."
-    } else if message == ADDRESS_MISSING {
-        "Give the gateway's host that address again, or change the route (ward route edit --help)."
-    } else {
-        "Change the route (ward route edit --help), or the gateway's settings."
+
+    let edit_route = |before, after| {
+        let task = DeviceTask::CorrectRoute { service: None };
+        Advice::command(task, before, "ward route edit --help".to_owned(), after)
     };
+    let advice = match RouteFault::from_message(message) {
+        Some(RouteFault::NoFirewallRules) => {
+            Advice::from("On the gateway's host: systemctl enable --now ward-gateway-rules-follow.")
+        }
+        Some(RouteFault::CablesSwapped) => Advice::from("Swap the box's two cables."),
+        Some(RouteFault::AddressLost) => edit_route(
+            "Give the gateway's host that address again, or change the route",
+            ".",
+        ),
+        None => edit_route("Change the route", ", or the gateway's settings."),
+    };
+
     Some(Diagnosis::bad(
         Cause::RouteFailed,
         format!("its route to {service} is not in force{at}{gateway}: {message}."),
@@ -541,9 +534,11 @@ fn absent(row: &Row, now_ms: u64) -> Option<Diagnosis> {
     Some(Diagnosis::unknown(
         Cause::Absent,
         format!("absent as planned until {until}{colon}{}.", absence.reason),
-        format!(
-            "If it is back, end the absence (ward device absence {} --end).",
-            row.id
+        Advice::command(
+            DeviceTask::EndAbsence,
+            "If it is back, end the absence",
+            format!("ward device absence {} --end", row.id),
+            ".",
         ),
     ))
 }
@@ -557,7 +552,7 @@ fn never_seen(row: &Row) -> Diagnosis {
         return Diagnosis::bad(
             Cause::NoRoute,
             "it has no route in the cluster, and no gateway has seen it.",
-            format!("Add one (ward route add {id} --service SERVICE --listen IP:PORT --from IP)."),
+            Advice::add_route(id, "SERVICE"),
         );
     };
     let listen = &route.listen;

@@ -5,6 +5,7 @@ use collector_api::refusal::RefusalReason;
 use common::time::age;
 use routes::ADDRESS_LOST;
 
+use super::advice::Advice;
 use super::answers::Exchange;
 use super::diagnosis::{Cause, Diagnosis};
 use super::refusal;
@@ -55,12 +56,12 @@ impl Path<'_> {
         Some(Diagnosis::bad(
             Cause::GatewayFailed,
             format!("its {role} gateway {id} {what} since {since}."),
-            format!("Check that {id} runs and what it says (ward gateway status, on its host)."),
+            Advice::check_gateway_runs(id),
         ))
     }
 
     /// The cluster knows that something which routes share has failed at an edge, not for which.
-    fn fault_of_some_routes(&self) -> Option<(String, String)> {
+    fn fault_of_some_routes(&self) -> Option<(String, Advice)> {
         let edge = &self.edge?.gateway;
         let (what, since) = edge.condition.faults.iter().find_map(|fault| {
             let what = match &*fault.reason {
@@ -75,7 +76,7 @@ impl Path<'_> {
         let id = &edge.id;
         Some((
             format!("since {since}, {id} {what} some of its routes"),
-            format!("Check what {id} says (ward gateway status, on its host)."),
+            Advice::check_gateway_status(id),
         ))
     }
 
@@ -98,7 +99,7 @@ impl Path<'_> {
     }
 
     /// The server may be back, so this is no failure of the device.
-    fn later_refusal(&self) -> Option<(String, String)> {
+    fn later_refusal(&self) -> Option<(String, Advice)> {
         let Exchange {
             row, peer, now_ms, ..
         } = *self.exchange;

@@ -3,29 +3,45 @@
 //! `{edit_…}` is how the device's route is changed; the other names are those of the refusal.
 
 use collector_api::refusal::RefusalReason;
+use protocols::filter::{ReportedViolation, ViolationReason};
+
+use super::advice::Advice;
 
 /// Why and what to do, for a reason of a newer gateway.
 pub(super) const UNKNOWN: (&str, &str) =
     ("the gateway says {reason}", "Look at the gateway's log.");
 
-/// Why, and what to do. `wrong_source` explains a wrong source address from the route.
-pub(super) fn sentences(reason: RefusalReason) -> (&'static str, &'static str) {
-    (why(reason), advice(reason))
+/// What helps against a refused message, in the order in which it is advised.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum MessageRemedy {
+    Allow,
+    CorrectDevice,
+    ReadLog,
 }
 
-/// What to do about a refused message with this `detail`, if no rule can allow it.
-pub(super) fn without_rule(detail: &str) -> Option<&'static str> {
-    match detail.split_once(": ").map_or(detail, |(cause, _)| cause) {
-        "malformed" | "too_large" => Some(
-            "No rule can allow malformed or oversized input: correct the device's settings, or \
-             put its route in audit mode.",
-        ),
-        "no_room" | "bug" => Some("The gateway could not check a message: look at its log."),
-        _ => None,
+impl MessageRemedy {
+    pub(super) fn for_detail(detail: &str) -> Self {
+        match ReportedViolation::parse(detail).reason() {
+            Some(ViolationReason::Rule(_)) | None => Self::Allow,
+            Some(ViolationReason::Malformed | ViolationReason::TooLarge) => Self::CorrectDevice,
+            Some(ViolationReason::BufferFull | ViolationReason::Bug) => Self::ReadLog,
+        }
+    }
+
+    /// `allow` says how a message is allowed on this route.
+    pub(super) fn advice(self, allow: &Advice) -> Advice {
+        match self {
+            Self::Allow => allow.clone(),
+            Self::CorrectDevice => Advice::from(
+                "No rule can allow malformed or oversized input: correct the device's settings, or \
+                 put its route in audit mode.",
+            ),
+            Self::ReadLog => "The gateway could not check a message: look at its log.".into(),
+        }
     }
 }
 
-fn why(reason: RefusalReason) -> &'static str {
+pub(super) fn why(reason: RefusalReason) -> &'static str {
     match reason {
         RefusalReason::SourceNotPermitted => UNKNOWN.0,
         RefusalReason::ServiceSourceNotPermitted => {
@@ -61,8 +77,9 @@ fn why(reason: RefusalReason) -> &'static str {
     }
 }
 
-fn advice(reason: RefusalReason) -> &'static str {
-    match reason {
+/// `fill` puts the values of the refusal into a template.
+pub(super) fn advice(reason: RefusalReason, id: &str, fill: impl Fn(&str) -> String) -> Advice {
+    let template = match reason {
         RefusalReason::SourceNotPermitted => UNKNOWN.1,
         RefusalReason::ServiceSourceNotPermitted => {
             "Change `from` of the service in the core gateway's gateway.toml, or the device's \
@@ -76,7 +93,7 @@ fn advice(reason: RefusalReason) -> &'static str {
              route."
         }
         RefusalReason::DeviceContained => {
-            "When the cause is removed, release it (ward device release {id})."
+            return Advice::release("When the cause is removed, release it", id);
         }
         RefusalReason::Denied => {
             "Check the policies (ward policy list), and that route and service have the same \
@@ -125,7 +142,9 @@ fn advice(reason: RefusalReason) -> &'static str {
             "Check that the device is on, and listens at `target` of its [[reverse_route]]."
         }
         RefusalReason::MessageRefused => ALLOW_MESSAGE,
-    }
+    };
+
+    fill(template).into()
 }
 
 const ADD_SERVICE: &str = "\

@@ -10,8 +10,9 @@ use common::text::first_of;
 use common::time::{DAY_MS, age};
 use routes::FROM_ANY;
 
+use super::advice::{Advice, DeviceTask};
 use super::diagnosis::{Cause, Diagnosis};
-use super::reasons::{UNKNOWN, sentences, without_rule};
+use super::reasons::{self, MessageRemedy, UNKNOWN};
 use super::reverse;
 use crate::limits::{
     LOST_DATAGRAMS_RECENT_MS, REFUSED_KINDS_MAX, ROUTE_ROLLOUT_MS, SAME_REFUSAL_MS,
@@ -79,7 +80,7 @@ pub(super) fn with_lost_datagrams(
     let gateway = &event.gateway;
     let ago = age(event.time_ms, now_ms);
     let note = format!("{gateway} lost datagrams {ago} ago: {why}.");
-    diagnosis.with_note(&note, &advice)
+    diagnosis.with_note(&note, advice)
 }
 
 /// The latest refusal of a message that still applies. Traffic after it shows nothing: the
@@ -194,7 +195,7 @@ fn how_to_edit(row: &Row, route: Option<&RowRoute>, option: &str) -> String {
     }
 }
 
-fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (String, String) {
+fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (String, Advice) {
     let source = &refused.source;
     let permits = |network: &String| {
         let parsed = parse_network(network);
@@ -203,7 +204,7 @@ fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (
     };
     if route.is_some_and(|route| route.from.iter().any(permits)) {
         let why = format!("it came from {source}, which its route permits by now");
-        return (why, "Let the device connect again.".to_owned());
+        return (why, "Let the device connect again.".into());
     }
     let permitted = route.map_or(&refused.permitted, |route| &route.from);
     let why = if permitted.is_empty() {
@@ -214,8 +215,17 @@ fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (
             permitted.join(", ")
         )
     };
+
+    let before = "Change `from` of the route";
     let edit = how_to_edit(row, route, "--from IP");
-    let advice = format!("Change `from` of the route ({edit}), or the device's address.");
+    let after = ", or the device's address.";
+    let advice = match route {
+        Some(route) => {
+            let service = Some(route.service.clone());
+            Advice::command(DeviceTask::CorrectRoute { service }, before, edit, after)
+        }
+        None => format!("{before} ({edit}){after}").into(),
+    };
     (why, advice)
 }
 
@@ -225,31 +235,35 @@ fn wrong_messages(
     route: Option<&RowRoute>,
     refused: &v1::Refused,
     alike: &[Refusal<'_>],
-) -> (String, String) {
+) -> (String, Advice) {
     let details = alike.iter().map(|(_, other)| other.detail.as_str());
     let details: BTreeSet<_> = details.filter(|it| !it.is_empty()).collect();
     let details = Vec::from_iter(details);
     let (mut why, mut allow) = explain(row, route, refused);
+    if details.is_empty() {
+        return (why, allow);
+    }
+
     if details.len() > 1 {
         let kinds = first_of(&details, REFUSED_KINDS_MAX);
         why = format!(
             "it sends {} kinds of message that its route does not allow ({kinds})",
             details.len()
         );
-        allow = format!("Decide for each kind whether the device needs it. {allow}");
+        allow = Advice::from("Decide for each kind whether the device needs it.").then(allow);
     }
-    let advice = details.iter().map(|it| without_rule(it).unwrap_or(&allow));
-    let advice = Vec::from_iter(advice.collect::<BTreeSet<_>>()).join(" ");
-    (why, if advice.is_empty() { allow } else { advice })
+
+    let remedies: BTreeSet<_> = details.into_iter().map(MessageRemedy::for_detail).collect();
+    let steps = remedies.into_iter().map(|remedy| remedy.advice(&allow));
+    (why, steps.fold(Advice::default(), Advice::then))
 }
 
-/// The [`sentences`] of its reason, filled in.
+/// The sentences of its reason, filled in.
 pub(super) fn explain(
     row: &Row,
     route: Option<&RowRoute>,
     refused: &v1::Refused,
-) -> (String, String) {
-    let (why, advice) = refused.reason().map_or(UNKNOWN, sentences);
+) -> (String, Advice) {
     let or = |text: &str, other: &str| if text.is_empty() { other } else { text }.to_owned();
     let service = or(
         &refused.service,
@@ -258,7 +272,6 @@ pub(super) fn explain(
     let server = route.map_or("", |route| &route.server);
     let server = format!("the server of {service}{}", in_brackets(server));
     let values = [
-        ("{id}", &row.id),
         ("{server}", &server),
         ("{service}", &service),
         (
@@ -277,7 +290,12 @@ pub(super) fn explain(
         let values = values.iter();
         values.fold(text.to_owned(), |text, (name, it)| text.replace(name, it))
     };
-    let advice = reverse::advice(row, refused).unwrap_or_else(|| fill(advice));
+
+    let (why, advice) = match refused.reason() {
+        Some(reason) => (reasons::why(reason), reasons::advice(reason, &row.id, fill)),
+        None => (UNKNOWN.0, UNKNOWN.1.into()),
+    };
+    let advice = reverse::advice(row, refused).map_or(advice, Advice::from);
     (fill(why) + &in_brackets(&refused.detail), advice)
 }
 

@@ -93,7 +93,7 @@ pub(super) fn with_other_address(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
     target.set_ip(address);
     let advice =
         format!("If it has moved: ward route edit {id} --service {service} --target {target}.");
-    diagnosis.with_note(&note, &advice)
+    diagnosis.with_note(&note, advice)
 }
 
 #[cfg(test)]
@@ -137,7 +137,7 @@ mod tests {
             let found = with_other_address(Diagnosis::unknown(Cause::Unconfirmed, "", ""), &row);
             assert_eq!(found.why.contains("last seen at"), has_moved);
             let command = format!("{edit} {address}:161");
-            assert_eq!(found.advice.contains(&command), has_moved);
+            assert_eq!(found.advice.to_string().contains(&command), has_moved);
         }
     }
 }

@@ -7,6 +7,7 @@ use collector_api::v1;
 use common::status::Status;
 use common::time::DAY_MS;
 
+use super::advice::Advice;
 use super::diagnosis::{Cause, Diagnosis};
 use super::refusal;
 use crate::refusals::{Refusals, UnknownSources};
@@ -118,12 +119,10 @@ fn probably(refused: Diagnosis, known: &Diagnosis) -> Diagnosis {
         "probably {} Other devices use that listener too.",
         refused.why
     );
-    let advice = format!(
-        "First check that this address is the device's (ward device list --unknown). {}",
-        refused.advice
-    );
+    let check = "First check that this address is the device's (ward device list --unknown).";
+    let advice = Advice::from(check).then(refused.advice);
     let status = if known.status.is_bad() {
-        Status::bad(&why, &advice)
+        Status::bad(&why, advice.to_string())
     } else {
         Status::unknown(&why)
     };

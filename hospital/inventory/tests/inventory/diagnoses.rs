@@ -4,7 +4,7 @@ use collector_api::refusal::RefusalReason;
 use collector_api::v1;
 use common::time::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal};
-use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
+use inventory::{AdviceStep, Cause, DeviceTask, Diagnosis, Observed, Protection, Snapshot, State};
 use kms_client::model::{ContainLevel, DeviceState};
 use strum::IntoEnumIterator;
 
@@ -53,10 +53,13 @@ fn a_wrong_source_is_counted_and_compared_with_the_route() {
     assert!(why.ends_with(end), "{why}");
     let expected =
         "Change `from` of the route (ward route edit ct-2 --from IP), or the device's address.";
-    assert_eq!(advice, expected);
+    assert_eq!(advice.to_string(), expected);
 
     events[3].refused.as_mut().unwrap().source = "10.3.0.81".into();
-    assert_eq!(refused(&events).advice, "Let the device connect again.");
+    assert_eq!(
+        refused(&events).advice.to_string(),
+        "Let the device connect again."
+    );
 }
 
 #[test]
@@ -107,7 +110,10 @@ fn lost_datagrams_are_named_despite_later_traffic() {
     events[0].time_ms -= DAY_MS;
     let Diagnosis { why, advice, .. } = diagnose(&site, &events);
     assert!(!why.contains("lost datagrams"), "{why}");
-    assert!(advice.contains("ward_datagrams_dropped_total"), "{advice}");
+    assert!(
+        advice.to_string().contains("ward_datagrams_dropped_total"),
+        "{advice}"
+    );
 }
 
 #[test]
@@ -141,9 +147,12 @@ fn each_refused_kind_is_named_and_a_rule_is_advised_only_where_one_can_help() {
     let Diagnosis { why, advice, .. } = refused(&[event(1, kinds[0]), event(2, kinds[1])]);
     assert!(why.starts_with("refused 2 times"), "{why}");
     assert!(kinds.iter().all(|kind| why.contains(kind)), "{why}");
-    assert!(advice.starts_with("Decide for each kind"), "{advice}");
+    assert!(
+        advice.to_string().starts_with("Decide for each kind"),
+        "{advice}"
+    );
     for detail in ["malformed", "too_large", "no_room", "bug", kinds[0]] {
-        let advice = refused(&[event(1, detail)]).advice;
+        let advice = refused(&[event(1, detail)]).advice.to_string();
         assert_eq!(advice.contains("--allow"), detail == kinds[0], "{advice}");
     }
 }
@@ -289,6 +298,49 @@ fn an_order_is_unconfirmed_while_it_is_pending_or_the_edge_lacks_its_lease_or_ru
 }
 
 #[test]
+fn a_gateway_with_an_unconfirmed_lease_is_neither_healthy_nor_off() {
+    let mut site = site();
+    let of_gateways = |site: &Site| {
+        let all = site.snapshot().attention().into_iter();
+        let own = all.filter(|item| item.kind == inventory::AttentionKind::Gateway);
+        own.map(|item| item.urgent).collect::<Vec<_>>()
+    };
+    assert!(of_gateways(&site).is_empty());
+
+    site.declared.gateways[0].is_lease_unconfirmed = true;
+    assert_eq!(of_gateways(&site), [false]);
+
+    let order = &mut site.declared.devices[0].containment;
+    order.level = ContainLevel::Isolate;
+    order.settled = false;
+    assert!(diagnose(&site, &[]).why.contains("may not know"));
+}
+
+#[test]
+fn advice_names_the_task_of_its_command() {
+    let first_task = |diagnosis: Diagnosis| match diagnosis.advice.steps().first()? {
+        AdviceStep::Command { task, .. } => Some(task.clone()),
+        AdviceStep::Text(_) => None,
+    };
+    let mut site = site();
+    assert_eq!(diagnose(&site, &[]).advice.steps(), []);
+
+    let service = Some(site.row("ct-2").routes[0].service.clone());
+    for (reason, task) in [
+        (
+            RefusalReason::SourceNotPermitted,
+            Some(DeviceTask::CorrectRoute { service }),
+        ),
+        (RefusalReason::MessageRefused, None),
+    ] {
+        assert_eq!(first_task(refused(&[refusal(1, "ct-2", reason)])), task);
+    }
+
+    site.declared.devices[0].containment.level = ContainLevel::Isolate;
+    assert_eq!(first_task(diagnose(&site, &[])), Some(DeviceTask::Release));
+}
+
+#[test]
 fn every_other_cause_is_named() {
     let check = |change: &dyn Fn(&mut Site), cause, text: &str| {
         let mut site = site();
@@ -352,7 +404,7 @@ fn a_device_that_gets_through_without_a_data_key_is_not_archived() {
         device.last_archive_gap_ms = gap_ms;
         let found = diagnose(&site, &[]);
         assert_eq!(found.cause, cause);
-        assert!(found.advice.contains(advice), "{found:?}");
+        assert!(found.advice.to_string().contains(advice), "{found:?}");
     }
 }
 
@@ -455,7 +507,12 @@ fn ftp_is_protected_only_with_its_data_ports_and_a_tls_route_only_with_tls() {
     let mut site = site();
     site.observed.devices[0].conversations[0].message_kinds = vec!["FTP".into()];
     assert_eq!(site.row("ct-2").protection, Protection::PastWard);
-    assert!(diagnose(&site, &[]).advice.contains("lab-data-PORT"));
+    assert!(
+        diagnose(&site, &[])
+            .advice
+            .to_string()
+            .contains("lab-data-PORT")
+    );
     site.observed.devices[0]
         .conversations
         .push(conversation("lab-data-50000", 1, NOW_MS));

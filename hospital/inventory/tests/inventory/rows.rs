@@ -2,6 +2,7 @@
 
 use collector_api::refusal::RefusalReason;
 use collector_api::{fact, v1};
+use common::released_text::route_errors::RouteFault;
 use common::time::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal, stored};
 use inventory::{
@@ -273,9 +274,12 @@ fn a_diagnosis_names_a_box_that_has_not_confirmed_a_release_and_swapped_cables()
         let why = diagnose(&site).why;
         assert_eq!(why.contains("alarms included"), is_named, "{why}");
     }
-    let error = ("edge-1".into(), routes::CABLES_SWAPPED_ERROR.into());
+    let error = ("edge-1".into(), RouteFault::CablesSwapped.message(""));
     site.route("mon-1").errors.push(error);
-    assert_eq!(diagnose(&site).advice, "Swap the box's two cables.");
+    assert_eq!(
+        diagnose(&site).advice.to_string(),
+        "Swap the box's two cables."
+    );
 }
 
 #[test]

@@ -222,7 +222,7 @@ fn caveats(
     history: &History,
     plan: Option<&Plan>,
 ) -> Vec<String> {
-    let mut caveats = snapshot.notices.clone();
+    let mut caveats: Vec<_> = snapshot.notices.iter().map(ToString::to_string).collect();
     if history.created_ms > report.from_ms {
         caveats.push(format!(
             "the collector has observed only since {}",

@@ -7,9 +7,17 @@ use super::{Kind, Report, SignedReport};
 use crate::document::{Block, Column, Document, Section, Table, Text};
 
 impl Report {
-    /// The lines above the differences, each with its label.
+    /// The lines above the differences, each with its label. `show_time` gets RFC 3339, and
+    /// `show_identity` a SPIFFE URI.
     #[must_use]
-    pub fn heading(&self, signed: Option<&SignedReport>) -> Vec<(&'static str, String)> {
+    pub fn heading(
+        &self,
+        signed: Option<&SignedReport>,
+        show_time: fn(&str) -> String,
+        show_identity: fn(&str) -> String,
+    ) -> Vec<(&'static str, String)> {
+        let from = show_time(&time(self.from_ms));
+        let to = show_time(&time(self.to_ms));
         let previous = if self.previous.is_empty() {
             "none; this is the first"
         } else {
@@ -21,10 +29,7 @@ impl Report {
         });
         let mut lines = vec![
             ("report", self.name.clone()),
-            (
-                "period",
-                format!("{} to {}", time(self.from_ms), time(self.to_ms)),
-            ),
+            ("period", format!("{from} to {to}")),
             ("previous", previous.to_owned()),
             ("compared with", self.against.clone()),
             ("devices", self.devices.to_string()),
@@ -34,7 +39,9 @@ impl Report {
         lines.extend(self.caveats.iter().map(|it| ("note", it.clone())));
         lines.push((
             "signed by",
-            signed.map_or("nobody", |it| &it.signed_by).to_owned(),
+            signed.map_or("nobody".to_owned(), |signed| {
+                show_identity(&signed.signed_by)
+            }),
         ));
         lines.extend(signed.map(|it| ("SHA-256", it.sha256.clone())));
         lines.retain(|(_, value)| !value.is_empty());
@@ -44,7 +51,9 @@ impl Report {
     /// The page to print and sign.
     #[must_use]
     pub fn document(&self, signed: Option<&SignedReport>) -> Document {
-        let fields = self.heading(signed).into_iter();
+        let fields = self
+            .heading(signed, str::to_owned, str::to_owned)
+            .into_iter();
         let fields = fields.map(|(label, value)| (label, visible(&value)));
         let untitled = |block| section(String::new(), vec![block]);
         let mut sections = vec![untitled(Block::Fields(fields.collect()))];

@@ -1,41 +1,14 @@
-//! Derives the status of gateways, seals and the generation from what the nodes report. No I/O.
+//! Derives the status of the seals and the generation from the checks of all nodes. No I/O.
+//!
+//! Both are part of a node's answer, which `ward_proto::health` then assesses as a whole.
 
 use std::time::Duration;
 
-use common::status::{NO_AUTOMATIC_SEAL, Status};
-use ward_proto::v1::{GatewayHealth, NodeStatus, SealTrial};
+use common::released_text::health::NO_AUTOMATIC_SEAL;
+use common::status::Status;
+use ward_proto::v1::{NodeStatus, SealTrial};
 
 use crate::limits::SELF_CHECK_AGE_MAX;
-
-/// Whether a gateway runs: it has a lease, and neither starts nor stops.
-pub(crate) fn gateway_runs(health: Option<&GatewayHealth>) -> Status {
-    let Some(health) = health else {
-        return Status::unknown("no node that answers knows of a lease of it");
-    };
-    // A mere risk does not explain why it is not ready.
-    if let Some(condition) = &health.condition
-        && !condition.ready
-        && condition
-            .faults
-            .iter()
-            .all(|fault| fault.effect == "at_risk")
-    {
-        return Status::unknown("it starts or stops");
-    }
-    let [age, lease] = [health.heard_ms, health.lease_ms].map(Duration::from_millis);
-    Status::observed("it renewed its lease", Some(age), lease)
-}
-
-/// Whether a gateway runs and serves all its devices.
-pub(crate) fn gateway(health: Option<&GatewayHealth>) -> Status {
-    let Some(condition) = health.and_then(|health| health.condition.as_ref()) else {
-        return Status::unknown("it has not reported its condition");
-    };
-    match condition.faults.first() {
-        Some(fault) => Status::bad(&fault.reason, "see `ward gateway status` on its host"),
-        None => gateway_runs(health),
-    }
-}
 
 /// Whether each of the `automatic` seals opens at a node, and each node opens one of them.
 pub(super) fn seals(automatic: &[String], nodes: &[NodeStatus]) -> Status {
@@ -87,40 +60,7 @@ const SEAL_REMEDY: &str =
 
 #[cfg(test)]
 mod tests {
-    use ward_proto::v1::{GatewayCondition, GatewayFault};
-
     use super::*;
-
-    #[test]
-    fn a_gateway_is_good_only_with_a_lease_and_without_a_fault() {
-        let check = |received_ms, ready, effect: Option<&str>| {
-            let fault = effect.map(|effect| GatewayFault {
-                effect: effect.to_owned(),
-                ..GatewayFault::default()
-            });
-            let condition = Some(GatewayCondition {
-                ready,
-                faults: Vec::from_iter(fault),
-                ..GatewayCondition::default()
-            });
-            let health = GatewayHealth {
-                heard_ms: received_ms,
-                lease_ms: 10_000,
-                condition,
-            };
-            [
-                gateway_runs(Some(&health)).is_good(),
-                gateway(Some(&health)).is_good(),
-            ]
-        };
-        assert_eq!(check(10_000, true, None), [true, true]);
-        assert_eq!(check(10_001, true, None), [false, false]);
-        assert_eq!(check(1, false, None), [false, false]);
-        assert_eq!(check(1, true, Some("at_risk")), [true, false]);
-        assert_eq!(check(1, false, Some("at_risk")), [false, false]);
-        assert_eq!(check(1, false, Some("not_served")), [true, false]);
-        assert!(!gateway_runs(None).is_good());
-    }
 
     #[test]
     fn seals_are_good_only_if_each_seal_and_each_node_has_opened_recently() {

@@ -1,7 +1,7 @@
 //! The cluster and who is attached to it.
 
 pub(crate) mod announce_gateway;
-pub(crate) mod assess;
+mod assess;
 pub(crate) mod fitness;
 mod health;
 pub(crate) mod node_status;

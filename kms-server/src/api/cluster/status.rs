@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
+use ward_proto::health::gateway_runs;
 use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
     Ailment, GatewayHealth, GatewayStatus, GetClusterStatusRequest, GetClusterStatusResponse,
@@ -53,6 +54,7 @@ pub(crate) async fn status(
     if call.caller.role != Role::Operator {
         // They name keys, legal holds, seals and files.
         (status.seal_status, status.generation_status) = (None, None);
+        status.lacks_automatic_seal = None;
         for node in &mut status.nodes {
             node.postponed.clear();
             node.seal_trials.clear();
@@ -117,9 +119,11 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
     if !backup_failure.is_empty() {
         backups.failure = backup_failure;
     }
+    let automatic_seals = automatic_seals(node);
     GetClusterStatusResponse {
         cluster_id: Bytes::copy_from_slice(node.cluster_id.as_bytes()),
-        seal_status: Some(assess::seals(&automatic_seals(node), &nodes).into()),
+        seal_status: Some(assess::seals(&automatic_seals, &nodes).into()),
+        lacks_automatic_seal: Some(automatic_seals.is_empty()),
         generation_status: assess::generation(&nodes).map(Into::into),
         leader,
         nodes,
@@ -150,7 +154,7 @@ pub(crate) async fn absent_gateways(node: &NodeContext) -> BTreeSet<String> {
     let mut queries: FuturesUnordered<_> = others.map(|member| query(node, member)).collect();
     loop {
         let all = gateways(node, newest(reports.clone())).into_iter();
-        let absent = all.filter(|gateway| !assess::gateway_runs(gateway.health.as_ref()).is_good());
+        let absent = all.filter(|gateway| !gateway.health.as_ref().is_some_and(gateway_runs));
         let absent: BTreeSet<_> = absent.map(|gateway| gateway.gateway_id).collect();
         if absent.is_empty() {
             return absent;

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use routes::{BYPASSED_WAIT, lacks_firewall_rules};
+use common::released_text::route_errors::RouteFault;
+use routes::BYPASSED_WAIT;
 use ward_proto::admin::v1::BypassedRoute;
 
 use crate::containment::Pending;
@@ -50,7 +51,9 @@ pub(super) fn add_edges(index: &Index, device_id: &str, pending: &mut Vec<Pendin
 /// An empty name if the report was cut, and may have left out a route of the device.
 fn services(report: &RouteReportRecord, device_id: &str) -> Vec<String> {
     let errors = report.errors.iter();
-    let mut bypassed = errors.filter(|error| lacks_firewall_rules(&error.message));
+    let mut bypassed = errors.filter(|error| {
+        RouteFault::from_message(&error.message) == Some(RouteFault::NoFirewallRules)
+    });
     let own = bypassed
         .clone()
         .filter(|error| error.entry.device_id == device_id);

@@ -251,6 +251,7 @@ impl ContainmentRequest<'_> {
 
     /// The order as text for the audit record.
     fn describe(&self) -> String {
+        // This is part of the audit format: `audit_reader` reads the level and the case.
         let mut text = level_name(self.level).to_owned();
         for service in &self.services {
             text.push_str(" service=");

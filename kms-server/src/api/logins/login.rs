@@ -5,8 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use common::error_detail::ErrorDetail;
 use common::login::LoginKind;
 use common::reason::Reason;
+use common::released_text::errors::NO_ROLE;
 use common::text::first_of;
 use net::identity::{Role, SpiffeId};
 use oidc::IdToken;
@@ -73,8 +75,8 @@ async fn log_in(
     let write = ForwardedWrite::Login(Box::new(verified));
     let forwarded = forward::to_leader(node, write).await.map_err(|mut error| {
         // Only here, since the leader gets no groups but the mapped ones.
-        if error.message.contains(NO_ROLE) {
-            error.message = format!("{NO_ROLE}: {groups}; ask an administrator");
+        if error.detail == Some(ErrorDetail::NoRole) {
+            error.message = format!("you have no role in Ward: {groups}; ask an administrator");
         }
         error
     });
@@ -306,10 +308,9 @@ fn new_record(node: &NodeContext, peer: Option<SocketAddr>) -> AuditRecord {
 }
 
 fn no_role() -> ApiError {
-    ApiError::new(Reason::Denied, NO_ROLE)
+    ApiError::new(Reason::Denied, NO_ROLE).with_detail(ErrorDetail::NoRole)
 }
 
-const NO_ROLE: &str = "you have no role in Ward";
 const GROUPS_SHOWN: usize = 5;
 const GROUP_BYTES_SHOWN: usize = 64;
 /// The groups of an older token may have been dropped since.

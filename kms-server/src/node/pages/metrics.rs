@@ -3,12 +3,12 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use common::status::Status;
 use metrics::gauge;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_util::MetricKindMask;
 use net::page_server::{with_help, with_released_names};
-use ward_proto::v1::{Assessment, GetClusterStatusResponse};
+use ward_proto::health::{Health, Subject};
+use ward_proto::v1::GetClusterStatusResponse;
 
 use super::role;
 use super::status_cache::StatusCache;
@@ -34,11 +34,8 @@ pub(super) fn install() {
 /// The page of `node`; `cache` has what its members answered for other pages.
 pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let status = cache.get_or_request(cluster::status::gather(node)).await;
-    health(&status);
-    backups(&status);
-    gateways(&status);
-    gauge!("ward_seals_healthy").set(assessed(status.seal_status.clone()));
-    gauge!("ward_generation_healthy").set(assessed(status.generation_status.clone()));
+    cluster_health(&status);
+
     let status = node.replica.status();
     for known in ROLES {
         gauge!("ward_raft_role", "role" => role(known)).set(flag(known == status.role));
@@ -66,16 +63,33 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     }
 }
 
-/// The status of the cluster, as in `ward cluster status`; ids are those of members.
-fn health(status: &GetClusterStatusResponse) {
-    let health = status.health.unwrap_or_default();
-    gauge!("ward_cluster_healthy").set(flag(health.healthy));
-    gauge!("ward_cluster_failure_tolerance").set(f64::from(health.failure_tolerance));
+/// The assessment that `ward cluster status` and the console show, too.
+fn cluster_health(status: &GetClusterStatusResponse) {
+    let health = Health::assess(status, sys::clock::wall_ms());
+    nodes(status, &health);
+    backups(status, &health);
+    gateways(status, &health);
+
+    let flag_if_known = |subject| health.is_healthy(&subject).map_or(f64::NAN, flag);
+    gauge!("ward_seals_healthy").set(flag_if_known(Subject::AutomaticSeals));
+    gauge!("ward_generation_healthy").set(flag_if_known(Subject::Generation));
+}
+
+/// The ids are those of members.
+fn nodes(status: &GetClusterStatusResponse, health: &Health) {
+    let is_good = health.is_healthy(&Subject::Nodes) == Some(true);
+    gauge!("ward_cluster_healthy").set(flag(is_good));
+
+    let failure_tolerance = status.health.unwrap_or_default().failure_tolerance;
+    gauge!("ward_cluster_failure_tolerance").set(f64::from(failure_tolerance));
     let voters = status.nodes.iter().filter(|node| node.voter).count();
     gauge!("ward_cluster_voters").set(count(voters as u64));
+
     for node in &status.nodes {
         let id = || node.node_id.to_string();
-        gauge!("ward_node_healthy", "node" => id()).set(flag(node.ailments.is_empty()));
+        let has_fault = health.is_healthy(&Subject::Node(node.node_id)) == Some(false);
+        gauge!("ward_node_healthy", "node" => id()).set(flag(!has_fault));
+
         // Without a leader the value is unknown, and the last one would be misleading.
         let lag = node.lag_entries.map_or(f64::NAN, count);
         gauge!("ward_node_lag_entries", "node" => id()).set(lag);
@@ -85,26 +99,18 @@ fn health(status: &GetClusterStatusResponse) {
 }
 
 /// A gateway counts as healthy only with a lease, and with a report that has no fault.
-fn gateways(status: &GetClusterStatusResponse) {
+fn gateways(status: &GetClusterStatusResponse, health: &Health) {
     let mut unhealthy = 0;
     for gateway in &status.gateways {
-        let is_good = cluster::assess::gateway(gateway.health.as_ref()).is_good();
+        let is_good = health.gateway(&gateway.gateway_id).is_healthy() == Some(true);
         gauge!("ward_gateway_healthy", "gateway" => gateway.gateway_id.clone()).set(flag(is_good));
         unhealthy += u64::from(!is_good);
     }
     gauge!("ward_gateways_unhealthy").set(count(unhealthy));
 }
 
-fn assessed(assessment: Option<Assessment>) -> f64 {
-    match assessment.map(Status::from) {
-        Some(Status::Good(_)) => 1.0,
-        Some(Status::Bad { .. }) => 0.0,
-        Some(Status::Unknown { .. }) | None => f64::NAN,
-    }
-}
-
 /// What the backups cover. The age is infinite until one is verified, so that one alarm is enough.
-fn backups(status: &GetClusterStatusResponse) {
+fn backups(status: &GetClusterStatusResponse, health: &Health) {
     gauge!("ward_cluster_generation").set(f64::from(status.generation));
     let backups = status.backups.clone().unwrap_or_default();
     let age_s = match backups.verified_through_ms {
@@ -113,8 +119,10 @@ fn backups(status: &GetClusterStatusResponse) {
     };
     gauge!("ward_backup_verified_age_seconds").set(age_s);
     gauge!("ward_backup_unsaved_changes").set(count(backups.unsaved_changes));
-    gauge!("ward_backup_failing").set(flag(!backups.failure.is_empty()));
-    let is_postponed = status.nodes.iter().any(|it| !it.postponed.is_empty());
+
+    let is_failing = health.is_healthy(&Subject::BackupSchedule) == Some(false);
+    gauge!("ward_backup_failing").set(flag(is_failing));
+    let is_postponed = health.problem(&Subject::Deletions).is_some();
     gauge!("ward_deletions_postponed").set(flag(is_postponed));
 }
 
@@ -182,7 +190,7 @@ mod tests {
                 nodes: vec![node],
                 ..GetClusterStatusResponse::default()
             };
-            metrics::with_local_recorder(&recorder, || health(&status));
+            metrics::with_local_recorder(&recorder, || cluster_health(&status));
             recorder.handle().render()
         };
         let page_text = page(Some(7), Some(250));

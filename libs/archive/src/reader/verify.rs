@@ -284,7 +284,7 @@ impl VerifyCache {
         }
         match &self.answers[&request] {
             Ok(key) => Ok((wrapped.context, key)),
-            Err(why) => Err(Unchecked::by_kms(Error::new(why.reason(), why.message()))),
+            Err(why) => Err(Unchecked::by_kms(why.reworded(why.message()))),
         }
     }
 }

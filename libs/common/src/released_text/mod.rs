@@ -5,4 +5,10 @@
 //! phrases here are copies of what the releases wrote. They never change, whereas today's sentences
 //! may be reworded freely.
 
+pub mod case_results;
+pub mod discovery;
+pub mod errors;
 pub mod findings;
+pub mod route_errors;
+pub mod segment_script;
+pub mod health;

@@ -26,8 +26,10 @@ pub(super) fn pending(case: &Case, steps: &[Step], now_ms: u64) -> Vec<String> {
         if let Some(due_ms) = step.due_ms
             && !(is_over && step.phase == cases::Phase::Notify)
         {
-            let names = format!("{} {}", step.id, step.role);
-            let names = names.trim_end().replacen(' ', ", ", 1);
+            let names = match step.role.trim_end() {
+                "" => step.id.clone(),
+                role => format!("{}, {role}", step.id),
+            };
             let sentence = format!("{} is {} ({names})", step.text, due(due_ms, now_ms));
             sentences.push((due_ms, sentence));
         }

@@ -1,31 +1,46 @@
 //! The state of the backups, as `ward cluster status` words it.
 
-use inventory::health::of_backups;
-use kms_client::model::BackupStatus;
+use kms_client::health::{Health, Problem, Subject};
 
 use crate::duration::approximate;
+use crate::screen;
 
-/// One line, and one for each warning.
-pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
-    let mut text = format!("backup: {}\n", of_backups(status, now_ms, approximate));
-    if status.target.is_none() && status.verified_through_ms.is_some() {
-        text +=
-            "backup: without [backup] in node.toml, nothing checks that its file still exists\n";
+/// One line, and one for each warning. Empty if the node is too old to report backups.
+pub(super) fn summary(health: &Health) -> String {
+    let Some(coverage) = health.backup_coverage() else {
+        return String::new();
+    };
+    let schedule = health.problem(&Subject::BackupSchedule);
+    let mut lines = Vec::new();
+
+    if let Some(problem @ Problem::NoVerifiedBackup(_)) = health.problem(&Subject::Backups) {
+        lines.push(format!("warning: {problem}; {}", problem.remedy()));
+    } else {
+        lines.push(coverage.text(approximate));
+        if schedule == Some(&Problem::NoBackupSchedule) {
+            let line = "without [backup] in node.toml, nothing checks that its file still exists";
+            lines.push(line.to_owned());
+        }
     }
-    if !status.unsaved_keys.is_empty() {
-        let names = status.unsaved_keys.join(", ");
-        let more = match status
-            .unsaved_keys_count
-            .saturating_sub(status.unsaved_keys.len() as u64)
-        {
-            0 => String::new(),
-            more => format!(" and {more} more"),
-        };
-        text += &format!("backup: warning: no backup has the newest version of {names}{more}\n");
+
+    if let Some(problem) = health.problem(&Subject::KeyBackups) {
+        lines.push(format!("warning: {problem}"));
     }
-    if let Some(failure) = &status.failure {
-        let target = status.target.as_deref().unwrap_or("the target");
-        text += &format!("backup: warning: none is written to {target}: {failure}\n");
+
+    if let Some(Problem::BackupFailing { target, failure }) = schedule {
+        let target = target.as_deref().unwrap_or("the target");
+        lines.push(format!("warning: none is written to {target}: {failure}"));
     }
-    text
+
+    // A pipe keeps the released text.
+    if let Some(problem) = health.problem(&Subject::Archives)
+        && screen::get().is_some()
+    {
+        lines.push(format!("warning: {problem}"));
+    }
+
+    lines
+        .iter()
+        .map(|line| format!("backup: {line}\n"))
+        .collect()
 }

@@ -27,7 +27,7 @@ pub(super) async fn status(client: &Client) -> Option<Status> {
         .iter()
         .map(|it| (it.route.name().to_string(), &it.status));
     let all = services.chain(routes).chain(reverse);
-    let failed = all.filter(|(_, status)| !status.errors.is_empty());
+    let failed = all.filter(|(_, entry)| entry.status().is_bad());
     let failed: Vec<_> = failed.map(|(name, _)| name).collect();
     let cause = format!(
         "a gateway has not applied {}",

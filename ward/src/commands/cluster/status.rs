@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use common::status::Status;
+use kms_client::health::{Health, Subject, Verdict};
 use kms_client::model::{
     BackupStatus, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal, NodeStatus,
     SecurityWarning,
@@ -11,12 +12,10 @@ use net::identity::Role;
 use serde::Serialize;
 
 use super::groups::{self, GroupView};
-use super::health::{self, State};
-use super::{backups, failed_routes};
+use super::{backups, failed_routes, health};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
-use crate::gateway_health;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
 use crate::screen;
@@ -80,6 +79,8 @@ struct StatusView {
     warnings: Vec<SecurityWarning>,
     #[serde(skip)]
     summary: String,
+    #[serde(skip)]
+    backup_summary: String,
 }
 
 #[derive(Serialize)]
@@ -145,68 +146,69 @@ struct FaultView {
 
 impl StatusView {
     fn new(report: ClusterReport, warnings: Vec<SecurityWarning>, names: &NodeNames) -> Self {
-        let groups = groups::views(&report);
-        let health = report.status.health;
-        let state = |node| State::of(node, report.problems_of(node), health.as_ref());
-        let states: Vec<_> = report.status.nodes.iter().map(state).collect();
-        let status = report.status;
-        let mut seal_hints = report.seal_hints;
-        let name = |node: &NodeStatus| name(names.number_of(node.id.0), node.id.0);
-        let ids = status.gateways.iter().map(|gateway| gateway.id.as_str());
-        let gateway_status = gateway_health::summary(ids, &report.gateways);
-        let gateway_status = groups::with_unserved(gateway_status, report.groups.unserved());
-        let named = status.nodes.iter().map(name).zip(&states);
-        let summary = health::summary(health.as_ref(), named);
-        let nodes = status.nodes.into_iter().zip(states);
-        let by_id = report.gateways.iter().map(|it| (&*it.gateway_id, it));
-        let by_id: HashMap<&str, &GatewayHealth> = by_id.collect();
-        let gateway = |gateway: GatewayStatus| {
-            let health = by_id.get(&*gateway.id).copied();
-            let group = report.groups.group_of(&gateway.id).map(str::to_owned);
-            GatewayView::new(gateway, health, group)
+        let status = &report.status;
+        let health = &report.health;
+        let status_of = |subject| health.verdict(&subject).map(Verdict::status);
+
+        let failure_tolerance = status.health.map(|reported| reported.failure_tolerance);
+        let name_of = |id| name(names.number_of(id), id);
+        let summary = health.verdict(&Subject::Nodes).zip(failure_tolerance);
+        let summary = summary.map(|(verdict, spare)| health::summary(verdict, spare, name_of));
+
+        let node = |node: &NodeStatus| {
+            let seal_hint = report.seal_hints.get(&node.id).cloned();
+            NodeView::new(seal_hint, node, health, names)
         };
+
         Self {
             cluster_id: status.cluster_id.to_string(),
             leader: status.leader.and_then(|leader| names.number_of(leader.0)),
             served_by: names.number_of(status.served_by.0),
             applied_index: status.applied_index,
-            healthy: health.map(|health| health.healthy),
-            failure_tolerance: health.map(|health| health.failure_tolerance),
+            healthy: status.health.and(health.is_healthy(&Subject::Nodes)),
+            failure_tolerance,
             format_version: status.format_version,
-            nodes: nodes
-                .map(|(node, state)| {
-                    NodeView::new(seal_hints.remove(&node.id), node, &state, names)
-                })
-                .collect(),
-            gateways: status.gateways.into_iter().map(gateway).collect(),
-            groups,
+            nodes: status.nodes.iter().map(node).collect(),
+            gateways: GatewayView::all(&report),
+            groups: groups::views(&report),
             generation: report.generation.number(),
             backups: report.backups,
             manual_seal: report.manual_seal,
             clocks_ahead: report.clocks_ahead.iter().map(|id| id.0).collect(),
             postponed: report.postponed.into_iter().collect(),
-            gateway_status,
+            gateway_status: health.all_gateways(),
             route_status: None,
-            seal_status: report.seal_status,
-            generation_status: report.generation_status,
+            seal_status: report.seal_status.and(status_of(Subject::AutomaticSeals)),
+            generation_status: status_of(Subject::Generation),
             warnings,
-            summary,
+            summary: summary.unwrap_or_default(),
+            backup_summary: backups::summary(health),
         }
     }
 }
 
 impl GatewayView {
-    fn new(gateway: GatewayStatus, health: Option<&GatewayHealth>, group: Option<String>) -> Self {
-        let condition = health.and_then(|health| health.condition.as_ref());
-        let state = gateway_health::State::of(health);
-        let faults = condition.iter().flat_map(|it| &it.faults);
+    fn all(report: &ClusterReport) -> Vec<Self> {
+        let leases = report.gateways.iter();
+        let leases: HashMap<_, _> = leases.map(|lease| (&lease.gateway_id, lease)).collect();
+
+        let view =
+            |gateway: &GatewayStatus| Self::new(report, gateway, leases.get(&gateway.id).copied());
+        report.status.gateways.iter().map(view).collect()
+    }
+
+    fn new(report: &ClusterReport, gateway: &GatewayStatus, lease: Option<&GatewayHealth>) -> Self {
+        let verdict = report.health.gateway(&gateway.id);
+        let condition = lease.and_then(|lease| lease.condition.as_ref());
+        let faults = condition.iter().flat_map(|condition| &condition.faults);
+
         Self {
             role: gateway.role.as_str(),
-            group,
-            address: gateway.address,
+            group: report.groups.group_of(&gateway.id).map(str::to_owned),
+            address: gateway.address.clone(),
             pid: gateway.pid,
-            healthy: state.is_healthy(),
-            last_contact_ms: health.map(|health| health.last_contact.as_millis()),
+            healthy: verdict.is_healthy(),
+            last_contact_ms: lease.map(|lease| lease.last_contact.as_millis()),
             devices: condition.map(|condition| condition.devices),
             faults: faults
                 .map(|fault| FaultView {
@@ -216,31 +218,39 @@ impl GatewayView {
                     for_s: fault.lasts.as_secs(),
                 })
                 .collect(),
-            state: state.to_string(),
-            id: gateway.id,
+            state: health::cell(verdict),
+            id: gateway.id.clone(),
         }
     }
 }
 
 impl NodeView {
-    fn new(seal_hint: Option<String>, node: NodeStatus, state: &State, names: &NodeNames) -> Self {
+    fn new(
+        seal_hint: Option<String>,
+        node: &NodeStatus,
+        health: &Health,
+        names: &NodeNames,
+    ) -> Self {
+        let verdict = health.verdict(&Subject::Node(node.id.0));
+        let has_fault = verdict.and_then(Verdict::is_healthy) == Some(false);
+
         Self {
             id: names.number_of(node.id.0),
             node_id: node.id.0,
-            address: node.api_address,
+            address: node.api_address.clone(),
             role: node.role.as_str(),
             voter: node.voter,
             sealed: node.sealed,
             applied_index: node.applied_index,
             pid: node.pid,
-            healthy: node.ailments.is_empty(),
+            healthy: !has_fault,
             ailments: node.ailments.iter().map(|it| it.as_str()).collect(),
             last_contact_ms: node.last_contact.map(|it| it.as_millis()),
             lag_entries: node.lag_entries,
             caught_up_ms: node.steady.map(|it| it.as_millis()),
             format_known: node.format_known,
             seal_hint,
-            state: state.to_string(),
+            state: verdict.map(health::cell).unwrap_or_default(),
         }
     }
 
@@ -355,10 +365,8 @@ impl Output for StatusView {
             1 => String::new(),
             later => format!(", generation {later}"),
         };
-        let backups = self.backups.as_ref();
-        let backups = backups.map(|status| backups::summary(status, sys::clock::wall_ms()));
         let seals = self.seals();
-        let backups = backups.unwrap_or_default();
+        let backups = &self.backup_summary;
         let postponed = self.postponed.iter().map(|it| format!("postponed: {it}\n"));
         let postponed: String = postponed.collect();
         let groups = groups::text(&self.groups);

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
 use common::text::{grouped, size};
-use inventory::health::of_siem;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -134,7 +133,7 @@ fn siem_table(status: &v1::GetCollectorStatusResponse) -> String {
 }
 
 fn siem_state(siem: &v1::SiemDestination, now_ms: u64) -> &'static str {
-    let status = of_siem(siem, now_ms);
+    let status = siem.status(now_ms);
     if status.is_bad() {
         "failing"
     } else if status.is_good() {

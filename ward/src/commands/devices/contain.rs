@@ -3,11 +3,10 @@
 use std::time::{Duration, Instant};
 
 use common::case_id::case_label;
-use inventory::containment::{BLOCK_ADVICE, BYPASS_REMEDY, bypass_notes};
+use inventory::containment::{BYPASS_REMEDY, bypass_notes};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, ContainmentReport, Device};
 use segments::FirewallState;
-use segments::port::is_isolation;
 use serde::Serialize;
 
 use super::arguments::{ContainArguments, OrderArguments, RetireArguments, RevokeArguments};
@@ -85,8 +84,7 @@ async fn note_addresses(
         .as_ref()
         .is_err_and(|failure| ids.len() == 1 && *failure.reason() != Reason::DEADLINE);
     if firewalls.isolated_ports() == ids.len() {
-        let mut notes = Box::pin(route_checks::notes(client, ids)).await;
-        notes.retain(|note| !note.ends_with(BLOCK_ADVICE));
+        let notes = Box::pin(route_checks::notes_for_isolated_ports(client, ids)).await;
         notes.into_iter().for_each(print_note);
     } else if !is_refused {
         route_checks::addresses(client, ids, level).await;
@@ -192,18 +190,20 @@ pub(super) async fn describe(client: &Client, id: &str) -> Result<ContainmentVie
     let (device, detail) =
         futures::join!(client.describe_device(id), client.containment_detail(id));
     let device = device?;
+
+    let mut firewall = None;
     let mut warnings = Vec::new();
     if device.containment.level >= ContainLevel::Restrict && !device.is_retired() {
-        warnings = route_checks::notes(client, &[id.to_owned()]).await;
+        let ids = [id.to_owned()];
+        firewall = Box::pin(Firewalls::new(client).effect(&device)).await;
+        warnings = match &firewall {
+            Some(effect) if effect.is_port_isolated => {
+                route_checks::notes_for_isolated_ports(client, &ids).await
+            }
+            Some(_) | None => route_checks::notes(client, &ids).await,
+        };
     }
-    let firewall = if device.containment.level >= ContainLevel::Restrict && !device.is_retired() {
-        Box::pin(Firewalls::new(client).effect(&device)).await
-    } else {
-        None
-    };
-    if firewall.as_ref().is_some_and(is_isolation) {
-        warnings.retain(|note| !note.ends_with(BLOCK_ADVICE));
-    }
+
     let (mut report, containment_history): (ReportView, _) = match detail {
         Ok(mut detail) => {
             warnings.extend(bypass_notes(id, &detail.bypassed_routes));

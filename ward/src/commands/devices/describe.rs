@@ -165,7 +165,11 @@ impl Output for HostDescription<'_> {
 impl Output for DiagnosisView<'_> {
     fn text(&self) -> String {
         let Diagnosis { why, advice, .. } = self.diagnosis;
-        format!("{}\n{}\n", visible_value(why), visible_value(advice))
+        format!(
+            "{}\n{}\n",
+            visible_value(why),
+            visible_value(&advice.to_string())
+        )
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use common::text::first_of;
-use inventory::{Impact, NO_COLLECTOR};
+use inventory::{Impact, Notice};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
@@ -28,8 +28,11 @@ pub(super) async fn announce(client: &Client, ids: &[String], order: &ContainOrd
         print_note("what stops and whom to call could not be read");
         return false;
     };
-    let notices = notices.iter().filter(|notice| *notice != NO_COLLECTOR);
-    notices.for_each(print_plain);
+    for notice in notices {
+        if notice != Notice::NoCollector {
+            print_plain(notice.to_string());
+        }
+    }
     for impact in impacts.values() {
         print_plain(impact.sentences.join(" "));
     }

@@ -282,20 +282,14 @@ impl Serialize for ReportText<'_> {
 
 impl Output for ReportText<'_> {
     fn text(&self) -> String {
-        let heading = self.report.heading(self.signed).into_iter();
-        let line = |(label, value): (_, String)| {
-            let value = match label {
-                "period" => value
-                    .split(' ')
-                    .map(shown_again)
-                    .collect::<Vec<_>>()
-                    .join(" "),
-                "signed by" => shown_identity(&value),
-                _ => value,
-            };
-            format!("{label:<14} {}\n", visible_value(&value))
-        };
-        let mut text: String = heading.map(line).collect();
+        let heading = self
+            .report
+            .heading(self.signed, shown_again, shown_identity);
+        let mut text = String::new();
+        for (label, value) in heading {
+            text += &format!("{label:<14} {}\n", visible_value(&value));
+        }
+
         for kind in Kind::ALL {
             let mut findings = self.report.of(kind).peekable();
             if findings.peek().is_some() {

@@ -60,15 +60,22 @@ impl Output for HostList {
                 time::local(host.last_seen_ms),
                 first_few(peers.collect()),
                 first_few(host.open_ports.clone()),
-                if host.device_id.is_empty() {
-                    "unknown".to_owned()
-                } else {
-                    host.evidence.trim_start_matches("this ").to_owned()
-                },
+                device(host),
             ]);
         }
         table.text() + &count_line(self.hosts.len(), self.all, "host")
     }
+}
+
+/// Which device the host is or may be, and why.
+fn device(host: &Host) -> String {
+    if host.device_id.is_empty() {
+        return "unknown".to_owned();
+    }
+
+    let is_certain = host.confidence == "certain";
+    let verb = if is_certain { "is" } else { "may be" };
+    format!("{verb} {}: {}", host.device_id, host.match_reason)
 }
 
 fn first_few(mut items: Vec<String>) -> String {

@@ -20,7 +20,7 @@ use self::values::FindingNumber;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
-use crate::notices::print_notices;
+use crate::notices::print_plain;
 use crate::sightings::import::{self, ImportArguments};
 
 /// What to do with findings.
@@ -59,7 +59,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: FindingVerb) -> Result<(),
     match verb {
         FindingVerb::List(arguments) => {
             let warnings = list::run(client, &collector().await?, format, &arguments).await?;
-            print_notices(&warnings, format);
+            warnings.iter().for_each(print_plain);
             Ok(())
         }
         FindingVerb::Show(which) => show::run(&collector().await?, format, which.number).await,

@@ -136,10 +136,9 @@ fn rows(routes: &[&Route]) -> Vec<Vec<String>> {
 /// The same with the rules that were learned, and a last column of what to check.
 async fn learned_rows(client: &Client, routes: &[&Route]) -> Result<Vec<Vec<String>>, Failure> {
     let snapshot = Box::pin(Snapshot::load(client)).await?;
-    snapshot
-        .notices_with_loss()
-        .into_iter()
-        .for_each(print_note);
+    for notice in snapshot.notices_with_loss() {
+        print_note(notice);
+    }
     if !snapshot.is_observed {
         let sentence = "rules are learned from the collector, and none has answered";
         return Err(Failure::new(Reason::UNAVAILABLE, sentence));

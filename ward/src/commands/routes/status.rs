@@ -12,7 +12,6 @@ use routes::fields::Fields;
 use serde::{Serialize, Serializer};
 use sys::terminal::visible_value;
 
-use crate::gateway_health;
 use crate::output::print_note;
 use crate::text::identity;
 
@@ -97,7 +96,7 @@ pub(super) async fn explain_pending(client: &Client, pending: BTreeSet<&str>) {
     if !pending.is_empty()
         && let Some(report) = route_changes::firewall::report_if_prompt(client).await
     {
-        let status = gateway_health::summary(pending.into_iter(), &report.gateways);
+        let status = report.health.gateways(pending);
         if !status.is_good() {
             print_note(format!("not confirmed by {status}"));
         }

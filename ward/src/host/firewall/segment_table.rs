@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use common::released_text::segment_script::is_segment_script;
 use segments::nft;
 
 use super::kernel::{run, shell};
@@ -29,7 +30,7 @@ impl SegmentTable {
     pub(crate) fn open(path: Option<PathBuf>) -> Result<Self, Failure> {
         run("nft list tables\n")?;
         let saved = match path.as_ref().map(std::fs::read_to_string) {
-            Some(Ok(script)) if script.starts_with(nft::FIRST_LINE) => Some(script),
+            Some(Ok(script)) if is_segment_script(&script) => Some(script),
             Some(Ok(_)) => {
                 let error = std::io::Error::other("it has something else; name a new file");
                 return Err(Failure::io("the file of --out is not replaced", &error));

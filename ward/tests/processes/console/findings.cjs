@@ -433,10 +433,10 @@ async function anInstalledPatchResolvesTheFindingOfItsDevice({ page, id }) {
     const { withRemedy } = await import(main.replace("main.js", "dialog.js"));
     const vulnerabilities = [{ id: "CVE-2024-1", title: "A", epss: null, cvss: null }];
     const card = scores({ finding: { advisory: { vulnerabilities } }, has_kev: false });
-    return [card.textContent, withRemedy("UpdateDevice is not allowed: a policy forbids it")];
+    return [card.textContent, withRemedy({ message: "any text", detail: "forbidden" })];
   });
   assert.match(withoutKev, /Not known/);
-  assert.match(forbidden, /forbids it\. If .* second factor.* ask an administrator/);
+  assert.match(forbidden, /Any text\. If .* second factor.* ask an administrator/);
 }
 
 async function severalFindingsAreAcceptedExceptOneThatHasChanged({ page }) {

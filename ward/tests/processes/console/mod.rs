@@ -1,6 +1,8 @@
 //! `ward console` in Chromium. Each test starts `ward up` and runs a script of this folder, which
 //! plays the devices, the people and the login provider.
 
+pub(crate) mod api;
+
 use std::process::Command;
 
 use crate::harness::{Stack, WARD, free_address, skip};

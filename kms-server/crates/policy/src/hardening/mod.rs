@@ -9,5 +9,6 @@ pub use review::{PROBES, Probe, Verdict};
 /// The id under which the rules are stored.
 pub const POLICY_ID: &str = "harden";
 
-/// The rules. The comment above each says what it demands and what it costs.
+/// The rules, separated by empty lines. The comment above each says what it demands and, from the
+/// line with the tag `// Cost: `, what it costs. `ward harden` reads this format.
 pub const RULES: &str = include_str!("rules.cedar");

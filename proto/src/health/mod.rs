@@ -1,0 +1,151 @@
+//! The one assessment of a cluster's health, for the tool, the console and the metrics.
+//!
+//! [`Health::assess`] takes a node's answer to GetClusterStatus, and returns a [`Verdict`] for each
+//! [`Subject`]: good with its evidence (ADR 0071), or a [`Problem`]. It uses no I/O or clock. It is
+//! beside the contract because nodes and clients share that message, and no crate above it.
+//!
+//! A new kind of problem is a variant in `problem.rs`, with its severity and its sentence, and a
+//! check in the file of its subject.
+
+mod backups;
+mod gateways;
+mod nodes;
+mod problem;
+mod seals;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+use std::collections::BTreeMap;
+
+use common::status::Status;
+use common::text::first_of;
+
+pub use self::gateways::gateway_runs;
+pub use self::problem::{
+    BackupCoverage, FailingNode, GatewayFault, NAMES_SHOWN, NodeFault, Problem, Severity,
+};
+pub use self::verdict::{Subject, Verdict};
+pub use crate::v1::Ailment as NodeFaultKind;
+use crate::v1::GetClusterStatusResponse;
+
+/// What works in a cluster, what does not, and what is not known.
+#[derive(Clone, Debug)]
+pub struct Health {
+    verdicts: BTreeMap<Subject, Verdict>,
+    backup_coverage: Option<BackupCoverage>,
+}
+
+impl Health {
+    /// Judges everything that `status` reports. `now_ms` is the wall clock.
+    #[must_use]
+    pub fn assess(status: &GetClusterStatusResponse, now_ms: u64) -> Self {
+        let backups = status.backups.as_ref();
+
+        let mut verdicts = BTreeMap::new();
+        verdicts.extend(nodes::assess(status));
+        verdicts.extend(gateways::assess(status));
+        verdicts.extend(backups::assess(status, now_ms));
+        verdicts.extend(seals::assess(status));
+
+        Self {
+            verdicts,
+            backup_coverage: backups.map(|backups| backups::coverage(backups, now_ms)),
+        }
+    }
+
+    /// All verdicts, in the order of [`Subject`].
+    pub fn verdicts(&self) -> impl Iterator<Item = (&Subject, &Verdict)> {
+        self.verdicts.iter()
+    }
+
+    #[must_use]
+    pub fn verdict(&self, subject: &Subject) -> Option<&Verdict> {
+        self.verdicts.get(subject)
+    }
+
+    #[must_use]
+    pub fn problem(&self, subject: &Subject) -> Option<&Problem> {
+        self.verdict(subject)?.problem()
+    }
+
+    /// As [`Verdict::is_healthy`]; also `None` for a subject without a verdict.
+    #[must_use]
+    pub fn is_healthy(&self, subject: &Subject) -> Option<bool> {
+        self.verdict(subject)?.is_healthy()
+    }
+
+    /// `None` if the node is too old to report backups.
+    #[must_use]
+    pub fn backup_coverage(&self) -> Option<BackupCoverage> {
+        self.backup_coverage
+    }
+
+    /// The verdict on a gateway, also on one that has never announced itself.
+    #[must_use]
+    pub fn gateway(&self, id: &str) -> &Verdict {
+        static UNANNOUNCED: Verdict = Verdict::Problem(Problem::LeaseUnknown);
+
+        let subject = Subject::Gateway(id.to_owned());
+        self.verdict(&subject).unwrap_or(&UNANNOUNCED)
+    }
+
+    /// These gateways as a whole. It names those that are not known to be healthy.
+    pub fn gateways<'a>(&self, ids: impl IntoIterator<Item = &'a str>) -> Status {
+        let mut oldest_report = None;
+        let mut others = Vec::new();
+        let mut has_fault = false;
+        for id in ids {
+            match self.gateway(id) {
+                Verdict::Good(evidence) => oldest_report = oldest_report.max(Some(evidence.age())),
+                Verdict::Problem(problem) => {
+                    has_fault |= problem.severity() == Severity::Fault;
+                    others.push(format!("{id} ({problem})"));
+                }
+            }
+        }
+
+        let named = first_of(&others, NAMES_SHOWN);
+        if has_fault {
+            return Status::bad(named, "run `ward gateway status` there");
+        }
+        if !others.is_empty() {
+            return Status::unknown(named);
+        }
+        let Some(age) = oldest_report else {
+            return Status::unknown("none has announced itself");
+        };
+
+        // Each age was checked against its gateway's lease.
+        Status::observed("each reported that it serves its devices", Some(age), age)
+    }
+
+    /// All gateways as a whole, which is also bad while the devices of a group have none.
+    pub fn all_gateways(&self) -> Status {
+        let mut ids = Vec::new();
+        let mut unserved = Vec::new();
+        for (subject, verdict) in &self.verdicts {
+            if let Subject::Gateway(id) = subject {
+                ids.push(id.as_str());
+            } else if let Subject::Group(name) = subject
+                && verdict.problem() == Some(&Problem::GroupUnserved)
+            {
+                unserved.push(name);
+            }
+        }
+
+        let gateways = self.gateways(ids);
+        if unserved.is_empty() {
+            return gateways;
+        }
+
+        let names = first_of(&unserved, NAMES_SHOWN);
+        let mut cause = format!("the devices of {names} have no gateway");
+        if let Status::Bad { cause: other, .. } = gateways {
+            cause = format!("{cause}; {other}");
+        }
+        let remedy =
+            "add one with `ward token add ID --role edge --group GROUP`, or move the devices";
+        Status::bad(cause, remedy)
+    }
+}

@@ -1,0 +1,337 @@
+//! Each kind of problem, with its severity and its sentence.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::time::Duration;
+
+use common::text::{counted, first_of};
+use common::time::rounded;
+
+use crate::v1::Ailment;
+
+/// How much a problem matters, the least first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// It is known, and neither a success nor a failure.
+    Warning,
+    /// Evidence is missing, so there may be a fault.
+    Unknown,
+    /// It was seen to fail.
+    Fault,
+}
+
+/// Why a subject is not known to be good.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Problem {
+    NoLeader {
+        failing: Vec<FailingNode>,
+    },
+    NodesFailing {
+        failing: Vec<FailingNode>,
+        failure_tolerance: u32,
+    },
+    NodeFailing(FailingNode),
+    /// The node reports no fault, and no leader confirms that it takes part.
+    NodeUnconfirmed,
+    /// A learner, which votes once it has been caught up for `needed`.
+    NodeCatchingUp {
+        caught_up: Option<Duration>,
+        needed: Duration,
+    },
+    /// What the nodes postpone, each with what to do.
+    DeletionsPostponed(BTreeSet<String>),
+
+    /// The group has devices, and no gateway that is not revoked.
+    GroupUnserved,
+    /// No node that answers has granted the gateway a lease since that node started.
+    LeaseUnknown,
+    /// The last known lease has expired, but a failed node may have granted a later one.
+    LeaseUnconfirmed,
+    /// The gateway has had no lease for so long.
+    LeaseExpired(Duration),
+    /// The gateway has a lease, and is too old to report its condition.
+    ConditionUnreported,
+    GatewayStartsOrStops,
+    GatewayFailing(Vec<GatewayFault>),
+    /// The gateway's only fault is that it cannot check its firewall rules.
+    FirewallUnconfirmed(Vec<GatewayFault>),
+
+    BackupsUnreported,
+    NoVerifiedBackup(BackupCoverage),
+    UnsavedChanges(BackupCoverage),
+    /// A backup has all changes, but its target fails.
+    BackupUnconfirmed(BackupCoverage),
+    /// No backup has the newest version of the keys `names`, and of `more`.
+    UnsavedKeys {
+        names: Vec<String>,
+        more: u64,
+    },
+    BackupFailing {
+        target: Option<String>,
+        failure: String,
+    },
+    NoBackupSchedule,
+    /// The core gateways whose archive is only on their own disk.
+    ArchivesWithoutStore(Vec<String>),
+
+    SealedByHand {
+        by: String,
+        sealed_ms: u64,
+    },
+    NodeSealed {
+        hint: String,
+    },
+    SealsUnreported,
+    NoAutomaticSeal,
+
+    /// A check that arrives as a status, such as a node's check of the seals, has failed.
+    CheckFailed {
+        cause: String,
+        remedy: String,
+    },
+    /// Such a check has no recent result.
+    CheckUnconfirmed {
+        missing: String,
+    },
+}
+
+impl Problem {
+    #[must_use]
+    pub fn severity(&self) -> Severity {
+        match self {
+            Self::NoLeader { .. }
+            | Self::NodesFailing { .. }
+            | Self::NodeFailing(_)
+            | Self::GroupUnserved
+            | Self::LeaseExpired(_)
+            | Self::GatewayFailing(_)
+            | Self::NoVerifiedBackup(_)
+            | Self::BackupFailing { .. }
+            | Self::SealedByHand { .. }
+            | Self::NodeSealed { .. }
+            | Self::CheckFailed { .. } => Severity::Fault,
+
+            Self::NodeUnconfirmed
+            | Self::LeaseUnknown
+            | Self::LeaseUnconfirmed
+            | Self::ConditionUnreported
+            | Self::FirewallUnconfirmed(_)
+            | Self::BackupsUnreported
+            | Self::BackupUnconfirmed(_)
+            | Self::SealsUnreported
+            | Self::CheckUnconfirmed { .. } => Severity::Unknown,
+
+            Self::NodeCatchingUp { .. }
+            | Self::DeletionsPostponed(_)
+            | Self::GatewayStartsOrStops
+            | Self::UnsavedChanges(_)
+            | Self::UnsavedKeys { .. }
+            | Self::NoBackupSchedule
+            | Self::ArchivesWithoutStore(_)
+            | Self::NoAutomaticSeal => Severity::Warning,
+        }
+    }
+
+    /// What to do about it; empty if there is no general advice.
+    #[must_use]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "a remedy is optional")]
+    pub fn remedy(&self) -> &str {
+        match self {
+            Self::NoLeader { .. } | Self::NodesFailing { .. } => "see `ward cluster status`",
+            Self::NoVerifiedBackup(_) => {
+                "run `ward backup save --out FILE` and `ward backup verify FILE`"
+            }
+            Self::SealedByHand { .. } => "no key is used until `ward unseal`",
+            Self::CheckFailed { remedy, .. } => remedy,
+            _ => "",
+        }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text: &str = match self {
+            Self::NoLeader { failing } => &unhealthy_cluster(failing, Some("no leader answers")),
+            Self::NodesFailing {
+                failing,
+                failure_tolerance,
+            } => {
+                let risk = "one more failed node can stop it";
+                &unhealthy_cluster(failing, (*failure_tolerance == 0).then_some(risk))
+            }
+            Self::NodeFailing(node) => &node.faults_text(),
+            Self::NodeUnconfirmed => "no leader confirms that it takes part",
+            Self::NodeCatchingUp { .. } => "it is catching up, and has no vote yet",
+            Self::DeletionsPostponed(all) => &format!("postponed: {}", joined(all, "; ")),
+
+            Self::GroupUnserved => "the devices of this group have no gateway",
+            Self::LeaseUnknown => "no node that answers knows of a lease",
+            Self::LeaseUnconfirmed => "not heard from since a node or the leader changed",
+            Self::LeaseExpired(since) => &format!(
+                "no lease for {} s: it is off, or cannot reach the nodes",
+                since.as_secs()
+            ),
+            Self::ConditionUnreported => "has a lease",
+            Self::GatewayStartsOrStops => "starting or stopping",
+            Self::GatewayFailing(all) | Self::FirewallUnconfirmed(all) => &joined(all, "; "),
+
+            Self::BackupsUnreported => "the node that answered is too old to report backups",
+            Self::NoVerifiedBackup(coverage)
+            | Self::UnsavedChanges(coverage)
+            | Self::BackupUnconfirmed(coverage) => &coverage.text(rounded),
+            Self::UnsavedKeys { names, more } => &unsaved_keys(names, *more),
+            Self::BackupFailing { failure, .. } => &format!("no backup is written: {failure}"),
+            Self::NoBackupSchedule => {
+                "none is set, so nothing makes backups or checks that they still exist"
+            }
+            Self::ArchivesWithoutStore(ids) => &format!(
+                "no backup includes the archive of {}, which has no store",
+                first_of(ids, NAMES_SHOWN)
+            ),
+
+            Self::SealedByHand { by, .. } => &format!("the cluster was sealed by {by}"),
+            Self::NodeSealed { hint } => &format!("it is sealed: {hint}"),
+            Self::SealsUnreported => "the node did not report whether the nodes can unseal",
+            Self::NoAutomaticSeal => "none is automatic: after a restart, people must enter shares",
+
+            Self::CheckFailed { cause, .. } => cause,
+            Self::CheckUnconfirmed { missing } => missing,
+        };
+        out.write_str(text)
+    }
+}
+
+/// A node with at least one fault.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FailingNode {
+    /// Its member id.
+    pub id: u64,
+    pub address: String,
+    pub faults: Vec<NodeFault>,
+}
+
+impl FailingNode {
+    #[must_use]
+    pub fn faults_text(&self) -> String {
+        joined(&self.faults, ", ")
+    }
+}
+
+/// One thing that is wrong with a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct NodeFault {
+    /// Unspecified for one that only a newer version knows.
+    pub kind: Ailment,
+    /// How long ago the node last answered the leader.
+    pub last_contact: Option<Duration>,
+}
+
+// No generated type has `Debug`.
+impl fmt::Debug for NodeFault {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, out)
+    }
+}
+
+impl fmt::Display for NodeFault {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text: &str = match self.kind {
+            Ailment::Unreachable => "does not answer",
+            Ailment::Silent => match self.last_contact {
+                Some(ago) => &format!("no contact with the leader for {} s", ago.as_secs()),
+                None => "no contact with the leader yet",
+            },
+            Ailment::Behind => "behind",
+            Ailment::Sealed => "sealed",
+            Ailment::AuditUnavailable => "cannot write its audit log",
+            Ailment::StorageFull => "disk full",
+            Ailment::ClockBehind => "clock far behind",
+            Ailment::ClockAhead => "clock far ahead",
+            Ailment::LogTorn => "log lost its end, catching up",
+            Ailment::Stopping => "stopping",
+            Ailment::Leaving => "being removed",
+            Ailment::Unspecified => {
+                "a problem that this version does not know; a newer ward names it"
+            }
+        };
+        out.write_str(text)
+    }
+}
+
+/// Something that a gateway does not do for `affected` of its `devices`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GatewayFault {
+    /// Such as `CORE_UNREACHABLE`.
+    pub reason: String,
+    /// Such as `not_served`.
+    pub effect: String,
+    pub affected: u32,
+    pub devices: u32,
+    pub lasts: Duration,
+}
+
+impl fmt::Display for GatewayFault {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let effect = self.effect.replace('_', " ");
+        let lasts = self.lasts.as_secs();
+        write!(
+            out,
+            "{} of {} devices {effect} for {lasts} s: {}",
+            self.affected, self.devices, self.reason
+        )
+    }
+}
+
+/// How much of the cluster's state the backups have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BackupCoverage {
+    /// The age of the newest verified backup, if there is one.
+    pub verified_age: Option<Duration>,
+    pub unsaved_changes: u64,
+    /// Whether the last attempt to write to the target has failed.
+    pub is_target_failing: bool,
+}
+
+impl BackupCoverage {
+    /// The caller formats the age, because a pipe gets it in another form than a screen.
+    #[must_use]
+    pub fn text(&self, age_text: fn(Duration) -> String) -> String {
+        let unsaved = counted(self.unsaved_changes, "change");
+        let Some(age) = self.verified_age else {
+            return format!("none is verified; {unsaved} in no backup");
+        };
+
+        let newest = format!("the newest verified one is {} old", age_text(age));
+        if self.is_target_failing && self.unsaved_changes == 0 {
+            format!("{newest}; whether its files still exist is not known")
+        } else {
+            format!("{newest}; {unsaved} in no backup")
+        }
+    }
+}
+
+fn unhealthy_cluster(failing: &[FailingNode], consequence: Option<&str>) -> String {
+    let named =
+        |node: &FailingNode| format!("node-{} ({}) {}", node.id, node.address, node.faults_text());
+    let causes = failing
+        .iter()
+        .map(named)
+        .chain(consequence.map(str::to_owned));
+    format!("the cluster is not healthy: {}", joined(causes, "; "))
+}
+
+fn unsaved_keys(names: &[String], more: u64) -> String {
+    let text = format!("no backup has the newest version of {}", names.join(", "));
+    match more {
+        0 => text,
+        more => format!("{text} and {more} more"),
+    }
+}
+
+fn joined(parts: impl IntoIterator<Item = impl fmt::Display>, separator: &str) -> String {
+    let parts: Vec<_> = parts.into_iter().map(|part| part.to_string()).collect();
+    parts.join(separator)
+}
+
+/// How many gateways or groups a sentence names.
+pub const NAMES_SHOWN: usize = 20;
