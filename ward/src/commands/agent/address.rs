@@ -10,6 +10,7 @@ use std::str::FromStr;
 use agent::Transport;
 use common::error::Error;
 use common::reason::Reason;
+use sys::unix_socket::{SocketPath, bind_private};
 use tokio::net::{TcpListener, UnixListener};
 
 use crate::error::Failure;
@@ -79,10 +80,13 @@ pub(super) fn bind_socket(path: &Path) -> Result<UnixListener, Failure> {
         );
         return Err(Error::invalid(sentence).into());
     }
-    if UnixStream::connect(path).is_ok() {
+
+    let connected = SocketPath::of(path).and_then(|short| UnixStream::connect(short.path()));
+    if connected.is_ok() {
         return Err(in_use(&path.display().to_string()));
     }
-    let bound = sys::unix_socket::bind_private(path);
+
+    let bound = bind_private(path);
     bound.map_err(|error| Failure::io(format!("cannot listen on {}", path.display()), &error))
 }
 
@@ -94,6 +98,20 @@ fn in_use(address: &str) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn the_socket_of_a_running_agent_is_not_replaced_however_long_its_path_is() {
+        let dir = tempfile::tempdir().unwrap();
+        for name in ["short".to_owned(), "long".repeat(30)] {
+            let folder = dir.path().join(name);
+            std::fs::create_dir(&folder).unwrap();
+            let path = folder.join("agent.sock");
+
+            let _running = bind_socket(&path).unwrap();
+            let refused = bind_socket(&path).unwrap_err();
+            assert!(refused.sentence().contains("is in use"), "{refused:?}");
+        }
+    }
 
     #[test]
     fn only_addresses_of_this_host_are_accepted() {
