@@ -78,7 +78,8 @@ pub fn service<'a>(list: &'a RouteList, name: &str) -> Result<&'a (Service, Entr
         let meant = meant.map_or(String::new(), |meant| format!(" (did you mean {meant}?)"));
         Error::invalid(format!(
             "there is no service {name}{meant}: `ward service list` shows the services, `ward \
-             service add {name} --protocol PROTOCOL --upstream HOST:PORT` adds it"
+             service add {name} --protocol PROTOCOL --upstream HOST:PORT` adds it; services in a \
+             gateway.toml or of `ward up --route` are changed there"
         ))
     })
 }
