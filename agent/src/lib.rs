@@ -10,7 +10,10 @@
 //! # Where to change what
 //!
 //! * Whom the agent serves: `guard.rs`
-//! * Which path goes to which handler: `dispatch.rs`
+//! * Which engine gets a request: `dispatch.rs`
+//! * Which paths belong to which engine: `mounts.rs`
+//! * The paths of the transit engine: `transit/mod.rs`
+//! * The paths of secrets: `kv/mod.rs`
 //! * HTTP statuses: `response.rs`
 //! * The format of its ciphertexts: the crate `kms-client`
 //! * Its options and its token file: the command `agent` in the crate `ward`

@@ -8,19 +8,27 @@
 //! # Where to change what
 //!
 //! * What a report changes: `ingest/`
-//! * Raising an alarm: `ingest/alarms.rs`
+//! * When an alarm is raised: `ingest/identity.rs`, `ingest/messages.rs`, `ingest/volume.rs`
+//! * Recording it: `ingest/alarms.rs`
 //! * Which devices a gateway may report about: `ingest/scope.rs`
 //! * A column of the store: a new migration in `store/schema.rs`, and its table's file in `store/`
-//! * Retention: `store/retention.rs`
+//! * Retention: `store/retention.rs`; a full store: `state/writer.rs`
 //! * When the rules of findings run: `state/evaluation.rs`
 //! * What DICOM images say about their device: `equipment.rs`
+//! * Which names make the fingerprint of a model: `fingerprint/`
+//! * Who may call the collector: `server/guard.rs`
+//! * What it reads from the KMS: `cluster/`
 //! * When a device is silent: `silent.rs`
 //! * Files of nftables, nmap, Zeek and Suricata: `discovery/formats/`
 //! * Which device a discovered host is: `discovery/matching.rs`
 //! * Which hosts a gateway may describe: `discovery/scope.rs`
 //! * Where advisories and indicators come from, also by TAXII: `feeds/`
+//! * Which addresses and folders a feed may use: `feeds/bounds.rs`
+//! * When a feed is read again: `state/feeds/`; when it is current: `feeds/status.rs`
 //! * What is sent to a SIEM: `siem/`
 //! * The formats for SIEMs: `siem/format/`
+//! * When a record counts as delivered: `siem/sink/`
+//! * The metrics for alerts about cases: `cluster/cases.rs`
 //! * HELP lines of metrics: `process/metrics.txt`
 //!
 //! The rules of findings are in the crate `findings`, and the rule for volume is in `alarms`.

@@ -15,7 +15,8 @@
 //! * Why it refuses one: `config/refusal.rs`
 //! * How the cluster's routes arrive: `process/cluster_routes/`
 //! * The order of the steps in a change of routes: `process/cluster_routes/handover.rs`
-//! * Floating addresses: `config/floating.rs`
+//! * Floating addresses, for a standby edge: `config/floating.rs`
+//! * Which devices a member of an edge group serves: `admission/group.rs`
 //! * Routes that lead back to themselves: `flow/loops.rs`
 //!
 //! Accepting a device:
@@ -24,15 +25,19 @@
 //! * The same behind a load balancer: `edge/proxy_header.rs`
 //! * The PROXY protocol: `socket/proxy_protocol.rs`
 //! * When a device may communicate: `admission/`
+//! * Its offline allowance: `admission/device.rs`; a restart without the KMS: `admission/saved.rs`
 //! * How its orders and leases arrive: `process/containment_sync.rs`
 //! * Why it is refused: `admission/refusal.rs`
 //! * What a refused device receives: `flow/reject.rs`
 //! * Enforcing a route's rules: `socket/filter/`
 //! * TLS of devices and servers: `socket/tls/`
+//! * TLS that is too old: `socket/tls/device.rs`; on a route with rules: `edge/device_tls.rs`
+//! * Devices and servers that keep their addresses: `socket/transparent.rs`
+//! * Keepalive and TCP timeouts: `socket.rs`, `flow/liveness.rs`, `config/user_timeout.rs`
 //!
 //! Tunnels and flows:
 //!
-//! * Which core gateway is used: `edge/core_selector.rs`
+//! * Which core gateway is used: `edge/core_selector.rs`; their priorities: `config/cores.rs`
 //! * Whether a core gateway answers, and its rank for the next flow: `edge/core_health.rs`
 //! * Which services a core gateway has: `core/services.rs`
 //! * Idle tunnels: `edge/pool.rs`
@@ -58,6 +63,9 @@
 //! * Upgrade: `process/successor.rs`
 //! * Draining the flows: `drain.rs`
 //! * Former processes that still drain after an upgrade: `process/draining.rs`
+//! * The copy of settings for replacing a lost edge: `process/control_plane/settings_copy.rs`
+//! * Reporting legal holds to the cluster: `process/control_plane/retention_reports.rs`
+//! * A name server that fails: `process/host_names.rs`, and the resolver in the crate `sys`
 //! * The answer to `ward gateway status`: `process/admin_server.rs`
 //! * Health and readiness: `process/health.rs`
 //! * The pages for health and metrics: `process/pages.rs`
@@ -67,7 +75,8 @@
 //! * The event log: `reporting/log/`
 //! * Log lines of flows: `flow/access_log.rs`
 //! * Which firewall rules a route needs, and when they count as loaded: `firewall/`
-//! * The filter of a box's port: `port.rs`
+//! * Fetching the rules of a box's port: `process/containment_sync/port.rs`; their files:
+//!   `port.rs`. The crate `segments` decides what passes, and `ward` loads the rules
 
 pub mod admin;
 pub mod admission;

@@ -9,9 +9,13 @@
 //!
 //! * The pages: `../assets/js/`
 //! * Their data: `api/`
+//! * Containing, releasing and editing a device: `api/changes.rs`
+//! * Which buttons a person gets: `privileges.rs`
+//! * What is read ahead from cluster and collector: `cache/`
+//! * The figures of the overview: `overview/`
 //! * The list of the page's files: `server/assets.rs`
 //! * Login: `oidc/`
-//! * Sessions: `session.rs`
+//! * Sessions: `session.rs`; which are extended, for a screen on a wall: `api/mod.rs`
 //! * Under whose identity the console acts: `state.rs`
 //! * The identity of one session: `actor.rs`
 

@@ -15,6 +15,9 @@
 //! * The file formats of advisories and indicators: `formats/`
 //! * Versions and their ranges: `version/`
 //! * Names of vendors and models: `name/`
+//! * Further conditions, such as an operating system: `condition/`
+//! * Whether an advisory names a fix: `remedy/`
+//! * The index of indicators: `indicator/`
 //! * What proves that a product is not affected: `assess/proof.rs`
 
 mod assess;

@@ -9,8 +9,13 @@
 //! * What a case stores: `entry.rs`
 //! * Opening and changing a case: `change/`
 //! * Containment of its devices, and their return: `orders/`
+//! * A drill's orders: `orders/proposal.rs`; its other differences: the uses of `is_drill`
+//! * Ward's checks of each device: `checks/`
+//! * What happened in which order: `timeline/`
 //! * The hospital's incident plan: `plan/`
 //! * What may be shared with other hospitals: `share/`
+//! * Which texts may leave the hospital: `share/guard.rs`
+//! * Exporting classes and answers: `share/knowledge.rs`; importing them: `share/proposal.rs`
 
 mod case;
 pub mod change;

@@ -7,7 +7,10 @@
 //! # Where to change what
 //!
 //! * The rules, a file for each: `evaluation/rules/`
-//! * What resolves a finding: `evaluation/resolution/`
+//! * Overdue hardening: `evaluation/rules/old_password.rs`, `evaluation/rules/old_scan.rs`, and
+//!   `evaluation/rules/mds2.rs` for what the maker declares
+//! * What resolves a finding: `evaluation/resolution/`, with a file for each source. `gateways.rs`
+//!   has TLS, passwords, certificates, names and routes; `hosts.rs` has scans and sensors' logs
 //! * When an occurrence (a finding on one device) reopens or is reminded of:
 //!   `evaluation/transition.rs`
 //! * The order of findings: `evaluation/order.rs`
@@ -17,6 +20,7 @@
 //! * A host's matches with indicators: `host/contact.rs`
 //! * Which decision applies: `in_force.rs`
 //! * Patches and their import: `patch/`
+//! * The export as VEX: `vex/`
 //! * Titles in plain language: `plain.rs`
 
 mod client;

@@ -8,10 +8,11 @@
 //! * The decision on a connection: `rules.rs`
 //! * What containment orders cut off: `plan.rs`
 //! * What enforcing a segment would block: `check.rs`
+//! * Whether observed traffic shows that the firewall holds: `crossing.rs`, `check.rs`
 //! * The export for nftables: `nft.rs`
 //! * The export for switches and firewalls, through Aerleon: `aerleon.rs`
 //! * The export as a table: `csv.rs`
-//! * What a box lets pass on its device's port: `port.rs`
+//! * What a box lets pass on its device's port: `port.rs`; its table for nftables: `port_nft.rs`
 
 pub mod aerleon;
 mod check;

@@ -10,7 +10,12 @@
 //! * A slow or full disk: `writer/backpressure.rs`
 //! * Slowing a device that sends faster than the disk writes: `writer/pace.rs`
 //! * Recovery after a crash: `writer/recovery.rs`
-//! * When segments are deleted: `maintenance/retention/`
+//! * When retention ends: `maintenance/retention/catalog.rs`; the deletion: `work.rs` there
+//! * Legal holds: `reader/holds.rs`; the check before a deletion: `maintenance/retention/delete.rs`
+//! * Signing segments: `maintenance/retention/sign.rs`
+//! * The ledger: `maintenance/retention/ledger.rs`; verifying it: `reader/verify_ledger.rs`
+//! * Noticing a swapped device by the name that it sends: `writer/device_names.rs`
+//! * Exporting a part that stays encrypted: `reader/export.rs`
 //! * Uploads, whose requests the crate `s3` makes: `maintenance/upload/`
 //! * Moving data keys to newer key versions: `maintenance/rewrap/`
 //! * What the cluster knows of an archive: `maintenance/anchor/`

@@ -5,7 +5,7 @@
 //!
 //! * Keys under a passphrase or in a token: `identity/protected.rs`
 //! * TLS between processes of Ward: `tls/`
-//! * Its key exchange: `tls/key_exchange.rs`
+//! * Its key exchange: `tls/key_exchange.rs`; the post-quantum one: `tls/hybrid.rs`
 //! * The hospital's PEM files: `tls/pem_file.rs`
 //! * TLS to servers outside Ward: `external.rs`
 //! * Addresses that people type: `typed_address.rs`

@@ -14,6 +14,7 @@
 //! * A route's rules: `rules.rs`
 //! * Which answers a gateway counts as positive: `exchange/`
 //! * What a peer says about itself: `names/`
+//! * Passwords in plain text: also `names/`, such as `names/ftp.rs`
 //! * Which HL7 messages a replay treats as orders: `hl7/message.rs`
 
 pub mod astm;

@@ -7,6 +7,7 @@
 //! * Values as people type them: `values.rs`
 //! * The fields by name, as in CSV: `fields.rs`
 //! * Routes that lead back to themselves: `graph.rs`
+//! * Which services the policies let a device reach: `flow_policy.rs`
 
 mod allow_mode;
 #[cfg(feature = "checks")]

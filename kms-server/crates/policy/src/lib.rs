@@ -9,6 +9,7 @@
 //! * The actions: `action.rs`
 //! * The schema: `ward.cedarschema`
 //! * The built-in policies: `builtin/`
+//! * What the roles of people permit: `builtin/roles.cedar`, `builtin/operator.cedar`
 //! * The rules of `ward harden`: `hardening/`
 //! * What only an explicit grant permits: `explicit_grants.rs`
 //! * The limits of a login, which no policy can lift: `logins.rs`

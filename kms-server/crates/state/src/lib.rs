@@ -10,6 +10,9 @@
 //! * Who is a member of an edge group: `commands/groups.rs`
 //! * The steps of a rotation of the authority: `commands/authorities.rs`
 //! * When operators' keys expire: `commands/operator_keys.rs`
+//! * Which roles a login gets: `commands/login.rs`
+//! * Aliases and labels of keys: `commands/key_names.rs`
+//! * Confirming that a lost gateway is off: `commands/statements.rs`
 //! * Setting the cluster's time back: `commands/time.rs`
 
 #[cfg(all(feature = "rehearse-upgrade", not(debug_assertions)))]
