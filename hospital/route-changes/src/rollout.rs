@@ -291,10 +291,7 @@ pub fn problem(gateway: &str, message: &str) -> String {
 
 /// Says what became of the change, before the cause.
 pub(crate) fn during(outcome: &str, error: &Error) -> Error {
-    Error::new(
-        error.reason(),
-        format!("{outcome}: {}", sys::terminal::chain(error)),
-    )
+    error.reworded(format!("{outcome}: {}", sys::terminal::chain(error)))
 }
 
 /// The status of every entry.

@@ -188,7 +188,7 @@ function remedy({ finding, buttons }) {
 
   /** Where this person finds the same in the console, by command. */
   const equivalents = new Map([
-    ["ward device diagnose DEVICE", "the device's page"],
+    ["ward device diagnose DEVICE", "`ward device diagnose DEVICE` (or read the device's page)"],
     ["ward device absence", buttons.edit && "“Plan absence” on the device's page"],
     ["ward route add", buttons.edit && route],
     ["ward device contain", contain],

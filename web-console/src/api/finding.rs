@@ -29,7 +29,7 @@ struct Described<'a> {
     history: Vec<Step<'a>>,
     /// The parameter `before` of older steps, if there are any.
     older: Option<u64>,
-    /// Whether a device has another version than it was resolved or decided with in `history`.
+    /// Of an advisory: whether a device has another version than it was resolved or decided with.
     has_new_version: bool,
     warnings: &'a [String],
     /// Without a KEV catalog, nothing says that a vulnerability is not exploited.
@@ -102,7 +102,7 @@ pub(super) async fn describe(
         groups: groups(finding),
         history: steps(&history.changes),
         older: last.filter(|_| history.more).map(|it| it.id),
-        has_new_version: has_new_version(&history.changes, &rows),
+        has_new_version: finding.advisory.is_some() && has_new_version(&history.changes, &rows),
         warnings: &listed.warnings,
         has_kev,
         buttons: state.actor(session)?.privileges.buttons(),

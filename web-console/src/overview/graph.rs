@@ -139,7 +139,7 @@ impl Graph {
             let found = snapshot.gateway(key.1);
             let found = found.filter(|it| gateway_key(&it.gateway) == key);
             found.is_some_and(|row| {
-                row.gateway.without_lease_ms.is_some()
+                row.gateway.may_lack_lease()
                     || !row.gateway.faults.is_empty()
                     || (row.reporter.is_some() && !row.is_reporting())
             })

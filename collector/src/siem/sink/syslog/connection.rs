@@ -60,19 +60,19 @@ impl Connection {
         connector: Option<TlsConnector>,
         address: String,
     ) -> Result<Self, Error> {
-        let tcp = in_time(config, UNREACHABLE, sys::connect::tcp(&address)).await?;
+        let tcp = in_time(config, Failure::Unreachable, sys::connect::tcp(&address)).await?;
         let peer = set_options(&tcp, config.timeout).and_then(|()| tcp.peer_addr());
-        let peer = peer.map_err(|error| failed(config, CLOSED, &error))?;
+        let peer = peer.map_err(|error| failed(config, Failure::Closed, &error))?;
         let stream = match &connector {
             Some(connector) => {
                 let handshake = connector.connect(config.server_name.clone(), tcp);
-                let tls = in_time(config, "does not complete TLS", handshake).await?;
+                let tls = in_time(config, Failure::Handshake, handshake).await?;
                 Either::Left(Box::new(tls))
             }
             None if peer.ip().is_loopback() => Either::Right(tcp),
             None => {
                 let error = io::Error::other("without TLS it must be on loopback");
-                return Err(failed(config, UNREACHABLE, &error));
+                return Err(failed(config, Failure::Unreachable, &error));
             }
         };
         Ok(Self {
@@ -88,7 +88,7 @@ impl Connection {
             self.stream.write_all(frames.as_bytes()).await?;
             self.stream.flush().await
         };
-        in_time(&self.config, NOT_TAKEN, write).await
+        in_time(&self.config, Failure::NotTaken, write).await
     }
 
     /// Fails if the receiver has closed or reset the connection. It does not wait.
@@ -96,7 +96,7 @@ impl Connection {
         if self.has_ended()? {
             return Err(failed(
                 &self.config,
-                CLOSED,
+                Failure::Closed,
                 &ErrorKind::UnexpectedEof.into(),
             ));
         }
@@ -109,7 +109,7 @@ impl Connection {
             None | Some(Ok(1..)) => Ok(false),
             Some(Ok(0)) => Ok(true),
             Some(Err(error)) if error.kind() == ErrorKind::UnexpectedEof => Ok(true),
-            Some(Err(error)) => Err(failed(&self.config, CLOSED, &error)),
+            Some(Err(error)) => Err(failed(&self.config, Failure::Closed, &error)),
         }
     }
 
@@ -150,7 +150,7 @@ impl Connection {
         match timeout(limit, close).await {
             Ok(Ok(())) => Ok(Ending::Orderly),
             Ok(Err(error)) if RESETS.contains(&error.kind()) => Ok(Ending::Reset),
-            Ok(Err(error)) => Err(failed(&self.config, "does not read the records", &error)),
+            Ok(Err(error)) => Err(failed(&self.config, Failure::NotRead, &error)),
             Err(_) => Ok(Ending::Open),
         }
     }
@@ -180,9 +180,24 @@ async fn drain(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<()> {
     }
 }
 
+/// What has gone wrong with the receiver. Its text follows the receiver's address.
+#[derive(Clone, Copy, PartialEq, Eq, strum::Display)]
+enum Failure {
+    #[strum(to_string = "cannot be reached")]
+    Unreachable,
+    #[strum(to_string = "does not complete TLS")]
+    Handshake,
+    #[strum(to_string = "has closed the connection")]
+    Closed,
+    #[strum(to_string = "does not take the records")]
+    NotTaken,
+    #[strum(to_string = "does not read the records")]
+    NotRead,
+}
+
 async fn in_time<T>(
     config: &SyslogConfig,
-    failure: &str,
+    failure: Failure,
     step: impl Future<Output = io::Result<T>>,
 ) -> Result<T, Error> {
     let done = timeout(config.timeout, step).await;
@@ -190,7 +205,7 @@ async fn in_time<T>(
     done.map_err(|error| failed(config, failure, &error))
 }
 
-fn failed(config: &SyslogConfig, failure: &str, error: &io::Error) -> Error {
+fn failed(config: &SyslogConfig, failure: Failure, error: &io::Error) -> Error {
     use rustls::CertificateError::{Expired, ExpiredContext, NotValidYet, NotValidYetContext};
     let remedy = match error.get_ref().and_then(|it| it.downcast_ref()) {
         Some(rustls::Error::InvalidCertificate(
@@ -201,7 +216,7 @@ fn failed(config: &SyslogConfig, failure: &str, error: &io::Error) -> Error {
              `server_name`; if that has none, put the certificate itself into `ca_file`"
         }
         Some(rustls::Error::InvalidMessage(_)) => "check that this port has TLS",
-        None if failure == UNREACHABLE => "check that it runs, its address, and firewalls",
+        None if failure == Failure::Unreachable => "check that it runs, its address, and firewalls",
         Some(_) | None => "see its log, and whether it needs `certificate_file` or `framing`",
     };
     let cause = if error.kind() == ErrorKind::UnexpectedEof {
@@ -213,9 +228,6 @@ fn failed(config: &SyslogConfig, failure: &str, error: &io::Error) -> Error {
     Error::new(Reason::Unavailable, message)
 }
 
-const UNREACHABLE: &str = "cannot be reached";
-const CLOSED: &str = "has closed the connection";
-const NOT_TAKEN: &str = "does not take the records";
 /// A reset, as a read, a write and a shutdown report it.
 const RESETS: [ErrorKind; 3] = [
     ErrorKind::ConnectionReset,

@@ -8,7 +8,7 @@ use inventory::Row;
 use ipnet::IpNet;
 use kms_client::model::GatewayRole;
 
-use super::case::{Case, ended, port_of};
+use super::case::{Case, NO_EVIDENCE, ended, port_of};
 use crate::evaluation::register::Register;
 use crate::evaluation::rule::Rule;
 use crate::evaluation::rules::evidence::is_recent;
@@ -110,10 +110,11 @@ pub(super) fn logged_alert(case: &Case<'_>, kind: AlertKind, source: Source) -> 
 }
 
 pub(super) fn past_ward(case: &Case<'_>, row: &Row) -> Status {
-    let name = case
-        .destination()
-        .map(|address| address.to_string())
-        .unwrap_or_default();
+    let Some(destination) = case.destination() else {
+        return Status::unknown(NO_EVIDENCE);
+    };
+
+    let name = destination.to_string();
     if is_forwarded(case) || row.routes.iter().any(|route| route.listen == name) {
         return Status::observed_now(format!(
             "Ward now has a route for its connections to {name}."

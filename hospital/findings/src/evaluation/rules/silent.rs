@@ -29,7 +29,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
 }
 
 const TITLE: &str = "a device is silent";
-const REMEDY: &str = "See `ward device diagnose DEVICE`, and have its power and cable checked. If \
+const REMEDY: &str = "Run `ward device diagnose DEVICE`, and have its power and cable checked. If \
     it is away on purpose, record that with `ward device absence` or `ward device retire`.";
 
 #[cfg(test)]
