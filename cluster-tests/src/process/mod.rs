@@ -3,6 +3,7 @@
 
 pub mod descriptors;
 pub mod files;
+pub mod keepalived;
 pub mod ports;
 pub mod programs;
 pub mod readiness;

@@ -13,7 +13,7 @@ use crate::peers::hl7;
 use crate::process::programs::{python_with, script};
 use crate::process::service::{Running, Service};
 use crate::process::tool::{Tool, path_text};
-use crate::process::wait;
+use crate::process::{keepalived, wait};
 
 /// What the hosts need.
 pub const TOOLS: &str =
@@ -45,9 +45,7 @@ impl EdgeGroup {
     /// # Panics
     /// When a process does not start, or a route does not come into force.
     pub fn start(ward: &Path, dir: &Path) -> Option<Self> {
-        let has_tools = [KEEPALIVED, "/usr/bin/curl"]
-            .iter()
-            .all(|it| Path::new(it).exists());
+        let has_tools = keepalived::is_installed();
         let python = python_with("pynetdicom").filter(|_| has_tools && Network::is_possible())?;
         let mut group = Self {
             processes: HashMap::new(),
@@ -153,24 +151,17 @@ impl EdgeGroup {
     /// Starts keepalived at both edges, with the file that is shipped.
     pub fn start_keepalived(&mut self) {
         for edge in EDGES {
-            let files = ["pid", "vrrp"].map(|end| self.dir.join(format!("{edge}.{end}")));
-            let [pid, vrrp] = files.map(|file| path_text(&file));
-            let mut arguments = vec!["--dont-fork", "--log-console", "--no-syslog", "--vrrp"];
-            arguments.extend(["--config-id", edge, "--use-file", KEEPALIVED_CONF]);
-            arguments.extend(["--pid", pid.as_str(), "--vrrp_pid", vrrp.as_str()]);
-            let name = format!("keepalived-{edge}");
-            self.spawn(edge, &name, Path::new(KEEPALIVED), &arguments);
+            let service = keepalived::service(edge, keepalived::SHIPPED_FILE.as_ref(), &self.dir);
+            self.processes.remove(&service.name);
+
+            let running = self.network.within(edge, || service.start());
+            self.processes.insert(service.name, running);
         }
     }
 
     /// The state of keepalived at each edge: `MASTER`, `BACKUP`, `FAULT`, or nothing yet.
     pub fn vrrp_states(&self) -> [String; 2] {
-        EDGES.map(|edge| {
-            let log = self.log(&format!("keepalived-{edge}"));
-            let last = log.rsplit_once("Entering ").map(|(_, rest)| rest);
-            let state = last.and_then(|rest| rest.split(' ').next());
-            state.unwrap_or_default().to_owned()
-        })
+        EDGES.map(|edge| keepalived::state(edge, &self.dir))
     }
 
     /// Waits until one edge is active, and the other could take over; returns the active one.
@@ -249,12 +240,6 @@ const HOSTS: [(&str, &str); 4] = [
     ("edge-1b", "10.20.0.12"),
     ("devices", "10.20.0.64"),
 ];
-
-const KEEPALIVED: &str = "/usr/sbin/keepalived";
-const KEEPALIVED_CONF: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/../deploy/keepalived/keepalived.conf"
-);
 
 const CORE: &str = r#"
 [bounds]
