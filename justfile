@@ -120,7 +120,7 @@ alias show := scenario
 # A scenario of the whole stack at any size: hl7, dicom, mqtt, http, clients, wire, canaries, keys,
 # tls, kills, unaccounted, days, abuse, disabled, contain, failmodes, endings, histories, failover,
 # routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start, captures,
-# fingerprints, collector-outage, hospital, siem, soak.
+# fingerprints, collector-outage, hospital, siem, soak, sequences.
 scenario name *args:
     cargo build --release -p cluster-tests --no-default-features --bins
     cargo build --release -p ward

@@ -63,7 +63,8 @@ impl AckServer {
     }
 }
 
-fn answer(mut stream: TcpStream, received: &Mutex<Vec<u8>>) -> io::Result<()> {
+/// Answers each message of a connection, after it has added the message to `received`.
+pub(crate) fn answer(mut stream: TcpStream, received: &Mutex<Vec<u8>>) -> io::Result<()> {
     stream.set_nodelay(true)?;
     while let Some(message) = read_frame(&mut stream)? {
         received
@@ -95,8 +96,13 @@ pub fn read_frame(stream: &mut TcpStream) -> io::Result<Option<Vec<u8>>> {
 
 /// A result message with a control id and a patient's name, framed.
 pub fn message(control_id: &str, person_name: &str) -> Vec<u8> {
+    message_from("MON", control_id, person_name)
+}
+
+/// As [`message`], with the sending application, which decides a device's class.
+pub fn message_from(application: &str, control_id: &str, person_name: &str) -> Vec<u8> {
     let text = format!(
-        "MSH|^~\\&|MON|ICU|EHR|HOSP|20261124120000||ORU^R01|{control_id}|P|2.5\r\
+        "MSH|^~\\&|{application}|ICU|EHR|HOSP|20261124120000||ORU^R01|{control_id}|P|2.5\r\
          PID|1||4711||{person_name}\r\
          OBX|1|NM|8867-4^HR||72|/min\r"
     );

@@ -27,6 +27,7 @@ pub mod outages;
 pub mod recovery;
 pub mod reporting;
 pub mod routes;
+pub mod sequences;
 pub mod siem;
 pub mod soak;
 pub mod tls;

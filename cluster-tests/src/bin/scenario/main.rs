@@ -15,6 +15,7 @@ mod outages;
 mod recovery;
 mod reporting;
 mod routes;
+mod sequences;
 mod siem;
 mod soak;
 mod stack;
@@ -189,6 +190,8 @@ enum Scenario {
     Soak(soak::Arguments),
     /// Rotates the certificate authority under traffic, with released gateways among the others.
     Authority(authority::Arguments),
+    /// Generated sequences of commands and outages: does life support lose traffic?
+    Sequences(sequences::Arguments),
     /// Cuts a device off by one fault after the other: how soon is the cause named?
     Outages {
         /// Only these, such as answer-ar.
@@ -245,15 +248,12 @@ fn main() {
             faults,
             save_to,
         } => {
+            let faults = faults.iter().flat_map(|group| group.faults());
             let size = histories::Size {
                 seed: or_random(seed),
                 nodes,
                 calls,
-                faults: faults
-                    .iter()
-                    .flat_map(|group| group.faults())
-                    .copied()
-                    .collect(),
+                faults: faults.copied().collect(),
             };
             cluster::histories(&ward, dir.path(), &save_to, size, histories);
         }
@@ -265,6 +265,7 @@ fn main() {
         Scenario::ArchiveSize(arguments) => archive_size::run(&ward, dir.path(), &arguments),
         Scenario::Outages { faults } => outages::run(&ward, dir.path(), &faults),
         Scenario::Authority(arguments) => authority::run(&ward, dir.path(), &arguments),
+        Scenario::Sequences(arguments) => sequences::run(&ward, dir.path(), &arguments),
         Scenario::Siem(arguments) => siem::run(&ward, dir.path(), &arguments),
         Scenario::Soak(arguments) => soak::run(&ward, dir.path(), &arguments),
         Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),

@@ -1,0 +1,216 @@
+//! What sequences find, and how many steps of each kind they have run.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use strum::{Display, IntoEnumIterator};
+
+use super::layout::Flow;
+use super::step::{Kind, Step};
+
+/// The result of one sequence.
+#[derive(Debug, Default)]
+pub struct Report {
+    pub records: Vec<Record>,
+    /// How often a flow had to arrive.
+    pub required_flows: usize,
+    /// Why it has ended early.
+    pub inconclusive: Option<Inconclusive>,
+}
+
+impl Report {
+    /// Each violation, with the steps up to it.
+    pub fn failures(&self) -> Vec<Failure> {
+        let mut failures = Vec::new();
+        let mut steps = Vec::new();
+
+        for record in &self.records {
+            steps.push(record.step.clone());
+
+            failures.extend(record.violations.iter().map(|violation| Failure {
+                violation: violation.clone(),
+                steps: steps.clone(),
+            }));
+        }
+        failures
+    }
+}
+
+/// One step that has run.
+#[derive(Debug)]
+pub struct Record {
+    pub step: Step,
+    /// False if Ward has refused it.
+    pub is_done: bool,
+    /// What the command has printed.
+    pub output: String,
+    pub violations: Vec<Violation>,
+}
+
+/// Why a sequence can be judged no further. It is no violation.
+#[derive(Debug)]
+pub struct Inconclusive(pub String);
+
+/// What a check has found after a step.
+#[derive(Clone, Debug)]
+pub struct Violation {
+    pub(super) symptom: Symptom,
+    pub(super) flows: Vec<Flow>,
+}
+
+impl Violation {
+    /// One violation for all flows, with the first of their symptoms; `None` without a flow.
+    pub(super) fn of(flows: &[Flow], symptom: impl Fn(&Flow) -> Symptom) -> Option<Self> {
+        Some(Self {
+            symptom: flows.iter().map(symptom).min()?,
+            flows: flows.to_vec(),
+        })
+    }
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let flows: Vec<_> = self.flows.iter().map(Flow::to_string).collect();
+
+        write!(out, "{}: {}", self.symptom, flows.join(", "))
+    }
+}
+
+/// What is wrong. A cause of one of the first four often has the later ones as its effects too.
+#[derive(Clone, Copy, Debug, Display, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Symptom {
+    #[strum(serialize = "a TCP route has stopped")]
+    TcpRouteLost,
+    #[strum(serialize = "traffic without a route has stopped")]
+    UnroutedLost,
+    #[strum(serialize = "a UDP route has stopped")]
+    UdpRouteLost,
+    #[strum(serialize = "a reverse route has stopped")]
+    ReverseRouteLost,
+    #[strum(serialize = "a device stays filtered after its correction to life support")]
+    StillFiltered,
+    #[strum(serialize = "a flow fails although a member of the pair works")]
+    PairDoesNotServe,
+    #[strum(serialize = "the pair loses a message that a single edge delivers")]
+    PairLosesMessage,
+    #[strum(serialize = "a flow does not resume after the outage")]
+    NoRecovery,
+    #[strum(serialize = "the status is good while the pair serves nothing")]
+    StatusGood,
+}
+
+/// A violation with the steps that lead to it. Its text can be replayed.
+#[derive(Clone, Debug)]
+pub struct Failure {
+    pub(super) violation: Violation,
+    pub(super) steps: Vec<Step>,
+}
+
+impl Failure {
+    pub fn step_count(&self) -> usize {
+        self.steps.len()
+    }
+
+    /// Whether both have the same symptom after the same kind of step.
+    pub fn is_like(&self, other: &Self) -> bool {
+        let last_kind = |failure: &Self| failure.steps.last().map(|step| step.kind);
+
+        self.violation.symptom == other.violation.symptom && last_kind(self) == last_kind(other)
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for step in &self.steps {
+            writeln!(out, "{step}")?;
+        }
+        writeln!(out, "# {}", self.violation)
+    }
+}
+
+/// The steps of a campaign, by kind.
+#[derive(Debug, Default)]
+pub struct Counts {
+    done: BTreeMap<Kind, usize>,
+    refused: BTreeMap<Kind, usize>,
+}
+
+impl Counts {
+    pub fn add(&mut self, record: &Record) {
+        let counts = if record.is_done {
+            &mut self.done
+        } else {
+            &mut self.refused
+        };
+
+        *counts.entry(record.step.kind).or_default() += 1;
+    }
+
+    /// The kinds that the campaign has not tested: always refused, or never drawn.
+    pub fn never_done(&self) -> Vec<Kind> {
+        Kind::iter()
+            .filter(|kind| !self.done.contains_key(kind))
+            .collect()
+    }
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(out, "{:18}{:>6}{:>9}", "STEP", "DONE", "REFUSED")?;
+
+        for kind in Kind::iter() {
+            let done = self.done.get(&kind).unwrap_or(&0);
+            let refused = self.refused.get(&kind).unwrap_or(&0);
+            writeln!(out, "{kind:18}{done:6}{refused:9}")?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::sequences::layout::{Edge, Traffic};
+
+    fn record(kind: Kind, is_done: bool) -> Record {
+        Record {
+            step: Step::new(kind, "mon-1"),
+            is_done,
+            output: String::new(),
+            violations: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn a_kind_that_is_only_refused_or_never_drawn_is_named() {
+        let mut counts = Counts::default();
+
+        for kind in Kind::iter().filter(|kind| *kind != Kind::Outage) {
+            counts.add(&record(kind, false));
+            counts.add(&record(kind, kind != Kind::RouteEdit));
+        }
+
+        assert_eq!(counts.never_done(), [Kind::RouteEdit, Kind::Outage]);
+    }
+
+    #[test]
+    fn the_text_of_a_failure_has_the_steps_up_to_its_violation() {
+        let kinds = [Kind::RouteAdd, Kind::RouteEdit, Kind::RouteRemove];
+        let mut records = Vec::from(kinds.map(|kind| record(kind, true)));
+        let lost = [Edge::Pair.control(Traffic::Lab)];
+        records[1]
+            .violations
+            .extend(Violation::of(&lost, |_| Symptom::TcpRouteLost));
+
+        let report = Report {
+            records,
+            ..Report::default()
+        };
+        let text = report.failures()[0].to_string();
+
+        assert_eq!(
+            Step::parse_all(&text),
+            Step::parse_all("route add mon-1\nroute edit mon-1")
+        );
+    }
+}

@@ -1,0 +1,142 @@
+//! Runs one sequence in a new hospital: each step, and then the checks.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use super::care::{Care, Change};
+use super::draw::Generator;
+use super::layout::{Device, Traffic};
+use super::model::Model;
+use super::report::{Inconclusive, Record, Report};
+use super::step::{Kind, Step};
+use super::world::{Outcome, Setup, World};
+use crate::process::wait;
+
+/// Draws and runs `length` steps, and shows each to `observer`. It continues after a violation,
+/// since a further step costs much less than a further hospital.
+///
+/// # Panics
+/// When a host or process does not start.
+pub fn generate(setup: &Setup, seed: u64, length: usize, observer: &dyn Fn(&Record)) -> Report {
+    let mut generator = Generator::new(seed);
+
+    run(setup, observer, |model, records| {
+        let output = records.last().map_or("", |record| &record.output);
+
+        (records.len() < length).then(|| generator.draw(model, &Step::suggested_in(output)))
+    })
+}
+
+/// As [`generate`], with given steps.
+///
+/// # Panics
+/// Also when a step of the surroundings names something that the hospital lacks.
+pub fn replay(setup: &Setup, steps: &[Step], observer: &dyn Fn(&Record)) -> Report {
+    run(setup, observer, |_, records| {
+        steps.get(records.len()).cloned()
+    })
+}
+
+fn run(
+    setup: &Setup,
+    observer: &dyn Fn(&Record),
+    mut next_step: impl FnMut(&Model, &[Record]) -> Option<Step>,
+) -> Report {
+    let mut report = Report::default();
+    let mut sequence = Sequence {
+        world: World::start(setup),
+        model: Model::new(),
+        care: Care::default(),
+        awaited: BTreeMap::new(),
+    };
+
+    while let Some(step) = next_step(&sequence.model, &report.records) {
+        match sequence.advance(&step) {
+            Ok(record) => {
+                observer(&record);
+                report.records.push(record);
+            }
+            Err(Inconclusive(reason)) => {
+                report.inconclusive = Some(Inconclusive(format!("at `{step}`: {reason}")));
+                break;
+            }
+        }
+    }
+
+    report.required_flows = sequence.care.required_count;
+    report
+}
+
+struct Sequence {
+    world: World,
+    model: Model,
+    care: Care,
+    /// The address at which the report of each flow was last awaited.
+    awaited: BTreeMap<(Device, Traffic), Ipv4Addr>,
+}
+
+impl Sequence {
+    fn advance(&mut self, step: &Step) -> Result<Record, Inconclusive> {
+        let mut violations = Vec::new();
+        let mut outcome = Outcome {
+            is_done: true,
+            text: String::new(),
+        };
+
+        // A new address needs no action here: each probe takes its source from the model.
+        if step.kind.is_command() {
+            outcome = self.world.execute(step)?;
+        } else if step.kind == Kind::Outage {
+            let parts = step
+                .arguments
+                .iter()
+                .map(|name| name.parse().expect("a part's name"));
+            violations = self.care.check_outage(&mut self.world, &parts.collect())?;
+        }
+
+        let before = self.model.clone();
+        if outcome.is_done {
+            self.model.apply(step);
+        } else {
+            self.model.apply_refused(step);
+        }
+
+        let change = Change {
+            before: &before,
+            step,
+            after: &self.model,
+        };
+        violations.extend(self.care.check(&self.world, &change)?);
+        self.wait_for_observations();
+
+        Ok(Record {
+            step: step.clone(),
+            is_done: outcome.is_done,
+            output: outcome.text,
+            violations,
+        })
+    }
+
+    /// People are slower than gateways' reports. Without this wait, the speed of the machine would
+    /// decide whether the next command knows a device's address and class.
+    fn wait_for_observations(&mut self) {
+        for flow in &self.care.arriving {
+            let is_reported = matches!(flow.traffic, Traffic::Lab | Traffic::Vitals);
+            let key = (flow.device, flow.traffic);
+            if !is_reported || self.awaited.insert(key, flow.address) == Some(flow.address) {
+                continue;
+            }
+
+            let observed = wait::within(OBSERVATION_TIMEOUT, || {
+                self.world.has_observed(flow).then_some(())
+            });
+            self.model.update(flow.device.id, |state| {
+                state.is_observed = observed.is_some()
+            });
+        }
+    }
+}
+
+/// A gateway delays its report of an address that changes back and forth, so this may pass.
+const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(10);

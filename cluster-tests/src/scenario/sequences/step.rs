@@ -1,0 +1,245 @@
+//! A step and its text: one line, which for a command is what a person types after `ward`.
+//!
+//! ```text
+//! route edit mon-1 --service lab --from 10.21.0.0/24
+//! device import < Device,Risk Category,Life Support; mon-1,Diagnostic,No
+//! outage core-1
+//! ```
+//!
+//! What follows `<` is a file, with `;` between its lines.
+
+use std::fmt;
+use std::str::FromStr;
+
+use strum::{Display, EnumIter, IntoEnumIterator};
+
+use super::layout::DEVICES;
+
+/// One action of a person or of the surroundings.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Step {
+    pub(super) kind: Kind,
+    pub(super) arguments: Vec<String>,
+    /// The lines of the file that it imports, with the header.
+    pub(super) file: Vec<String>,
+}
+
+/// The kinds of step. Each is shown as the beginning of its line.
+#[derive(Clone, Copy, Debug, Display, EnumIter, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    #[strum(serialize = "route add")]
+    RouteAdd,
+    #[strum(serialize = "route edit")]
+    RouteEdit,
+    #[strum(serialize = "route remove")]
+    RouteRemove,
+    #[strum(serialize = "route import")]
+    RouteImport,
+    #[strum(serialize = "service add")]
+    ServiceAdd,
+    #[strum(serialize = "service edit")]
+    ServiceEdit,
+    #[strum(serialize = "service remove")]
+    ServiceRemove,
+    #[strum(serialize = "device add")]
+    DeviceAdd,
+    #[strum(serialize = "device edit")]
+    DeviceEdit,
+    #[strum(serialize = "device import")]
+    DeviceImport,
+    #[strum(serialize = "device move")]
+    DeviceMove,
+    #[strum(serialize = "device contain")]
+    DeviceContain,
+    #[strum(serialize = "device release")]
+    DeviceRelease,
+    #[strum(serialize = "device revoke")]
+    DeviceRevoke,
+    #[strum(serialize = "device retire")]
+    DeviceRetire,
+    #[strum(serialize = "class edit")]
+    ClassEdit,
+    #[strum(serialize = "class remove")]
+    ClassRemove,
+    #[strum(serialize = "segment add")]
+    SegmentAdd,
+    #[strum(serialize = "segment edit")]
+    SegmentEdit,
+    #[strum(serialize = "segment remove")]
+    SegmentRemove,
+    #[strum(serialize = "segment allow")]
+    SegmentAllow,
+    #[strum(serialize = "segment disallow")]
+    SegmentDisallow,
+    #[strum(serialize = "segment enforce")]
+    SegmentEnforce,
+    #[strum(serialize = "segment audit")]
+    SegmentAudit,
+    #[strum(serialize = "discovery import")]
+    DiscoveryImport,
+    #[strum(serialize = "case open")]
+    CaseOpen,
+    #[strum(serialize = "case edit")]
+    CaseEdit,
+    #[strum(serialize = "case contain")]
+    CaseContain,
+    #[strum(serialize = "case release")]
+    CaseRelease,
+    /// A device gets another address. A device that had it gets the former one.
+    #[strum(serialize = "address")]
+    Address,
+    /// Parts of the hospital fail together, and are repaired.
+    #[strum(serialize = "outage")]
+    Outage,
+}
+
+impl Kind {
+    /// Whether it is a command of `ward`, and no event of the surroundings.
+    pub fn is_command(self) -> bool {
+        !matches!(self, Self::Address | Self::Outage)
+    }
+}
+
+impl Step {
+    /// `text` is what follows the kind in its line.
+    pub(super) fn new(kind: Kind, text: &str) -> Self {
+        let (arguments, file) = text.split_once('<').unwrap_or((text, ""));
+        let lines = file.split_terminator(';');
+
+        Self {
+            kind,
+            arguments: arguments.split_whitespace().map(str::to_owned).collect(),
+            file: lines.map(|line| line.trim().to_owned()).collect(),
+        }
+    }
+
+    /// Reads a step from each line that is neither empty nor a `#` comment.
+    ///
+    /// # Errors
+    /// Names the first line that is no step.
+    pub fn parse_all(text: &str) -> Result<Vec<Self>, String> {
+        let is_step = |line: &&str| !line.is_empty() && !line.starts_with('#');
+
+        text.lines()
+            .map(str::trim)
+            .filter(is_step)
+            .map(str::parse)
+            .collect()
+    }
+
+    /// The complete commands that Ward's output suggests between backticks, if they are steps.
+    pub(super) fn suggested_in(output: &str) -> Vec<Self> {
+        let is_placeholder = |letter: char| letter.is_uppercase() || letter == '…';
+        let quoted = output.split('`').skip(1).step_by(2);
+
+        quoted
+            .filter_map(|text| text.strip_prefix("ward "))
+            .filter(|line| !line.contains(is_placeholder) && !line.contains("control-"))
+            .filter_map(|line| line.parse::<Self>().ok())
+            .filter(|step| !step.arguments.is_empty())
+            .collect()
+    }
+
+    /// The argument at a position; empty if there is none.
+    pub(super) fn argument(&self, position: usize) -> &str {
+        self.arguments.get(position).map_or("", String::as_str)
+    }
+
+    /// The values of an option that may be repeated.
+    pub(super) fn values(&self, option: &'static str) -> impl Iterator<Item = &str> {
+        let pairs = self.arguments.windows(2);
+
+        pairs
+            .filter(move |pair| pair[0] == option)
+            .map(|pair| pair[1].as_str())
+    }
+
+    pub(super) fn value(&self, option: &'static str) -> Option<&str> {
+        self.values(option).next()
+    }
+
+    pub(super) fn has_argument(&self, text: &str) -> bool {
+        self.arguments.iter().any(|argument| argument == text)
+    }
+
+    /// The cells of each row of its file, without the header.
+    pub(super) fn rows(&self) -> impl Iterator<Item = Vec<&str>> {
+        self.file.iter().skip(1).map(|row| row.split(',').collect())
+    }
+
+    /// The ids of the devices in its arguments and its file.
+    pub(super) fn devices(&self) -> Vec<&'static str> {
+        let is_named = |id: &&str| self.has_argument(id) || self.rows().any(|row| row[0] == *id);
+
+        DEVICES
+            .iter()
+            .map(|device| device.id)
+            .filter(is_named)
+            .collect()
+    }
+}
+
+impl FromStr for Step {
+    type Err = String;
+
+    fn from_str(line: &str) -> Result<Self, String> {
+        let step = Kind::iter().find_map(|kind| {
+            let rest = line.strip_prefix(&kind.to_string())?;
+            let is_whole_name = rest.is_empty() || rest.starts_with(' ');
+
+            is_whole_name.then(|| Self::new(kind, rest))
+        });
+
+        step.ok_or_else(|| format!("`{line}` begins with no kind of step"))
+    }
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}", self.kind)?;
+        for argument in &self.arguments {
+            write!(out, " {argument}")?;
+        }
+
+        if !self.file.is_empty() {
+            write!(out, " < {}", self.file.join("; "))?;
+        }
+        Ok(())
+    }
+}
+
+/// Stands for the id of the newest case, which depends on the year and on earlier steps.
+pub(super) const NEWEST_CASE: &str = "CASE";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_may_have_comments_and_indented_lines() {
+        let text = "# seed 7\n\n  device import < Device,Life Support; mon-1,; vent-2,Yes\n";
+        let steps = Step::parse_all(text).unwrap();
+
+        assert_eq!(steps.len(), 1);
+        assert_eq!(steps[0].rows().next().unwrap(), ["mon-1", ""]);
+        assert_eq!(steps[0].devices(), ["mon-1", "vent-2"]);
+    }
+
+    #[test]
+    fn an_unknown_line_is_refused_by_name() {
+        let error = Step::parse_all("outage node\nroute addition mon-1").unwrap_err();
+
+        assert!(error.contains("route addition mon-1"), "{error}");
+    }
+
+    #[test]
+    fn only_complete_suggestions_that_spare_the_controls_are_steps() {
+        let output = "See `ward segment show icu`, `ward route edit mon-1 --from IP`, `ward segment \
+                      add` or `ward device retire control-1`. `ward segment audit icu` undoes it.";
+
+        assert_eq!(
+            Step::suggested_in(output),
+            [Step::new(Kind::SegmentAudit, "icu")]
+        );
+    }
+}

@@ -1,0 +1,156 @@
+//! The running hospital of one sequence: its hosts, Ward's processes, and the devices' traffic.
+
+mod commands;
+mod install;
+mod network;
+mod probes;
+mod receivers;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+pub(super) use self::commands::Outcome;
+use self::receivers::Receivers;
+use super::layout::{MEMBERS, Part};
+use crate::network::namespaces::Network;
+use crate::process::service::{Running, Service};
+use crate::process::tool::{Tool, path_text};
+use crate::process::{keepalived, wait};
+
+/// The version under test, and where its files go.
+pub struct Setup {
+    pub ward: PathBuf,
+    /// The keepalived.conf that this version ships.
+    pub keepalived_file: PathBuf,
+    /// Each sequence has a temporary folder in it.
+    pub dir: PathBuf,
+}
+
+impl Setup {
+    /// What [`Self::is_possible`] tests.
+    pub const NEEDS: &str = "root, iproute2, nftables, keepalived and curl";
+
+    pub fn is_possible() -> bool {
+        let has_nftables = Command::new("nft").arg("--version").output().is_ok();
+
+        has_nftables && keepalived::is_installed() && Network::is_possible()
+    }
+}
+
+/// Dropping it kills the processes, and then removes the hosts and the files.
+pub(super) struct World {
+    /// By the name of their log.
+    processes: BTreeMap<String, Running>,
+    receivers: Receivers,
+    network: Network,
+    tool: Tool,
+    keepalived_file: PathBuf,
+    newest_case: Option<String>,
+    dir: TempDir,
+}
+
+impl World {
+    /// Starts a hospital in which only the control devices have routes.
+    pub(super) fn start(setup: &Setup) -> Self {
+        let dir = tempfile::tempdir_in(&setup.dir).expect("a temporary folder");
+        let network = network::build();
+
+        let mut world = Self {
+            processes: BTreeMap::new(),
+            receivers: Receivers::start(&network),
+            network,
+            tool: Tool {
+                program: std::path::absolute(&setup.ward).expect("a path"),
+                operator: dir.path().join("node"),
+            },
+            keepalived_file: std::path::absolute(&setup.keepalived_file).expect("a path"),
+            newest_case: None,
+            dir,
+        };
+
+        world.install();
+        world.wait_for_pair();
+        world
+    }
+
+    pub(super) fn fail(&mut self, part: Part) {
+        if part.is_cable() {
+            return network::unplug(&self.network, part.host());
+        }
+
+        // Dropping kills it. A killed keepalived would leave a child that delays its next start.
+        let process = self.processes.remove(&part.to_string()).expect("it runs");
+        if part.is_keepalived() {
+            process.stop();
+        }
+    }
+
+    /// Starts a part, for the first time or after its failure.
+    pub(super) fn start_part(&mut self, part: Part) {
+        let host = part.host();
+        let name = part.to_string();
+
+        match part {
+            Part::FirstCable | Part::SecondCable => network::plug_in(&self.network, host),
+            Part::Node | Part::Collector => self.start_ward(host, &name, &name),
+            Part::Core | Part::FirstGateway | Part::SecondGateway => {
+                self.start_ward(host, &name, "gateway");
+            }
+            Part::FirstKeepalived | Part::SecondKeepalived => {
+                let service = keepalived::service(host, &self.keepalived_file, self.dir.path());
+                let running = self.network.within(host, || service.start());
+                self.processes.insert(name, running);
+            }
+        }
+    }
+
+    /// Waits until one member has the floating address, and the other could take it.
+    pub(super) fn wait_for_pair(&self) {
+        wait::until("one member is master and one is backup", || {
+            let mut states = MEMBERS.map(|host| keepalived::state(host, self.dir.path()));
+            states.sort();
+
+            (states == ["BACKUP", "MASTER"]).then_some(())
+        });
+    }
+
+    /// `command` is `node`, `collector` or `gateway`.
+    fn start_ward(&mut self, host: &str, name: &str, command: &str) {
+        let settings = self.path(&format!("{name}/{command}.toml"));
+        let service = Service {
+            name: name.to_owned(),
+            program: self.tool.program.clone(),
+            arguments: vec![command.to_owned(), "--config".to_owned(), settings],
+            environment: Vec::new(),
+            folder: self.dir.path().to_owned(),
+        };
+
+        let mut running = self.network.within(host, || service.start());
+        running.wait_ready();
+        self.processes.insert(service.name, running);
+    }
+
+    /// Runs a command that must succeed, and returns its output.
+    fn run_as_operator(&self, line: &str) -> Vec<u8> {
+        let data_dir = self.path("node");
+        let mut arguments = vec!["--data-dir", &data_dir];
+        arguments.extend(line.split_whitespace());
+
+        self.network.within("center", || self.tool.run(&arguments))
+    }
+
+    /// Writes a file into the sequence's folder, and returns its path.
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) -> String {
+        let path = self.path(name);
+
+        std::fs::write(&path, content).expect("a file");
+        path
+    }
+
+    fn path(&self, name: &str) -> String {
+        path_text(&self.dir.path().join(name))
+    }
+}
