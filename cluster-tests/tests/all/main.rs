@@ -16,6 +16,7 @@ mod released;
 mod reporting;
 mod routes;
 mod segments;
+mod sequences;
 mod soak;
 mod stack;
 mod stored;

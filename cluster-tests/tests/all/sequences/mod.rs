@@ -1,0 +1,74 @@
+//! Each command of `ward` is a step of the generated sequences, or commands.txt says why it is not.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::process::Command;
+
+use cluster_tests::scenario::sequences::Kind;
+use strum::IntoEnumIterator;
+
+const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
+
+#[test]
+fn each_command_is_a_step_or_has_a_reason_why_not() {
+    let steps = Kind::iter().filter(|kind| kind.is_command());
+    let mut listed: Vec<_> = steps.map(|kind| kind.to_string()).collect();
+    listed.extend(commands_with_reason());
+
+    let mut unlisted = manual_pages();
+    for command in &listed {
+        let is_command = unlisted.remove(&page_of(command));
+        assert!(
+            is_command,
+            "`ward {command}` does not exist, or is listed twice"
+        );
+    }
+
+    // The tool and its nouns have pages too, which only group commands.
+    unlisted.remove("ward.1");
+    for command in &listed {
+        for (end, _) in command.match_indices(' ') {
+            unlisted.remove(&page_of(&command[..end]));
+        }
+    }
+
+    assert!(
+        unlisted.is_empty(),
+        "add a kind of step, or a line to commands.txt: {unlisted:?}"
+    );
+}
+
+fn commands_with_reason() -> Vec<String> {
+    let mut commands = Vec::new();
+
+    for paragraph in include_str!("commands.txt").split("\n\n") {
+        assert!(paragraph.starts_with("# "), "no reason: {paragraph}");
+
+        for line in paragraph.lines().filter(|line| !line.starts_with('#')) {
+            let (noun, verbs) = line.split_once(": ").unwrap_or(("", line));
+            let command = |verb| format!("{noun} {verb}").trim().to_owned();
+            commands.extend(verbs.split(", ").map(command));
+        }
+    }
+    commands
+}
+
+/// `ward man` writes a page for each command that is not hidden.
+fn manual_pages() -> BTreeSet<String> {
+    let dir = tempfile::tempdir().unwrap();
+    let output = Command::new(WARD)
+        .args(["man", "--out"])
+        .arg(dir.path())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let pages = fs::read_dir(dir.path()).unwrap();
+    pages
+        .map(|page| page.unwrap().file_name().into_string().unwrap())
+        .collect()
+}
+
+fn page_of(command: &str) -> String {
+    format!("ward-{}.1", command.replace(' ', "-"))
+}
