@@ -241,13 +241,16 @@ async function anAnsweredQuestionIsAFindingOnTheDevicesPage({ page }) {
   await page.getByRole("link", { name: "us-1" }).first().click();
   const findings = page.getByRole("region", { name: "Findings" });
   await findings.getByRole("link", { name: "CVE-2024-1003 (ACME-3)" }).waitFor();
+  await page.getByText("Add one (“Add route”).").waitFor();
   await checkAccessibility(page);
   const advice = await page.evaluate(async () => {
     const { adviceForBrowser } = await import(
       document.querySelector("script[type=module]").src.replace("main.js", "device-tasks.js")
     );
     const diagnosis = { advice: "Nothing to do." };
-    return [[], [{ state: "open" }]].map((findings) => adviceForBrowser({ diagnosis, findings }));
+    return [[], [{ state: "open" }]].map((findings) =>
+      adviceForBrowser({ diagnosis, findings, advice_steps: [] }),
+    );
   });
   assert.deepEqual(advice, ["Nothing to do.", "Review its open findings."]);
 }
