@@ -1,5 +1,7 @@
 //! Each command of `ward` is a step of the generated sequences, or commands.txt says why it is not.
 
+#![expect(clippy::unwrap_used, reason = "helpers of tests")]
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
