@@ -33,16 +33,19 @@ fn a_long_stream_needs_no_more_memory_than_a_short_one() {
         }
         assert_eq!(opened.read(&mut piece).unwrap(), 0);
     });
+
     let mut feed = encrypt.stdin.take().unwrap();
+    let mut peak_kib = 0;
     for number in 0..PIECES {
         feed.write_all(&vec![number as u8; PIECE_BYTES]).unwrap();
+        // Both are still there: the stream has not ended for them.
+        for child in [&encrypt, &decrypt] {
+            peak_kib = peak_kib.max(anonymous_kib(child.id()));
+        }
     }
-    // Both are still there: the stream has not ended for them.
-    for child in [&encrypt, &decrypt] {
-        let peak = peak_kib(child.id());
-        eprintln!("peak of {} KiB for {PIECES} MiB", peak);
-        assert!(peak < PEAK_KIB_MAX, "{peak} KiB");
-    }
+    eprintln!("peak of {peak_kib} KiB for {PIECES} MiB");
+    assert!(peak_kib < PEAK_KIB_MAX, "{peak_kib} KiB");
+
     drop(feed);
     reader.join().unwrap();
     for child in [&mut encrypt, &mut decrypt] {
@@ -51,14 +54,16 @@ fn a_long_stream_needs_no_more_memory_than_a_short_one() {
     }
 }
 
-/// The most memory a process has had so far.
-fn peak_kib(pid: u32) -> u64 {
+/// Heap and stacks. The mapped pages of the program depend on the build, and are most of the rest.
+fn anonymous_kib(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+    let line = status
+        .lines()
+        .find_map(|line| line.strip_prefix("RssAnon:"));
     let kib = line.unwrap().trim().strip_suffix("kB").unwrap();
     kib.trim().parse().unwrap()
 }
 
 const PIECE_BYTES: usize = 1024 * 1024;
 const PIECES: usize = 256;
-const PEAK_KIB_MAX: u64 = 64 * 1024;
+const PEAK_KIB_MAX: u64 = 32 * 1024;
