@@ -34,7 +34,7 @@ impl<'a> Arguments<'a> {
             Kind::RouteImport => self.route_import(),
             Kind::ServiceAdd => self.service_add(),
             Kind::ServiceEdit => self.service_edit(),
-            Kind::ServiceRemove => self.one_of(["lab", "vitals", "spare"]).map(str::to_owned),
+            Kind::ServiceRemove => self.service_remove(),
 
             Kind::DeviceAdd => self.device_add(),
             Kind::DeviceEdit => Some(format!("{} {}", self.id(|_| true)?, self.criticality()?)),
@@ -56,9 +56,9 @@ impl<'a> Arguments<'a> {
             Kind::DiscoveryImport => Some(String::new()),
 
             Kind::CaseOpen => self.case_open(),
-            Kind::CaseEdit => Some(format!("{} --device {}", self.case()?, self.id(|_| true)?)),
+            Kind::CaseEdit => self.case_edit(),
             Kind::CaseContain => self.case_contain(),
-            Kind::CaseRelease => Some(format!("{} --anyway --reason needed", self.case()?)),
+            Kind::CaseRelease => self.case_release(),
 
             Kind::Address => Some(format!(
                 "{} {}",
@@ -143,6 +143,12 @@ impl<'a> Arguments<'a> {
         let change = self.one_of([&core, "--end-connections", "--tcp-user-timeout-seconds 60"])?;
 
         Some(format!("{service} {change}"))
+    }
+
+    /// No route leads to `spare`. Ward must refuse to remove the others while one does.
+    fn service_remove(&mut self) -> Option<String> {
+        self.one_of(["lab", "vitals", "spare", "spare"])
+            .map(str::to_owned)
     }
 
     fn device_add(&mut self) -> Option<String> {
@@ -257,6 +263,13 @@ impl<'a> Arguments<'a> {
         (!ids.is_empty()).then(|| format!("incident{}", repeated("--device", ids)))
     }
 
+    fn case_edit(&mut self) -> Option<String> {
+        let model = self.model;
+        let id = self.id(|state| !model.case.contains(state.device.id))?;
+
+        Some(format!("{} --device {id}", self.case()?))
+    }
+
     fn case_contain(&mut self) -> Option<String> {
         let option = self.one_of(["--include", "--device"])?;
         let named = self.one_of(&self.model.case).filter(|_| self.one_in(3));
@@ -267,6 +280,12 @@ impl<'a> Arguments<'a> {
             self.level()?,
             repeated(option, named)
         ))
+    }
+
+    fn case_release(&self) -> Option<String> {
+        self.model
+            .case_has_orders
+            .then(|| format!("{NEWEST_CASE} --anyway --reason needed"))
     }
 
     fn case(&self) -> Option<&'static str> {

@@ -70,14 +70,14 @@ fn weight(kind: Kind) -> usize {
     match kind {
         Kind::RouteAdd | Kind::RouteImport | Kind::RouteEdit | Kind::RouteRemove => 4,
         Kind::DeviceEdit | Kind::DeviceImport | Kind::ClassEdit | Kind::Address => 4,
-        Kind::DeviceContain | Kind::CaseContain => 6,
+        Kind::DeviceContain | Kind::CaseContain | Kind::CaseRelease => 6,
         Kind::SegmentAdd => 12,
         Kind::SegmentAllow | Kind::SegmentDisallow | Kind::SegmentEnforce => 5,
         Kind::DeviceMove | Kind::DeviceRelease | Kind::ClassRemove | Kind::SegmentEdit => 2,
-        Kind::CaseOpen | Kind::DiscoveryImport | Kind::Outage => 2,
+        Kind::CaseOpen | Kind::CaseEdit | Kind::DiscoveryImport | Kind::Outage => 2,
         Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => 1,
         Kind::DeviceAdd | Kind::DeviceRevoke | Kind::DeviceRetire => 1,
-        Kind::SegmentRemove | Kind::SegmentAudit | Kind::CaseEdit | Kind::CaseRelease => 1,
+        Kind::SegmentRemove | Kind::SegmentAudit => 1,
     }
 }
 

@@ -22,6 +22,7 @@ pub(crate) struct Model {
     pub(crate) segment: Option<Segment>,
     /// The devices of the newest case.
     pub(crate) case: BTreeSet<String>,
+    pub(crate) case_has_orders: bool,
     /// The addresses that a device under an order has declared at any time.
     pub(crate) contained_addresses: BTreeSet<Ipv4Addr>,
 }
@@ -38,6 +39,7 @@ impl Model {
             classes: BTreeMap::new(),
             segment: None,
             case: BTreeSet::new(),
+            case_has_orders: false,
             contained_addresses: BTreeSet::new(),
         }
     }
@@ -86,11 +88,14 @@ impl Model {
             Kind::SegmentEnforce => self.segment.get_or_insert_default().enforce(step),
             Kind::SegmentAudit => self.segment.get_or_insert_default().audit(),
 
-            Kind::CaseOpen => self.case = step.values("--device").map(str::to_owned).collect(),
+            Kind::CaseOpen => self.open_case(step),
             Kind::CaseEdit => self.case.extend(step.values("--device").map(str::to_owned)),
-            Kind::CaseContain => self.contain_case(step),
-            // It ends only the case's own orders. To assume that none ends demands less of Ward.
-            Kind::CaseRelease => {}
+            Kind::CaseContain => {
+                self.contain_case(step);
+                self.case_has_orders = true;
+            }
+            // It ends only some orders. To leave them all on the devices demands less of Ward.
+            Kind::CaseRelease => self.case_has_orders = false,
 
             Kind::Address => self.change_address(step),
             Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => {}
@@ -106,7 +111,8 @@ impl Model {
         if step.kind == Kind::DeviceImport {
             self.lower_by_import(step);
         } else if step.kind == Kind::CaseContain {
-            self.apply(step);
+            self.contain_case(step);
+            self.note_contained_addresses();
         }
     }
 
@@ -172,6 +178,11 @@ impl Model {
         } else if let Some(criticality) = step.value("--criticality") {
             self.classes.insert(class, criticality.to_owned());
         }
+    }
+
+    fn open_case(&mut self, step: &Step) {
+        self.case = step.values("--device").map(str::to_owned).collect();
+        self.case_has_orders = false;
     }
 
     fn contain_case(&mut self, step: &Step) {
