@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
-use common::released_text::health::loss_warning;
 use common::released_text;
+use common::released_text::health::loss_warning;
 use net::dialer;
 use net::identity::{Identity, Role};
 use net::tls::{self, ExpectedPeer};

@@ -9,6 +9,6 @@ pub mod case_results;
 pub mod discovery;
 pub mod errors;
 pub mod findings;
+pub mod health;
 pub mod route_errors;
 pub mod segment_script;
-pub mod health;
