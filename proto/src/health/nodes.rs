@@ -38,6 +38,10 @@ fn all_nodes(nodes: &[NodeStatus], leader: Option<ClusterHealth>) -> Verdict {
         return Problem::NoLeader { failing }.into();
     };
 
+    if !leader.healthy && !can_serve(nodes) {
+        return Problem::NotServing { failing }.into();
+    }
+
     let failure_tolerance = leader.failure_tolerance;
     if !leader.healthy {
         return Verdict::Problem(Problem::NodesFailing {
@@ -52,6 +56,16 @@ fn all_nodes(nodes: &[NodeStatus], leader: Option<ClusterHealth>) -> Verdict {
     };
     let seen = format!("the leader and all nodes answered; the cluster {tolerance}");
     Status::observed_now(seen).into()
+}
+
+/// A failure tolerance of 0 does not say whether the cluster has stopped already.
+fn can_serve(nodes: &[NodeStatus]) -> bool {
+    let has = |node: &NodeStatus, kind: Ailment| node.ailments().any(|fault| fault == kind);
+    let responding = || nodes.iter().filter(|node| !has(node, Ailment::Silent));
+
+    let voters = nodes.iter().filter(|node| node.voter).count();
+    let has_quorum = responding().filter(|node| node.voter).count() > voters / 2;
+    has_quorum && responding().any(|node| !has(node, Ailment::Sealed))
 }
 
 fn one_node(node: &NodeStatus, leader: Option<ClusterHealth>) -> Verdict {

@@ -26,6 +26,10 @@ pub enum Problem {
     NoLeader {
         failing: Vec<FailingNode>,
     },
+    /// A leader answers, but it has no quorum, or every node is sealed.
+    NotServing {
+        failing: Vec<FailingNode>,
+    },
     NodesFailing {
         failing: Vec<FailingNode>,
         failure_tolerance: u32,
@@ -100,6 +104,7 @@ impl Problem {
     pub fn severity(&self) -> Severity {
         match self {
             Self::NoLeader { .. }
+            | Self::NotServing { .. }
             | Self::NodesFailing { .. }
             | Self::NodeFailing(_)
             | Self::GroupUnserved
@@ -137,7 +142,9 @@ impl Problem {
     #[expect(clippy::wildcard_enum_match_arm, reason = "a remedy is optional")]
     pub fn remedy(&self) -> &str {
         match self {
-            Self::NoLeader { .. } | Self::NodesFailing { .. } => "see `ward cluster status`",
+            Self::NoLeader { .. } | Self::NotServing { .. } | Self::NodesFailing { .. } => {
+                "see `ward cluster status`"
+            }
             Self::NoVerifiedBackup(_) => {
                 "run `ward backup save --out FILE` and `ward backup verify FILE`"
             }
@@ -152,6 +159,7 @@ impl fmt::Display for Problem {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text: &str = match self {
             Self::NoLeader { failing } => &unhealthy_cluster(failing, Some("no leader answers")),
+            Self::NotServing { failing } => &unhealthy_cluster(failing, Some("it serves no keys")),
             Self::NodesFailing {
                 failing,
                 failure_tolerance,

@@ -93,6 +93,24 @@ fn a_node_is_healthy_only_if_a_leader_confirms_it() {
 }
 
 #[test]
+fn a_leader_without_a_quorum_or_an_unsealed_node_serves_nothing() {
+    for (silent, sealed, expected) in [(1, 0, false), (2, 0, true), (0, 2, false), (1, 2, true)] {
+        let mut status = cluster(None);
+        status.health.as_mut().unwrap().healthy = false;
+        for node in status.nodes.iter_mut().rev().take(silent) {
+            fail(node, Some(5_000));
+        }
+        for node in status.nodes.iter_mut().take(sealed) {
+            node.push_ailments(Ailment::Sealed);
+        }
+
+        let found = problem(&status, &Subject::Nodes).unwrap();
+        let has_stopped = matches!(found, Problem::NotServing { .. });
+        assert_eq!(has_stopped, expected, "{silent} silent, {sealed} sealed");
+    }
+}
+
+#[test]
 fn a_fault_that_only_a_newer_node_knows_is_a_fault() {
     let mut status = cluster(None);
     status.nodes[1].ailments.push(999);

@@ -30,16 +30,24 @@ pub(super) fn summary(
         more => format!("{more} voters may fail"),
     };
 
+    // A pipe keeps the released ending, also of a cluster that has stopped.
+    let stopped_ending = screen::choose("", "; no voter may fail");
+    let listed = |failing: &[FailingNode]| {
+        let named = |node: &FailingNode| format!("{} {}", name_of(node.id), node.faults_text());
+        failing.iter().map(named).collect::<Vec<_>>().join("; ")
+    };
+
     match verdict {
         Verdict::Good(_) => format!("healthy; {may_fail}\n"),
         Verdict::Problem(Problem::NoLeader { .. }) => {
-            let tolerance = screen::choose("", "; no voter may fail");
-            format!("not healthy: no leader answers{tolerance}\n")
+            format!("not healthy: no leader answers{stopped_ending}\n")
+        }
+        Verdict::Problem(Problem::NotServing { failing }) => {
+            let failing = listed(failing);
+            format!("not healthy: {failing}; the cluster serves no keys{stopped_ending}\n")
         }
         Verdict::Problem(Problem::NodesFailing { failing, .. }) => {
-            let named = |node: &FailingNode| format!("{} {}", name_of(node.id), node.faults_text());
-            let failing: Vec<_> = failing.iter().map(named).collect();
-            format!("not healthy: {}; {may_fail}\n", failing.join("; "))
+            format!("not healthy: {}; {may_fail}\n", listed(failing))
         }
         Verdict::Problem(problem) => format!("{problem}; {may_fail}\n"),
     }
