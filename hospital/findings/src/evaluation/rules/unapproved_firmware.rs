@@ -23,13 +23,12 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             Severity::Medium
         };
 
-        let stated = firmware
-            .versions
-            .iter()
-            .find(|version| !version.is_declared);
-        let evidence = stated.map(|stated| Evidence::of_firmware(&stated.version, true));
+        // The stated version counts first: the device may later stop stating it.
+        let versions = firmware.versions.iter();
+        let installed = versions.min_by_key(|version| version.is_declared)?;
+        let evidence = Evidence::of_firmware(&installed.version, !installed.is_declared);
         Some(Detection {
-            evidence: Some(evidence.unwrap_or_default()),
+            evidence: Some(evidence),
             ..detection(row, severity, (TITLE, REMEDY), firmware.why)
         })
     });
@@ -118,6 +117,19 @@ mod tests {
             "{own}"
         );
         assert_eq!(found(Some(approved("Acme")), pump("Acmeco", "4.2", "")), "");
+    }
+
+    #[test]
+    fn the_evidence_has_the_stated_version_or_else_the_declared_one() {
+        for (stated, version, is_stated) in [("6.6", "6.6", true), ("", "4.1", false)] {
+            let mut site = Site::default();
+            site.controls.firmware = Some(approved(""));
+            site.history_of(pump("Acme", "4.1", stated));
+
+            let found = &site.register.entries[&1].occurrences["pump-7"];
+            let expected = v1::Evidence::of_firmware(version, is_stated);
+            assert_eq!(found.evidence.as_deref(), Some(&expected));
+        }
     }
 
     #[test]
