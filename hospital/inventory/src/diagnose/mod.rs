@@ -472,10 +472,21 @@ fn contained(row: &Row, unserved: Option<&str>, now_ms: u64) -> Option<Diagnosis
     } else {
         "gateways refuse the connections that reach them under its id".to_owned()
     };
+
+    let id = &row.id;
+    let mut advice = Advice::release("When its cause is removed, release it", id);
+    // The order may also name the ticket of another tool.
+    if !order.case_id.is_empty() {
+        advice = advice.then(format!(
+            "If the case was opened in Ward, use its staged return instead (ward case release CASE \
+             --device {id})."
+        ));
+    }
+
     Some(Diagnosis::bad(
         Cause::Contained,
         format!("contained since {since} by {by}{case}: {effect}."),
-        Advice::release("When its cause is removed, release it", &row.id),
+        advice,
     ))
 }
 

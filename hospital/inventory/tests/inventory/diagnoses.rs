@@ -341,6 +341,19 @@ fn advice_names_the_task_of_its_command() {
 }
 
 #[test]
+fn only_the_order_of_a_case_is_referred_to_the_staged_return() {
+    for (case_id, is_referred) in [("", false), ("2027-003", true)] {
+        let mut site = site();
+        let order = &mut site.declared.devices[0].containment;
+        order.level = ContainLevel::Isolate;
+        order.case_id = case_id.to_owned();
+
+        let advice = diagnose(&site, &[]).advice.to_string();
+        assert_eq!(advice.contains("CASE"), is_referred, "{advice}");
+    }
+}
+
+#[test]
 fn every_other_cause_is_named() {
     let check = |change: &dyn Fn(&mut Site), cause, text: &str| {
         let mut site = site();
