@@ -46,6 +46,8 @@ pub struct Declared {
     pub notices: Vec<Notice>,
     /// Whether `documents` could not be read, so that contacts and asset numbers are missing.
     pub lacks_documents: bool,
+    /// Whether `classes` could not be read.
+    pub lacks_classes: bool,
     /// Whether `routes` could not be read, so that a missing one may exist.
     pub lacks_routes: bool,
 }
@@ -173,6 +175,7 @@ impl Declared {
         let mut declared = Self {
             devices: devices?,
             lacks_documents: documents.is_err(),
+            lacks_classes: classes.is_err(),
             lacks_routes,
             routes,
             reverse_routes,
@@ -219,6 +222,7 @@ impl Declared {
             collector: self.collector.clone(),
             notices: self.notices.clone(),
             lacks_documents: self.lacks_documents,
+            lacks_classes: self.lacks_classes,
             lacks_routes: self.lacks_routes,
         }
     }

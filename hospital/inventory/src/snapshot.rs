@@ -13,6 +13,7 @@ use kms_client::model::{EdgeGroups, GatewayRole};
 
 use crate::declared::Declared;
 use crate::diagnose::{Diagnoser, Diagnosis};
+use crate::field::MOST_CRITICAL;
 use crate::gateway_row::GatewayRow;
 use crate::join::{Join, Parts};
 use crate::notice::Notice;
@@ -42,6 +43,8 @@ pub struct Snapshot {
     /// How many observed devices the declared half lacks. If it grows, that half is out of date.
     pub unlisted: usize,
     pub lacks_routes: bool,
+    /// Whether a class that the rows lack may make some of them life support.
+    pub may_lack_critical_class: bool,
     pub is_outdated: bool,
     pub refusals: Refusals,
     /// Those that follow the segments.
@@ -110,6 +113,7 @@ impl Snapshot {
             gateways: gateways(declared, observed),
             groups: declared.groups.clone(),
             lacks_routes: declared.lacks_routes,
+            may_lack_critical_class: may_lack_critical_class(declared, observed),
             is_outdated: observed.is_outdated,
             refusals: Refusals::new(&observed.refusals, declared, now_ms),
             notices: notices(declared, observed),
@@ -236,6 +240,14 @@ pub(crate) async fn read_both<T: Default, F: Future<Output = T>>(
     };
     let declared = Box::pin(Declared::read(client, only, endpoint));
     futures::future::try_join(declared, Box::pin(observed)).await
+}
+
+/// A class applies by a fingerprint, which only the collector has.
+fn may_lack_critical_class(declared: &Declared, observed: &Observed) -> bool {
+    let mut classes = declared.classes.values();
+    let has_critical_class = classes.any(|class| class.value.criticality == MOST_CRITICAL);
+
+    declared.lacks_classes || (has_critical_class && observed.now_ms.is_none())
 }
 
 fn notices(declared: &Declared, observed: &Observed) -> Vec<Notice> {

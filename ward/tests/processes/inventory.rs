@@ -51,10 +51,10 @@ const CMMS: &[u8] = b"Ger\xe4teliste;;;;;\r\nStand 01.12.2026;;;;;\r\n\r\n\
 fn the_list_of_a_maintenance_system_is_compared_imported_and_imported_again() {
     let stack = without_collector();
     json_of(&stack, "device enroll mon-1 --serial S1 --location ICU-2");
-    let summary = "6 rows: 0 match, 1 new, 1 differ, 4 unreadable (line 7: serial S3 is also in \
-                   line 8: correct one). Nothing was changed.\n";
+    let summary = "6 rows: 0 match, 5 new, 1 differ, 0 unreadable. Nothing was changed.\n";
+    let double = "line 7: serial is left out; serial S3 is also in line 8: correct one";
     let dry = import(&stack, "--dry-run", CMMS);
-    assert_prints(dry, &[summary, "into a number", "into a date"]);
+    assert_prints(dry, &[summary, double, "into a number", "into a date"]);
     assert_refused(&import(&stack, "", CMMS), "INVALID_ARGUMENT", "--yes");
     let viewer = entered_with(&stack, &["--role", "operator", "--as", "viewer"], "viewer");
     let as_viewer = format!("--yes --data-dir {}", viewer.display());
@@ -62,7 +62,7 @@ fn the_list_of_a_maintenance_system_is_compared_imported_and_imported_again() {
     assert_eq!(column(&stack, "device list", "asset_number"), [""]);
 
     let mapped = import(&stack, "--map zuständig=contact", CMMS);
-    assert_refused(&mapped, "INVALID_ARGUMENT", "4 unreadable rows");
+    assert_refused(&mapped, "INVALID_ARGUMENT", "left out: 4 cells");
     let device = json_of(&stack, "device show mon-1");
     let fields = [
         "vendor",
@@ -103,6 +103,33 @@ fn the_list_of_a_maintenance_system_is_compared_imported_and_imported_again() {
     a_workbook_is_accounted_for(&stack);
     a_person_decides_what_an_import_does_not_guess(&stack);
     only_an_export_to_a_file_has_a_byte_order_mark(&stack);
+    answers_about_values_are_stored_with_the_mapping(&stack);
+}
+
+fn answers_about_values_are_stored_with_the_mapping(stack: &Stack) {
+    let criticalities = || {
+        let of = |id| json_of(stack, &format!("device show {id}"))["criticality"].clone();
+        ["v1", "v2"].map(of)
+    };
+    let file = stack.dir().join("marks.csv");
+    std::fs::write(&file, "Device,Risk,LS\nv1,Diagnostic,●\nv2,Diagnostic,○\n").unwrap();
+    let line = format!("device import {}", file.display());
+    let with = |options: &str| run(stack, &format!("{line} {options}"));
+
+    let preview = json_of(stack, &format!("{line} --dry-run --value LS:○=no"));
+    assert_eq!(preview["unknown_values"][0]["value"], "●");
+    assert_refused(&with("--yes"), "INVALID_ARGUMENT", "2 cells");
+    assert_eq!(criticalities(), ["", ""]);
+
+    assert_refused(&with("--value LS:●=yes"), "INVALID_ARGUMENT", "1 cell");
+    if at_terminal(stack, &line, "disposed\nno\n").is_none() {
+        return;
+    }
+    assert_prints(with("--yes"), &["2 match", "\"●\" as yes, \"○\" as no"]);
+
+    assert_prints(with("--value LS:●=no"), &["v1 stays life-support"]);
+    assert_eq!(criticalities(), ["life-support", "diagnostic"]);
+    assert_prints(with("--lower v1"), &["life-support → diagnostic"]);
 }
 
 fn a_person_decides_what_an_import_does_not_guess(stack: &Stack) {
@@ -123,14 +150,19 @@ fn a_workbook_is_accounted_for(stack: &Stack) {
     let workbook = xlsx(&[("Devices", &list)]);
     let output = import(stack, "--dry-run --output json", &workbook);
     assert_refused(
-        &output,
+        &import(stack, "--yes", &workbook),
+        "INVALID_ARGUMENT",
+        "1 cell",
+    );
+    assert_refused(
+        &import(stack, "--dry-run", b"Asset No,Status\n4800,Disposed\n"),
         "INVALID_ARGUMENT",
         "no row of the file can be used",
     );
     let account = &serde_json::from_slice::<Value>(&output.stdout).unwrap()["account"];
     assert_eq!(
         ["read", "taken", "skipped", "refused"].map(|name| &account[name]),
-        [3, 0, 2, 1]
+        [3, 1, 2, 0]
     );
     assert_eq!(account["assumed"]["sheet"], "Devices");
     let expected = [

@@ -30,9 +30,17 @@ interface ImportedRow extends Record<"device" | "outcome" | "problem" | "note", 
   matched_by: string;
   changes: { field: Field; before: string; after: string }[];
   not_as_observed: { field: Field; before: string; after: string }[];
+  left_out: { field: Field; problem: string }[];
+  lowers_life_support: boolean;
+}
+
+interface ListedValue extends Record<"column" | "value" | "meaning" | "question", string> {
+  rows: number;
+  meanings: string[];
 }
 
 interface ImportAnswer {
+  values: ListedValue[];
   columns: { name: string; target: string; implied: string | null; example: string }[];
   rows: ImportedRow[];
   not_in_file: string[];

@@ -14,7 +14,7 @@ const FILE_BYTES_MAX = 4 << 20;
 const OPTIONS = {
   enroll: ["Enrol new devices", "--no-enroll"],
   any_version: ["Take older or doubtful versions", "--any-version"],
-  overwrite: ["Take contradicting serials and criticalities", "--overwrite"],
+  overwrite: ["Take contradicting serials and criticalities, even for life support", "--overwrite"],
   sheet: ["Sheet of the workbook", "--sheet"],
   encoding: ["Character set of the CSV file", "--encoding"],
 };
@@ -31,13 +31,12 @@ const OUTCOMES = {
 
 /** @param {() => Promise<void>} refresh */
 export function importDevices(refresh) {
-  /** @type {Map<string, string>} */
-  const corrections = new Map();
+  const decisions = new Decisions();
   let content = Promise.resolve("");
   /** What the preview on the screen was made of. */
   let previewed = { enroll: true, digest: "" };
   const file = h("input", { type: "file", accept: ".csv,.tsv,.txt,.xlsx", required: true });
-  const [columns, rows] = [h("div"), h("div", { class: "fields" })];
+  const rows = h("div", { class: "fields" });
   /** @type {ChangeDialog} */
   const dialog = new ChangeDialog({
     id: "",
@@ -55,7 +54,8 @@ export function importDevices(refresh) {
     const values = dialog.values();
     const { sheet, encoding } = Object.fromEntries(values);
     const change = {
-      file: { base64: await content, sheet, encoding, corrections: [...corrections] },
+      file: { base64: await content, sheet, encoding, ...decisions.ofFile() },
+      lower: values.getAll("lower"),
       enroll: values.has("enroll"),
       any_version: values.has("any_version"),
       overwrite: values.has("overwrite"),
@@ -71,27 +71,66 @@ export function importDevices(refresh) {
     const { change, answer } = loaded;
     previewed = { ...change, digest: answer.digest };
     dialog.submit.disabled = answer.failure !== null;
-    showColumns(columns, answer);
+    decisions.show(answer);
     update(rows, account(answer, change.enroll, false));
   }
   file.addEventListener("change", () => {
-    corrections.clear();
-    columns.replaceChildren();
+    decisions.clear();
     const chosen = file.files?.[0];
     if (chosen) content = readBase64(chosen);
-  });
-  columns.addEventListener("change", ({ target }) => {
-    if (!(target instanceof HTMLSelectElement)) return;
-    // The last correction wins where two columns were given one field.
-    corrections.delete(target.dataset.column ?? "");
-    corrections.set(target.dataset.column ?? "", target.value);
   });
   dialog.fields.addEventListener("change", preview);
   dialog.fields.classList.add("wide");
   const label = h("label", { class: "text" }, h("span", {}, "CSV file or Excel workbook"), file);
-  dialog.fields.append(label, optionFields(), columns, rows);
+  dialog.fields.append(label, optionFields(), decisions.element, rows);
   dialog.submit.disabled = true;
   file.focus();
+}
+
+/** What the person decides about a file: its columns, its values, and its life support. */
+class Decisions {
+  /** @type {Map<string, string>} */
+  #corrections = new Map();
+  /** @type {string[][]} Column, value and meaning. A later answer replaces an earlier one. */
+  #answers = [];
+  #columns = h("div");
+  #values = h("div");
+  #lowered = h("div", { class: "fields" });
+  element = h("div", { class: "fields" }, this.#columns, this.#values, this.#lowered);
+
+  constructor() {
+    this.#columns.addEventListener("change", ({ target }) => {
+      if (!(target instanceof HTMLSelectElement)) return;
+      // The last correction wins where two columns were given one field.
+      this.#corrections.delete(target.dataset.column ?? "");
+      this.#corrections.set(target.dataset.column ?? "", target.value);
+      // They may not fit what their columns are now.
+      this.#answers = [];
+    });
+
+    this.#values.addEventListener("change", ({ target }) => {
+      if (!(target instanceof HTMLSelectElement)) return;
+      const { column = "", cell = "" } = target.dataset;
+      this.#answers.push([column, cell, target.value]);
+    });
+  }
+
+  ofFile() {
+    return { corrections: [...this.#corrections], answers: [...this.#answers] };
+  }
+
+  /** @param {ImportAnswer} answer */
+  show(answer) {
+    showColumns(this.#columns, answer);
+    showValues(this.#values, answer);
+    showLowered(this.#lowered, answer);
+  }
+
+  clear() {
+    this.#corrections.clear();
+    this.#answers = [];
+    for (const part of this.element.children) part.replaceChildren();
+  }
 }
 
 function optionFields() {
@@ -127,6 +166,8 @@ function showColumns(target, { columns }) {
     const targets = [
       ["ignore", implied ? `(${implied})` : "(ignored)"],
       ["device", "Device id"],
+      ["life_support", "Mark of life support"],
+      ["status", "Status"],
     ];
     const options = [...targets, ...entries(FIELDS)].map(([value, text]) =>
       h("option", { value }, text),
@@ -138,6 +179,43 @@ function showColumns(target, { columns }) {
   target.querySelectorAll("select").forEach((select, index) => {
     select.value = columns[index]?.target ?? "ignore";
   });
+}
+
+/**
+ * @param {HTMLElement} target
+ * @param {ImportAnswer} answer
+ */
+function showValues(target, { values }) {
+  const rows = values.map(({ column, value, rows, question, meanings }) => {
+    const options = ["unknown", ...meanings].map((meaning) =>
+      h("option", { value: meaning }, meaning.replace("-", " ")),
+    );
+    const label = `Meaning of ${value} under ${column}`;
+    const attributes = { "data-column": column, "data-cell": value, "aria-label": label };
+    return [column, value, number(rows), question, h("select", attributes, options)];
+  });
+
+  const headings = ["Column", "Value", "Rows", "Question", "Answer"];
+  update(target, rows.length > 0 && simpleTable("Values", headings, rows));
+  target.querySelectorAll("select").forEach((select, index) => {
+    select.value = values[index]?.meaning ?? "unknown";
+  });
+}
+
+/**
+ * @param {HTMLElement} target
+ * @param {ImportAnswer} answer
+ */
+function showLowered(target, { rows }) {
+  const ids = new Set(rows.filter((it) => it.lowers_life_support).map((it) => it.device));
+  const boxes = [...ids].map((id) => {
+    const box = choice({ type: "checkbox", name: "lower", value: id }, `${id} is not life support`);
+    // The key leaves a tick with its device when the list changes.
+    return h("div", { "data-key": id }, box);
+  });
+
+  const warning = "The list lowers life support. Tick each device for which that is right.";
+  update(target, boxes.length > 0 && note("warn", warning), boxes);
 }
 
 /**
@@ -177,6 +255,7 @@ function detail(row) {
     forBrowser(row.problem || row.note),
     row.matched_by === "observed_mac" && "Matched by its observed MAC address",
     ...row.changes.map((it) => `${FIELDS[it.field]}: ${it.before && `${it.before} → `}${it.after}`),
+    ...row.left_out.map((it) => `${FIELDS[it.field]} is left out`),
     ...row.not_as_observed.map((it) => `${FIELDS[it.field]} was observed as ${it.before}`),
   ];
   return parts.filter(Boolean).join("; ");
@@ -192,6 +271,8 @@ function forBrowser(text) {
   const labelOf = (/** @type {string} */ name) => labels.get(name)?.toLowerCase() ?? name;
   return text
     .replace(/--map '([^']*)=(\w+)'/g, "“Is read as” ($1: $2)")
+    .replace(/--value( '.*=ANSWER')?/g, "the column “Answer”")
+    .replace(/--lower (\S+)/g, "“$1 is not life support”")
     .replace(/(?<=^|\s)[a-z]+(_[a-z]+)+\b/g, labelOf)
     .replace(/--[a-z-]+( NAME)?/g, (found) => {
       const option = Object.values(OPTIONS).find(([, it]) => it === found.split(" ")[0]);

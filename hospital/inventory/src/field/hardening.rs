@@ -23,10 +23,11 @@ impl Mds2Answer {
     /// `Yes, see note 3` is [`Self::SeeNotes`].
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let text = text.to_lowercase();
-        let (answer, remark) = text
-            .split_once([',', ';', ':', '('])
-            .unwrap_or((&*text, ""));
+        let text = text.to_lowercase().replace(" -", ",");
+        let remark_start = text.find(|letter| REMARK_STARTS.contains(letter));
+        let (answer, remark) = text.split_at(remark_start.unwrap_or(text.len()));
+        let remark = remark.trim_start_matches([',', ';', ':', '(']);
+
         // Not `NA`, `<NA>` and `#N/A`, which programs write for a missing value.
         let answer = match answer.trim().trim_end_matches('.') {
             "yes" | "y" | "true" | "1" | "ja" | "j" | "wahr" | "oui" | "sí" | "si" => Self::Yes,
@@ -94,6 +95,8 @@ const SENSITIVE: &str = "patientdata patientendaten phi ephi pii high veryhigh h
     confidential restricted vertraulich yes y true ja";
 const NOT_SENSITIVE: &str = "none keine public öffentlich no n false nein";
 
+/// Punctuation, and the marks of footnotes.
+const REMARK_STARTS: &str = ",;:([–—*†‡¹²³⁴⁵⁶⁷⁸⁹";
 const REFERENCES: [&str; 4] = ["see ", "see-note", "note", "siehe "];
 
 #[cfg(test)]

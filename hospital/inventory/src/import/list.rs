@@ -1,61 +1,60 @@
 //! A list of devices as a whole: what only the other rows show about a row, and the account.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use common::text::first_of;
 use spreadsheet::cell::{has_digit, quoted, shape};
-use spreadsheet::{Account, Sheet, line_list};
+use spreadsheet::{Account, Row, Sheet, line_list};
 
-use super::criticality::{is_affirmed, is_most_critical};
+use super::criticality::{is_mark_column, is_most_critical};
 use super::mapping::{Mapping, Target};
-use super::names::normal;
-use super::plan::{Outcome, Plan, PlannedRow};
+use super::names::{is_derived, normal};
+use super::plan::Plan;
+use super::planned_row::{Outcome, PlannedRow};
 use super::record::{Form, Record};
 use super::status;
-use crate::field::{Field, MOST_CRITICAL};
+use super::values::{ColumnValues, ListedValue};
+use crate::field::Field;
 
 /// The rows of a table, read by a mapping.
 #[derive(Debug)]
 pub struct DeviceList<'a> {
     sheet: &'a Sheet,
     mapping: &'a Mapping,
-    status_columns: Vec<usize>,
+    interpreted: Vec<ColumnValues<'a>>,
     pub records: Vec<Record>,
 }
 
 impl<'a> DeviceList<'a> {
     #[must_use]
     pub fn read(sheet: &'a Sheet, mapping: &'a Mapping) -> Self {
-        let columns = mapping.columns();
-        let ignored_with = |has_name: fn(&str) -> bool| -> Vec<usize> {
-            let ignored = (0..columns.len()).filter(|index| columns[*index].1 == Target::Ignored);
-            ignored
-                .filter(|index| has_name(&columns[*index].0))
-                .collect()
-        };
-        let status_columns = ignored_with(status::is_status_column);
-        let critical_columns = ignored_with(is_most_critical);
+        let read = |index| ColumnValues::read(sheet, mapping, index);
+        let mut interpreted: Vec<_> = (0..mapping.columns().len()).filter_map(read).collect();
+        interpreted.sort_by_key(ColumnValues::is_mark);
+        let other_categories = other_categories(mapping);
+
         let records = sheet.rows.iter().map(|row| {
-            let read = |index: &usize| status::read(&columns[*index].0, row.cell(*index));
             let mut record = Record::read(mapping, row);
-            record.not_in_service = status_columns.iter().filter_map(read).collect();
-            if critical_columns
-                .iter()
-                .any(|index| is_affirmed(row.cell(*index)))
-            {
-                record.fields.set(Field::Criticality, MOST_CRITICAL);
+            for column in &interpreted {
+                column.apply(row, &mut record);
             }
+            check_category(&mut record, row, &other_categories);
             record
         });
+
         let mut records: Vec<_> = records.collect();
         drop_made_up_serials(&mut records);
         mark_headings(&mut records);
         Self {
             sheet,
             mapping,
-            status_columns,
+            interpreted,
             records,
         }
+    }
+
+    /// The values that Ward does not know, and those whose meaning a person has given.
+    pub fn questions(&self) -> impl Iterator<Item = &ListedValue> {
+        self.interpreted.iter().flat_map(ColumnValues::questions)
     }
 
     /// What became of each row in a plan; `takes_new` says whether rows of new devices are used.
@@ -72,7 +71,9 @@ impl<'a> DeviceList<'a> {
         };
         let field_of = |index: usize| match self.mapping.columns().get(index)?.1 {
             Target::Ignored => implied_field(self.sheet.header.cell(index)).map(str::to_owned),
-            target @ (Target::Device | Target::Field(_)) => Some(target.to_string()),
+            target @ (Target::Device | Target::Field(_) | Target::LifeSupport | Target::Status) => {
+                Some(target.to_string())
+            }
         };
         let mut account = self.sheet.account(plan.rows.iter().map(decision), field_of);
         let noted = plan
@@ -83,6 +84,7 @@ impl<'a> DeviceList<'a> {
         notes.extend(self.notes_on_columns());
         notes.extend(self.notes_on_values());
         notes.extend(noted.map(|row| format!("line {}: {}", row.line, row.note)));
+        notes.extend(notes_on_cells(plan));
         account
     }
 
@@ -118,9 +120,16 @@ impl<'a> DeviceList<'a> {
     /// Names an ignored column whose name or values suggest that it matters.
     fn note_on_ignored(&self, index: usize, name: &str) -> Option<String> {
         let cells: BTreeSet<_> = self.sheet.rows.iter().map(|row| row.cell(index)).collect();
+        if let Some(cell) = cells.iter().find(|cell| TICKS.contains(cell)) {
+            return Some(format!(
+                "{name} is ignored, and has {}; if that marks life support, use \
+                 --map '{name}=life_support'",
+                quoted(cell)
+            ));
+        }
         if let Some(cell) = cells.into_iter().find(|cell| status::is_disposed(cell)) {
             return Some(format!(
-                "{name} is ignored, and has {}; a column named Status is read",
+                "{name} is ignored, and has {}; --map '{name}=status' reads it",
                 quoted(cell)
             ));
         }
@@ -146,20 +155,7 @@ impl<'a> DeviceList<'a> {
                 line_list(&lines)
             ));
         }
-        let rows = self.sheet.rows.iter().zip(&self.records);
-        let serving = rows.filter(|(_, record)| record.not_in_service.is_empty());
-        let values =
-            serving.flat_map(|(row, _)| self.status_columns.iter().map(|index| row.cell(*index)));
-        let values: BTreeSet<_> = values
-            .filter(|value| !value.is_empty())
-            .map(quoted)
-            .collect();
-        if !values.is_empty() {
-            notes.push(format!(
-                "a status of {} is read as in service",
-                first_of(&Vec::from_iter(values), 100)
-            ));
-        }
+        notes.extend(self.interpreted.iter().flat_map(ColumnValues::notes));
         notes
     }
 }
@@ -170,7 +166,63 @@ pub fn implied_field(column: &str) -> Option<&'static str> {
     if status::is_status_column(column) {
         return Some("status");
     }
-    is_most_critical(column).then_some(Field::Criticality.as_str())
+    is_mark_column(column).then_some(Field::Criticality.as_str())
+}
+
+/// Names the cells that are left out, those with one problem together.
+fn notes_on_cells(plan: &Plan) -> Vec<String> {
+    let mut lines: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for row in &plan.rows {
+        for cell in &row.left_out {
+            lines
+                .entry((cell.field, &cell.problem))
+                .or_default()
+                .push(row.line);
+        }
+    }
+
+    let mut groups = Vec::from_iter(lines);
+    groups.sort_by_key(|(_, lines)| lines.first().copied());
+
+    let notes = groups.into_iter().map(|((field, problem), lines)| {
+        format!(
+            "{}: {} is left out; {problem}",
+            line_list(&lines),
+            field.as_str()
+        )
+    });
+    notes.collect()
+}
+
+/// The columns that classify devices and are not read as the criticality, such as `Risk Group`.
+fn other_categories(mapping: &Mapping) -> Vec<(usize, &str)> {
+    let mut columns = Vec::new();
+    for (index, (name, _)) in mapping.columns().iter().enumerate() {
+        let is_category = CATEGORY_STEMS
+            .split(' ')
+            .any(|stem| normal(name).contains(stem));
+
+        if is_category && !is_derived(name) && mapping.topic(index).is_none() {
+            columns.push((index, name.as_str()));
+        }
+    }
+
+    columns
+}
+
+/// A low criticality is not stored if another category of the row says life support.
+fn check_category(record: &mut Record, row: &Row, others: &[(usize, &str)]) {
+    if record.is_uncritical()
+        && let Some((index, name)) = others.iter().find(|it| is_most_critical(row.cell(it.0)))
+    {
+        let problem = "that contradicts the row's criticality; correct one";
+        record.suspect(
+            Target::Field(Field::Criticality),
+            name,
+            row.cell(*index),
+            problem,
+        );
+    }
 }
 
 /// `123456` or `1111` may be a serial number, but not that of several assets.
@@ -239,3 +291,7 @@ fn mark_headings(records: &mut [Record]) {
         };
     }
 }
+
+const CATEGORY_STEMS: &str = "risk risiko critical kritikal categor kategor class klasse group \
+    gruppe function funktion priorit type";
+const TICKS: [&str; 6] = ["✓", "✔", "☑", "✅", "x", "X"];

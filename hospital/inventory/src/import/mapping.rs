@@ -1,4 +1,5 @@
-//! Which column of a file is which field. A mapping is kept for the header that it was made for.
+//! Which column of a file is which field, and what people have said that its values mean. A mapping
+//! is kept for the header that it was made for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,7 +12,11 @@ use kms_client::documents::ColumnMapping;
 use ring::digest::{SHA256, digest};
 use spreadsheet::{Row, Sheet};
 
+use super::criticality::{is_mark_column, is_negated_column};
+use super::meaning::{Meaning, value_key};
 use super::names::{self, DEVICE, PHONE, SUBLOCATION, normal, rank};
+use super::status::StatusColumn;
+use super::topic::Topic;
 use crate::declared::Stored;
 use crate::edit::put;
 use crate::field::Field;
@@ -23,6 +28,11 @@ pub enum Target {
     Device,
     /// A declared field. Several columns of a location or a contact are joined.
     Field(Field),
+    /// A mark of life support, whatever the column is called.
+    LifeSupport,
+    /// Whether the device is in service, whatever the column is called.
+    Status,
+    /// No field. Its name may still make it a mark or a status.
     Ignored,
 }
 
@@ -31,6 +41,8 @@ pub struct Mapping {
     columns: Vec<(String, Target)>,
     /// The columns about which a person has decided.
     stated: BTreeSet<usize>,
+    /// As [`ColumnMapping::values`]. The meanings are text, so that those of later versions stay.
+    answers: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -55,6 +67,7 @@ impl Mapping {
         let mut mapping = Self {
             columns: Vec::new(),
             stated: BTreeSet::new(),
+            answers: BTreeMap::new(),
         };
         for (index, name) in header.iter().enumerate() {
             let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -125,6 +138,7 @@ impl Mapping {
     pub fn is_literal(&self) -> bool {
         self.columns.iter().all(|(name, target)| match target {
             Target::Ignored => names::is_derived(name),
+            Target::LifeSupport | Target::Status => false,
             Target::Device | Target::Field(_) => normal(name) == normal(&target.to_string()),
         })
     }
@@ -136,19 +150,75 @@ impl Mapping {
     /// `INVALID_ARGUMENT` if there is no such column.
     pub fn set(&mut self, column: &str, target: Target) -> Result<(), Error> {
         let Some(at) = self.position(column) else {
-            let names: Vec<_> = self.columns.iter().map(|(name, _)| &**name).collect();
-            let names = names.join(", ");
-            return Err(Error::invalid(format!(
-                "no column is called {column}; there are {names}"
-            )));
+            return Err(self.missing(column));
         };
-        if !matches!(target, Target::Field(Field::Location | Field::Contact)) {
+        if !target.has_several_columns() {
             let others = self.columns.iter_mut().filter(|it| it.1 == target);
             others.for_each(|other| other.1 = Target::Ignored);
         }
         self.columns[at].1 = target;
         self.stated.insert(at);
         Ok(())
+    }
+
+    /// Records what a value of a column means. That overrules what Ward knows of the value.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` if the column is missing, or its values cannot have this meaning.
+    pub fn answer(&mut self, column: &str, value: &str, meaning: Meaning) -> Result<(), Error> {
+        let Some(index) = self.position(column) else {
+            return Err(self.missing(column));
+        };
+        let Some(topic) = self.topic(index) else {
+            return Err(Error::invalid(format!(
+                "the values of {column} have no meaning for Ward; first say what the column is, \
+                 as with --map '{column}=life_support' or --map '{column}=status'"
+            )));
+        };
+        if value_key(value).is_empty() {
+            return Err(Error::invalid(format!(
+                "an empty cell changes nothing; name a value of {column}"
+            )));
+        }
+
+        let key = answer_key(column, value);
+        if meaning == Meaning::Unknown {
+            self.answers.remove(&key);
+        } else if topic.meanings().contains(&meaning) {
+            self.answers.insert(key, meaning.as_str().to_owned());
+        } else {
+            return Err(Error::invalid(format!(
+                "a value of {column} cannot mean {}; use {}",
+                meaning.as_str(),
+                Meaning::alternatives(topic.meanings())
+            )));
+        }
+
+        Ok(())
+    }
+
+    /// What a person has said that a value means.
+    pub(super) fn meaning_of(&self, column: &str, value: &str) -> Option<Meaning> {
+        self.answers.get(&answer_key(column, value))?.parse().ok()
+    }
+
+    /// What the values of a column are about, if they have a meaning.
+    pub(super) fn topic(&self, index: usize) -> Option<Topic> {
+        let (name, target) = self.columns.get(index)?;
+        let status = StatusColumn::of(name);
+        let mark = Topic::LifeSupport {
+            is_negated: is_negated_column(name),
+        };
+
+        match target {
+            Target::Device => None,
+            Target::Field(field) => Topic::of_field(*field),
+            Target::LifeSupport => Some(mark),
+            Target::Status => Some(Topic::Status(status.unwrap_or(StatusColumn::Text))),
+            Target::Ignored if is_mark_column(name) => Some(mark),
+            Target::Ignored => status.map(Topic::Status),
+        }
     }
 
     /// Refuses a mapping by which no row could be matched with a device.
@@ -180,13 +250,9 @@ impl Mapping {
                 .enumerate()
                 .filter(|(index, _)| !self.stated.contains(index))
         };
-        let matters = |target| {
-            !matches!(
-                target,
-                Target::Ignored | Target::Field(Field::Location | Field::Contact)
-            )
-        };
-        for (first, (name, target)) in guessed().filter(|(_, column)| matters(column.1)) {
+        for (first, (name, target)) in
+            guessed().filter(|(_, column)| !column.1.has_several_columns())
+        {
             for (second, (other, _)) in guessed() {
                 let differs = |row: &Row| !["", row.cell(first)].contains(&row.cell(second));
                 if Self::is_same_column(name, sheet.header.cell(second))
@@ -203,7 +269,15 @@ impl Mapping {
         Ok(())
     }
 
-    fn position(&self, column: &str) -> Option<usize> {
+    fn missing(&self, column: &str) -> Error {
+        let names: Vec<_> = self.columns.iter().map(|(name, _)| &**name).collect();
+        let names = names.join(", ");
+
+        Error::invalid(format!("no column is called {column}; there are {names}"))
+    }
+
+    #[must_use]
+    pub fn position(&self, column: &str) -> Option<usize> {
         let mut names = self.columns.iter();
         names.position(|(name, _)| Self::is_same_column(name, column))
     }
@@ -220,6 +294,7 @@ impl Mapping {
         let columns = columns.map(|(name, target)| (normal(name), target.to_string()));
         ColumnMapping {
             columns: columns.collect(),
+            values: self.answers.clone(),
         }
     }
 }
@@ -268,9 +343,13 @@ impl StoredMappings {
                 let _ = mapping.set(column, target);
             }
         }
-        if own.is_none() {
-            mapping.stated.clear();
+
+        // A similar header may be of another system, in which the same code means something else.
+        match own {
+            Some(stored) => mapping.answers.clone_from(&stored.value.values),
+            None => mapping.stated.clear(),
         }
+
         own.is_some()
     }
 
@@ -283,7 +362,7 @@ impl StoredMappings {
         let name = mapping.name();
         let body = mapping.body();
         let stored = self.0.get(&name);
-        if stored.is_some_and(|stored| stored.value.columns == body.columns) {
+        if stored.is_some_and(|stored| stored.value == body) {
             return Ok(());
         }
         let revision = stored.map_or(0, |stored| stored.revision);
@@ -292,11 +371,23 @@ impl StoredMappings {
     }
 }
 
+impl Target {
+    fn has_several_columns(self) -> bool {
+        match self {
+            Self::Device => false,
+            Self::Field(field) => matches!(field, Field::Location | Field::Contact),
+            Self::LifeSupport | Self::Status | Self::Ignored => true,
+        }
+    }
+}
+
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Device => "device",
             Self::Field(field) => field.as_str(),
+            Self::LifeSupport => "life_support",
+            Self::Status => "status",
             Self::Ignored => "ignore",
         })
     }
@@ -307,7 +398,8 @@ impl FromStr for Target {
 
     fn from_str(text: &str) -> Result<Self, Error> {
         let fields = Field::ALL.map(Self::Field);
-        let all = [&[Self::Device][..], &fields, &[Self::Ignored]].concat();
+        let others = [Self::LifeSupport, Self::Status, Self::Ignored];
+        let all = [&[Self::Device][..], &fields, &others].concat();
         let name = if text.trim().is_empty() {
             "ignore"
         } else {
@@ -324,4 +416,8 @@ impl FromStr for Target {
             ))
         })
     }
+}
+
+fn answer_key(column: &str, value: &str) -> String {
+    format!("{}:{}", normal(column), value_key(value))
 }

@@ -2,22 +2,30 @@
 //! [`Plan`] what each row would change, and [`apply`] writes that.
 
 mod criticality;
+mod doubles;
 mod file;
 mod list;
 mod mapping;
+mod meaning;
 mod names;
 mod plan;
+mod planned_row;
 mod record;
 mod replacement;
 mod status;
+mod topic;
+mod values;
 mod write;
 
 pub use file::MappedFile;
 pub use list::{DeviceList, implied_field};
 pub use mapping::{Mapping, StoredMappings, Target};
+pub use meaning::Meaning;
 pub use names::is_known_column;
-pub use plan::{Change, MatchedBy, Outcome, Plan, PlannedRow};
+pub use plan::Plan;
+pub use planned_row::{Change, LeftOut, MatchedBy, Outcome, PlannedRow};
 pub use record::{Record, key_text};
 pub use replacement::Overwrite;
-pub use status::{disposal, is_status_column};
+pub use status::{disposal, is_status_column, unknown_statuses};
+pub use values::ListedValue;
 pub use write::apply;

@@ -97,6 +97,3 @@ pub(super) const PHONE: &str = "contactphone phone phone# telephone telefon tele
 
 /// Columns that are usual, and no field.
 const OTHER: &str = "id name status site role description bezeichnung comments notes bemerkung";
-
-/// What affirms the name of a column.
-pub(super) const YES: &str = "yes y true ja j wahr oui sí si x 1";

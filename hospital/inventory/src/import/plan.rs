@@ -1,15 +1,18 @@
 //! Matches the rows of a file with devices, and says what each would change. No I/O.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
 
 use common::error::Error;
 use common::text::counted_ungrouped;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 use spreadsheet::cell;
 
+use super::doubles::{resolve_doubles, vendor_stem};
 use super::mapping::Target;
+use super::planned_row::{Change, MatchedBy, Outcome, PlannedRow};
 use super::record::{Form, KEYS, Record, comparable, key_text};
-use super::replacement::{Overwrite, warning};
+use super::replacement::{Overwrite, are_different_models};
 use crate::field::{Field, Fields};
 use crate::row::Row;
 use crate::snapshot::Snapshot;
@@ -22,63 +25,16 @@ pub struct Plan {
     pub not_in_file: Vec<String>,
 }
 
-#[derive(Debug, Clone, Default, Serialize)]
-pub struct PlannedRow {
-    /// Its line in the file.
-    pub line: usize,
-    /// The id of its device; empty if that is not known.
-    pub device: String,
-    pub outcome: Outcome,
-    pub matched_by: MatchedBy,
-    pub changes: Vec<Change>,
-    /// The fields in which the row, `after`, contradicts what was observed, `before`.
-    pub not_as_observed: Vec<Change>,
-    /// Why it is unreadable or has failed, and what to do.
-    pub problem: String,
-    /// Why it is skipped, or a value of it is not taken.
-    pub note: String,
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum MatchedBy {
-    #[default]
-    Nothing,
-    Id,
-    /// The asset number, the serial number or the declared MAC address.
-    Key(Field),
-    ObservedMac,
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Outcome {
-    /// Its device has all its values.
-    #[default]
-    Match,
-    New,
-    /// Its device gets its values.
-    Differs,
-    /// It is left out.
-    Unreadable,
-    /// It is a heading, a device that is not in service, or an unknown host of Ward's own export.
-    Skipped,
-    /// The cluster has refused it.
-    Failed,
-}
-
-/// A field with two values.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Change {
-    pub field: Field,
-    pub before: String,
-    pub after: String,
-}
-
 impl Plan {
     /// Compares the rows of a file with the devices of a snapshot.
     #[must_use]
-    pub fn new(snapshot: &Snapshot, records: &[Record], overwrite: Overwrite) -> Self {
+    pub fn new(snapshot: &Snapshot, records: &[Record], overwrite: Overwrite<'_>) -> Self {
         let devices = Devices::new(snapshot);
+        let records: Vec<_> = records
+            .iter()
+            .map(|it| devices.with_usable_keys(it))
+            .collect();
+
         let rows = records.iter().map(|record| {
             let mut row = PlannedRow {
                 line: record.line,
@@ -91,7 +47,8 @@ impl Plan {
             row
         });
         let mut rows: Vec<_> = rows.collect();
-        refuse_doubles(&mut rows, records);
+        resolve_doubles(&mut rows, &records);
+
         let mut others = devices.by_id;
         for row in rows.iter().filter(|row| row.outcome != Outcome::Skipped) {
             others.remove(&*row.device);
@@ -103,6 +60,14 @@ impl Plan {
 
     pub fn with(&self, outcome: Outcome) -> impl Iterator<Item = &PlannedRow> {
         self.rows.iter().filter(move |row| row.outcome == outcome)
+    }
+
+    /// The devices that the list would lower from life support, and that nobody has named.
+    pub fn not_lowered(&self) -> impl Iterator<Item = &str> {
+        self.rows
+            .iter()
+            .filter(|row| row.lowers_life_support && !row.changes(Field::Criticality))
+            .map(|row| row.device.as_str())
     }
 
     /// `412 rows: 380 match, 21 new, 9 differ, 2 unreadable (line 17: …)`.
@@ -131,95 +96,10 @@ impl Plan {
     }
 }
 
-impl MatchedBy {
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Nothing => "",
-            Self::Id => "device",
-            Self::Key(field) => field.as_str(),
-            Self::ObservedMac => "observed_mac",
-        }
-    }
-}
-
-impl Serialize for MatchedBy {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.as_str())
-    }
-}
-
-impl PlannedRow {
-    fn refuse(&mut self, problem: String) {
-        (self.outcome, self.problem) = (Outcome::Unreadable, problem);
-        self.changes.clear();
-        self.not_as_observed.clear();
-        self.note.clear();
-    }
-
-    /// Refuses it if it would store the key, or else the id, that the row in `line` has too.
-    fn refuse_double(&mut self, field: Option<Field>, record: &Record, line: usize) {
-        let double = match field {
-            Some(field) if self.changes(field) => {
-                format!("{} {}", field.as_str(), record.fields.get(field))
-            }
-            None if matches!(self.outcome, Outcome::New | Outcome::Differs) => {
-                format!("device {}", self.device)
-            }
-            Some(_) | None => return,
-        };
-        self.refuse(format!("{double} is also in line {line}: correct one"));
-    }
-
-    /// Drops the changes that would lose what is known, and notes them and doubtful ones.
-    fn retain_known(&mut self, device: &Row, overwrite: Overwrite) {
-        let mut notes = Vec::new();
-        self.changes.retain(|change| {
-            let Some(reason) = overwrite.reason_to_retain(device, change.field, &change.after)
-            else {
-                notes.extend(warning(device, change.field, &change.after));
-                return true;
-            };
-            notes.push(reason);
-            false
-        });
-        self.note = notes.join("; ");
-    }
-
-    /// Another serial alone is a correction. With a second difference it is another device.
-    fn check_same_device(&self) -> Result<(), Error> {
-        let replaces = |field: &Field| {
-            self.changes
-                .iter()
-                .any(|change| change.field == *field && !change.before.is_empty())
-        };
-        let second = [
-            Field::Model,
-            Field::Vendor,
-            Field::Mac,
-            Field::SoftwareVersion,
-        ]
-        .into_iter()
-        .find(replaces);
-        match second.filter(|_| self.matched_by != MatchedBy::Id && replaces(&Field::Serial)) {
-            Some(field) => Err(Error::invalid(format!(
-                "{} has its {}, but another serial and {}: correct one, or use --overwrite",
-                self.device,
-                self.matched_by.as_str(),
-                field.as_str()
-            ))),
-            None => Ok(()),
-        }
-    }
-
-    fn changes(&self, field: Field) -> bool {
-        self.changes.iter().any(|change| change.field == field)
-    }
-}
-
 /// The enrolled devices by their keys.
 struct Devices<'a> {
     now_ms: u64,
+    are_classes_known: bool,
     by_id: BTreeMap<&'a str, &'a Row>,
     by_key: HashMap<(Field, String), Vec<&'a Row>>,
     by_observed_mac: HashMap<String, Vec<&'a Row>>,
@@ -230,6 +110,7 @@ impl<'a> Devices<'a> {
         let rows = snapshot.rows.iter().filter(|row| row.is_enrolled());
         let mut devices = Self {
             now_ms: snapshot.now_ms,
+            are_classes_known: !snapshot.may_lack_critical_class,
             by_id: rows.clone().map(|row| (&*row.id, row)).collect(),
             by_key: HashMap::new(),
             by_observed_mac: HashMap::new(),
@@ -246,11 +127,40 @@ impl<'a> Devices<'a> {
         devices
     }
 
+    /// The record with one MAC address, and without damaged keys that no device has.
+    fn with_usable_keys<'r>(&self, record: &'r Record) -> Cow<'r, Record> {
+        let mut usable = Cow::Borrowed(record);
+        let is_held =
+            |field, value: &str| self.by_key.contains_key(&(field, key_text(field, value)));
+
+        let declared = record.macs.iter().find(|mac| is_held(Field::Mac, mac));
+        let observed = record
+            .macs
+            .iter()
+            .find(|mac| self.by_observed_mac.contains_key(*mac));
+        if let Some(mac) = declared.or(observed) {
+            usable.to_mut().fields.set(Field::Mac, mac);
+        }
+
+        for suspect in &record.suspects {
+            if let Target::Field(field) = suspect.target
+                && KEYS.contains(&field)
+                && !is_held(field, &suspect.value)
+            {
+                let usable = usable.to_mut();
+                usable.replace(field, "");
+                usable.unusable.push((field, suspect.problem.clone()));
+            }
+        }
+
+        usable
+    }
+
     /// Fills `row` as far as it gets, so that an unreadable row still names its device.
     fn plan(
         &self,
         record: &Record,
-        overwrite: Overwrite,
+        overwrite: Overwrite<'_>,
         row: &mut PlannedRow,
     ) -> Result<(), Error> {
         let found = self.find(record);
@@ -266,31 +176,33 @@ impl<'a> Devices<'a> {
             (row.outcome, row.note) = (Outcome::Skipped, reason);
             return Ok(());
         }
+
         let device = device?;
         let none = Fields::default();
         row.changes = changes(device.map_or(&none, |it| &it.declared), &record.fields);
-        if let Some(device) = device {
-            row.retain_known(device, overwrite);
-        }
-        let counts = |(target, _): &&(Target, String)| match target {
-            Target::Field(field) => row.changes(*field),
-            Target::Device | Target::Ignored => device.is_none(),
-        };
-        if let Some((_, suspect)) = record.suspects.iter().find(counts) {
-            return Err(Error::invalid(suspect));
-        }
-        self.check_keys(record, row)?;
+        row.note_choices(record, self.now_ms);
+
         let Some(device) = device else {
+            row.leave_out_unusable(record);
+            self.check_keys(record, row)?;
             (row.device, row.outcome) = (self.new_id(record)?, Outcome::New);
             return Ok(());
         };
+
+        row.retain_life_support(device, overwrite, self.are_classes_known);
+        row.retain_known(device, overwrite);
+        row.leave_out_unusable(record);
+        row.warn_of_renaming(device);
         if !overwrite.identity {
             row.check_same_device()?;
         }
-        for change in &row.changes {
-            overwrite.check(device, change.field, &change.after)?;
-        }
-        row.not_as_observed = not_as_observed(device, &record.fields);
+        self.check_keys(record, row)?;
+        row.leave_out_doubtful(device, overwrite);
+
+        let mut contradictions = not_as_observed(device, &record.fields);
+        contradictions.retain(|change| row.left_out.iter().all(|cell| cell.field != change.field));
+        row.not_as_observed = contradictions;
+
         if row.changes.is_empty() {
             return Ok(());
         }
@@ -349,31 +261,47 @@ impl<'a> Devices<'a> {
         Ok(weak.find(|(device, _)| !contradicts(device, record)))
     }
 
-    /// The devices that have a key of the record. Serial numbers are unique only for one vendor.
+    /// The devices that have a key of the record. Serial numbers are unique only for one model.
     fn holders(&self, key: &(Field, String), record: &Record) -> Vec<&'a Row> {
         let holders = self.by_key.get(key).into_iter().flatten().copied();
-        let counts =
-            |it: &&Row| key.0 != Field::Serial || may_share_vendor(&it.declared, &record.fields);
+        let counts = |it: &&Row| key.0 != Field::Serial || may_share_serials(it, record);
         holders.filter(counts).collect()
     }
 
-    /// Refuses to give a device a key of another one.
-    fn check_keys(&self, record: &Record, row: &PlannedRow) -> Result<(), Error> {
-        for key in keys(&record.fields).filter(|key| row.changes(key.0)) {
-            let mut others = self.holders(&key, record).into_iter();
-            if let Some(other) = others.find(|it| it.is_in_service() && it.id != row.device) {
-                let name = key.0.as_str();
-                let value = record.fields.get(key.0);
-                let other = &other.id;
-                return Err(Error::invalid(format!(
-                    "{name} {value} is that of {other}: correct one"
-                )));
+    /// Gives no device a key of another one.
+    fn check_keys(&self, record: &Record, row: &mut PlannedRow) -> Result<(), Error> {
+        for key in keys(&record.fields) {
+            let field = key.0;
+            if !row.changes(field) {
+                continue;
             }
+
+            let mut others = self.holders(&key, record).into_iter();
+            let Some(other) = others.find(|it| it.is_in_service() && it.id != row.device) else {
+                continue;
+            };
+            let name = field.as_str();
+            let value = record.fields.get(field);
+            let problem = format!("{name} {value} is that of {}: correct one", other.id);
+
+            // The row may be about either device. A network card, however, can move between them.
+            if field != Field::Mac && row.replaces(field) {
+                return Err(Error::invalid(problem));
+            }
+            row.leave_out(field, problem);
         }
+
         Ok(())
     }
 
     fn new_id(&self, record: &Record) -> Result<String, Error> {
+        if let Some(suspect) = record
+            .suspects
+            .iter()
+            .find(|it| it.target == Target::Device)
+        {
+            return Err(Error::invalid(&suspect.problem));
+        }
         if record.form == Form::Unusual {
             return Err(Error::invalid(format!(
                 "{} is unlike the other ids, as in a heading or a footer: remove the row, or \
@@ -388,7 +316,13 @@ impl<'a> Devices<'a> {
         }
         let Some(id) = record.new_id() else {
             let problem = "it has no device, asset number, serial or MAC address that can be an id";
-            return Err(Error::invalid(problem));
+            let damaged = record
+                .unusable
+                .iter()
+                .find(|(field, _)| KEYS.contains(field));
+            return Err(Error::invalid(
+                damaged.map_or(problem, |(_, damage)| damage.as_str()),
+            ));
         };
         if self.by_id.contains_key(&*id) {
             Err(Error::invalid(format!(
@@ -408,11 +342,11 @@ fn reason_to_skip(record: &Record, device: Option<&Row>, now_ms: u64) -> Option<
     if record.form == Form::Heading && device.is_none() {
         return Some(format!("{} is a heading", cell::quoted(record.name())));
     }
-    let statuses = record
-        .not_in_service
-        .iter()
-        .filter(|status| status.has_begun(now_ms));
-    let status = statuses.max_by_key(|status| status.is_final)?;
+    if record.status.is_in_service {
+        return None;
+    }
+
+    let status = record.status.not_in_service(now_ms)?;
     match device {
         None => Some(format!("{}, so it is not enrolled", status.cause)),
         Some(device) if !device.is_in_service() => {
@@ -434,14 +368,17 @@ fn keys(fields: &Fields) -> impl Iterator<Item = (Field, String)> {
     KEYS.map(key).into_iter().filter(|key| !key.1.is_empty())
 }
 
-fn may_share_vendor(one: &Fields, other: &Fields) -> bool {
-    let [one, other] = [one, other].map(vendor_stem);
-    one.starts_with(&other) || other.starts_with(&one)
-}
+/// Whether an equal serial means that the record is about this device. Another model alone may be
+/// a correction, so the record must also have a name of its own.
+fn may_share_serials(device: &Row, record: &Record) -> bool {
+    let both = [&device.declared, &record.fields];
+    let [vendor, listed_vendor] = both.map(vendor_stem);
+    let [model, listed_model] = both.map(|fields| fields.get(Field::Model));
 
-fn vendor_stem(fields: &Fields) -> String {
-    let mut phrases = fields.get(Field::Vendor).split_whitespace();
-    super::names::normal(phrases.next().unwrap_or_default())
+    let may_share_vendor = vendor.starts_with(&listed_vendor) || listed_vendor.starts_with(&vendor);
+    let has_own_name = !record.device.is_empty() || contradicts(device, record);
+
+    may_share_vendor && !(has_own_name && are_different_models(model, listed_model))
 }
 
 /// Whether the device is known to have another asset number or serial than the record.
@@ -485,62 +422,4 @@ fn not_as_observed(device: &Row, listed: &Fields) -> Vec<Change> {
     });
     let differs = |it: &Change| device.contradicts(it.field, &it.after);
     compared.into_iter().filter(differs).collect()
-}
-
-/// Refuses rows that would store what another row has too: nobody can tell which is right.
-fn refuse_doubles(rows: &mut [PlannedRow], records: &[Record]) {
-    let distinct = refuse_repeats(rows, records);
-    // Keys first: a doubled serial says more than the id that was made of it.
-    let keys = [Field::AssetNumber, Field::Mac, Field::Serial].map(Some);
-    for field in keys.into_iter().chain([None]) {
-        let entry = |&index: &usize| {
-            let fields = &records[index].fields;
-            let (key, vendor) = match field {
-                Some(it @ Field::Serial) => (key_text(it, fields.get(it)), vendor_stem(fields)),
-                Some(it) => (key_text(it, fields.get(it)), String::new()),
-                None => (rows[index].device.clone(), String::new()),
-            };
-            (!key.is_empty()).then_some((key, vendor, index))
-        };
-        let mut entries: Vec<_> = distinct.iter().filter_map(entry).collect();
-        // In this order a row is followed by all that have its key and may share its vendor.
-        entries.sort_unstable();
-        let mut rest = entries.as_slice();
-        while let Some(((key, vendor, first), later)) = rest.split_first() {
-            let rivals = later
-                .iter()
-                .take_while(|it| it.0 == *key && it.1.starts_with(vendor.as_str()));
-            let rivals: Vec<usize> = rivals.map(|it| it.2).collect();
-            rest = &later[rivals.len()..];
-            if let Some(&second) = rivals.first() {
-                rows[*first].refuse_double(field, &records[*first], records[second].line);
-            }
-            for index in rivals {
-                rows[index].refuse_double(field, &records[index], records[*first].line);
-            }
-        }
-    }
-}
-
-/// Of identical rows the first counts. Returns the indexes of the rows that count.
-fn refuse_repeats(rows: &mut [PlannedRow], records: &[Record]) -> Vec<usize> {
-    let values = |index: usize| {
-        let record = &records[index];
-        (&record.device, Field::ALL.map(|it| record.fields.get(it)))
-    };
-    let is_left_out =
-        |row: &PlannedRow| matches!(row.outcome, Outcome::Unreadable | Outcome::Skipped);
-    let mut distinct: Vec<_> = (0..rows.len())
-        .filter(|index| !is_left_out(&rows[*index]))
-        .collect();
-    distinct.sort_by_key(|index| values(*index));
-    distinct.dedup_by(|later, first| {
-        let is_repeated = values(*later) == values(*first);
-        if is_repeated {
-            let line = records[*first].line;
-            rows[*later].refuse(format!("it repeats line {line}: remove it"));
-        }
-        is_repeated
-    });
-    distinct
 }

@@ -2,12 +2,13 @@
 
 use spreadsheet::{Row, cell, conversions};
 
-use super::criticality::is_most_critical;
 use super::mapping::{Mapping, Target};
+use super::meaning::Meaning;
 use super::names::{normal, rank};
-use super::status::NotInService;
+use super::status::Status;
+use super::topic::Topic;
 use crate::field::{
-    Field, Fields, MOST_CRITICAL, Mds2Answer, check_value, correction, normal_mac,
+    Field, Fields, MOST_CRITICAL, Mds2Answer, check_value, correction, needs_naming, normal_mac,
     standard_criticality,
 };
 use crate::search::mac_part;
@@ -19,8 +20,12 @@ pub struct Record {
     pub line: usize,
     pub device: String,
     pub fields: Fields,
-    /// Values that look damaged, and why. They count only if they would be stored.
-    pub suspects: Vec<(Target, String)>,
+    /// Values that look damaged. They count only if they would be stored.
+    pub(super) suspects: Vec<Suspect>,
+    /// The cells that are not in `fields` because they cannot be used, and why.
+    pub(super) unusable: Vec<(Field, String)>,
+    /// All MAC addresses of a cell that has several. `fields` has the first.
+    pub(super) macs: Vec<String>,
     /// Why the whole row cannot be read.
     pub problem: Option<String>,
     /// Whether it resembles a device.
@@ -29,7 +34,16 @@ pub struct Record {
     pub(super) cell_count: usize,
     /// Whether a cell such as `n/a` was read as empty.
     pub(super) has_placeholder: bool,
-    pub(super) not_in_service: Vec<NotInService>,
+    pub(super) status: Status,
+}
+
+/// A cell that cannot be stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Suspect {
+    pub(super) target: Target,
+    pub(super) value: String,
+    /// The column, the value, and what to do.
+    pub(super) problem: String,
 }
 
 /// How a row compares with the others of its list. That matters only if it matches no device.
@@ -63,26 +77,94 @@ impl Record {
             record.problem.get_or_insert_with(|| problem.to_owned());
         }
         for ((column, target), text) in columns.iter().zip(&row.cells) {
-            if *target == Target::Ignored || text.is_empty() {
+            if !matches!(target, Target::Device | Target::Field(_)) || text.is_empty() {
                 continue;
             }
-            let text = value_of(*target, text);
+            let mut text = value_of(*target, text);
             if is_placeholder(*target, &text) {
                 record.has_placeholder = true;
                 continue;
             }
-            if let Some(suspect) = damage(*target, &text).or_else(|| malformed(*target, &text)) {
-                let suspect = format!("{column} is {}: {suspect}", cell::quoted(&text));
-                record.suspects.push((*target, suspect));
+
+            if *target == Target::Field(Field::Mac) && normal_mac(&text).is_none() {
+                record.macs = macs_in(&text);
+                text = record.macs.first().cloned().unwrap_or(text);
+            }
+            if let Some(problem) = damage(*target, &text).or_else(|| malformed(*target, &text)) {
+                record.suspect(*target, column, &text, &problem);
             }
             record.add(*target, text);
         }
+
+        // Joined columns can be too long together.
         for field in Field::ALL {
-            if let Err(error) = check_value(field, record.fields.get(field)) {
-                record.problem = Some(error.message().to_owned());
+            let value = record.fields.get(field);
+            if let Err(error) = check_value(field, value) {
+                record.suspects.push(Suspect {
+                    target: Target::Field(field),
+                    value: value.to_owned(),
+                    problem: error.message().to_owned(),
+                });
             }
         }
+
         record
+    }
+
+    /// Takes the meaning of a cell in place of its text.
+    pub(super) fn interpret(&mut self, topic: Topic, column: &str, text: &str, meaning: Meaning) {
+        let field = match topic {
+            Topic::Status(_) => return self.status.add(column, text, meaning),
+            Topic::LifeSupport { .. } => return self.mark(column, text, meaning),
+            Topic::Criticality => Field::Criticality,
+            Topic::Sensitivity => Field::DataSensitivity,
+            Topic::Mds2(field) => field,
+        };
+
+        if meaning == Meaning::Unknown {
+            // `Diagnostic?` would be stored as `diagnostic`.
+            if topic == Topic::Criticality && self.is_uncritical() {
+                self.replace(field, "");
+                self.unusable.push((field, unknown_value(column, text)));
+            }
+        } else if meaning == Meaning::Ignore {
+            self.replace(field, "");
+        } else if meaning != Meaning::AsWritten {
+            self.replace(field, meaning.as_str());
+        }
+    }
+
+    fn mark(&mut self, column: &str, text: &str, meaning: Meaning) {
+        let field = Field::Criticality;
+
+        if meaning == Meaning::Yes {
+            self.replace(field, MOST_CRITICAL);
+        } else if meaning == Meaning::Unknown && self.fields.get(field) != MOST_CRITICAL {
+            // To take the category would be to read the mark as no.
+            self.replace(field, "");
+            self.unusable.push((field, unknown_value(column, text)));
+        }
+    }
+
+    /// Whether its criticality would let a command for many devices cut this one off.
+    pub(super) fn is_uncritical(&self) -> bool {
+        !needs_naming(self.fields.get(Field::Criticality))
+    }
+
+    pub(super) fn suspect(&mut self, target: Target, column: &str, text: &str, problem: &str) {
+        self.suspects.push(Suspect {
+            target,
+            value: text.to_owned(),
+            problem: format!("{column} is {}: {problem}", cell::quoted(text)),
+        });
+    }
+
+    /// Sets a field, and forgets what was wrong with its former value.
+    pub(super) fn replace(&mut self, field: Field, value: &str) {
+        self.fields.set(field, value);
+        self.suspects
+            .retain(|suspect| suspect.target != Target::Field(field));
+        self.unusable.retain(|(other, _)| *other != field);
     }
 
     fn add(&mut self, target: Target, cell: String) {
@@ -146,6 +228,21 @@ pub fn key_text(field: Field, value: &str) -> String {
     }
 }
 
+fn unknown_value(column: &str, text: &str) -> String {
+    let value = cell::quoted(text);
+
+    format!("{column} is {value}, which Ward does not know: say what it means with --value")
+}
+
+/// The addresses in a cell such as `LAN 02:00:00:11:22:02, WLAN 02:00:00:11:22:03`.
+fn macs_in(text: &str) -> Vec<String> {
+    let parts = text.split([' ', ',', ';', '/', '|', '(', ')', '=']);
+    let macs = parts.filter_map(normal_mac);
+
+    macs.filter(|mac| !is_placeholder(Target::Field(Field::Mac), mac))
+        .collect()
+}
+
 fn one_line(cell: &str) -> String {
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -160,7 +257,6 @@ fn value_of(target: Target, text: &str) -> String {
         Field::Criticality,
     ];
     match target {
-        Target::Field(Field::Criticality) if is_most_critical(&text) => MOST_CRITICAL.to_owned(),
         Target::Field(Field::Mac)
             if text.split(':').filter(|byte| !byte.is_empty()).count() == 6 =>
         {
@@ -168,7 +264,11 @@ fn value_of(target: Target, text: &str) -> String {
         }
         Target::Field(field) if matched.contains(&field) => cell::half_width(&text),
         _ if is_id(target) => cell::whole_number(&cell::half_width(&text)).to_owned(),
-        Target::Device | Target::Field(_) | Target::Ignored => text,
+        Target::Device
+        | Target::Field(_)
+        | Target::LifeSupport
+        | Target::Status
+        | Target::Ignored => text,
     }
 }
 

@@ -6,28 +6,36 @@ use common::error::Error;
 use spreadsheet::cell::{has_digit, quoted};
 use spreadsheet::conversions;
 
+use super::criticality::is_most_critical;
 use super::mapping::Target;
 use super::names::terms;
 use super::record::is_placeholder;
-use crate::field::{Field, criticality_rank};
+use crate::field::{Field, MOST_CRITICAL, criticality_rank, is_sensitive, needs_naming};
 use crate::row::Row;
 use crate::version_change;
 
 /// The checks that a person has turned off.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Overwrite {
+pub struct Overwrite<'a> {
     /// Takes a version that is not evidently later.
     pub version: bool,
     /// Takes any serial and criticality.
     pub identity: bool,
+    /// The ids of the devices that may lose the criticality life support.
+    pub lower: &'a [String],
 }
 
-impl Overwrite {
+impl Overwrite<'_> {
     /// For a comparison, which stores nothing.
     pub const ALL: Self = Self {
         version: true,
         identity: true,
+        lower: &[],
     };
+
+    pub(super) fn may_lower(self, device: &Row) -> bool {
+        self.identity || self.lower.contains(&device.id)
+    }
 
     /// Why the device retains its value, while the rest of the row is taken.
     pub(super) fn reason_to_retain(
@@ -43,16 +51,28 @@ impl Overwrite {
                  `ward device edit` changes it"
             ));
         }
+
+        let is_less_known = || is_sensitive(before) == Some(true) && is_sensitive(after).is_none();
+        if field == Field::DataSensitivity && is_less_known() && !self.identity {
+            return Some(format!(
+                "the kind of data stays {before}, since Ward does not know {}; \
+                 --overwrite takes it",
+                quoted(after)
+            ));
+        }
+
         let rank = criticality_rank(after);
         let is_lowered_by_unknown =
             rank == criticality_rank("other") && rank > device.criticality_rank();
-        (field == Field::Criticality && is_lowered_by_unknown && !self.identity).then(|| {
-            format!(
-                "the criticality stays {}, since Ward cannot rank {}; --overwrite takes it",
-                device.criticality,
-                quoted(after)
-            )
-        })
+        (field == Field::Criticality && is_lowered_by_unknown && !self.may_lower(device)).then(
+            || {
+                format!(
+                    "the criticality stays {}, since Ward cannot rank {}; --overwrite takes it",
+                    device.criticality,
+                    quoted(after)
+                )
+            },
+        )
     }
 
     /// Refuses a version that does not follow from the device's.
@@ -64,6 +84,41 @@ impl Overwrite {
         }
         Ok(())
     }
+}
+
+/// What a device would lose with the criticality `after`, if that is or may be life support.
+pub(super) fn lost_life_support(
+    device: &Row,
+    after: &str,
+    are_classes_known: bool,
+) -> Option<&'static str> {
+    if after == MOST_CRITICAL {
+        return None;
+    }
+    if is_most_critical(&device.criticality) {
+        return Some("stays life-support");
+    }
+
+    // A category such as `High` hides the criticality of the class, and still protects the device.
+    let loses_protection = needs_naming(&device.criticality) && !needs_naming(after);
+    let mut classes = device.class.iter().chain(&device.class_before_images);
+
+    if loses_protection && classes.any(|class| is_most_critical(&class.criticality)) {
+        Some("retains its criticality, since its class is life-support")
+    } else if !are_classes_known && (loses_protection || device.criticality.is_empty()) {
+        Some("retains its criticality, since its class could not be read and may be life-support")
+    } else {
+        None
+    }
+}
+
+/// Whether two models are named, and neither name is a shorter form of the other.
+pub(super) fn are_different_models(one: &str, other: &str) -> bool {
+    !one.is_empty()
+        && !other.is_empty()
+        && one != other
+        && !includes(one, other)
+        && !includes(other, one)
 }
 
 /// A list may correct a vendor or a model, but whoever imports it must see what that means.

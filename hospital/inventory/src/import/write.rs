@@ -10,7 +10,8 @@ use futures::{StreamExt, stream};
 use kms_client::Client;
 use kms_client::model::{Device, NewDevice};
 
-use super::plan::{Outcome, Plan, PlannedRow};
+use super::plan::Plan;
+use super::planned_row::{Outcome, PlannedRow};
 use crate::declared::Declared;
 use crate::edit::put;
 use crate::field::Fields;

@@ -1,6 +1,6 @@
 //! Mappings of columns, and what rows would change.
 
-use inventory::Field::{AssetNumber, Location, Mac, Serial, Vendor};
+use inventory::Field::{AssetNumber, Location, Mac, Model, Serial, Vendor};
 use inventory::import::{Mapping, Outcome, Plan, Target};
 use inventory::testing::Site;
 use kms_client::model::DeviceState;
@@ -16,10 +16,12 @@ fn plan(site: &Site, lines: &[&str]) -> Plan {
     import(site, lines.join("\n").as_bytes()).unwrap().0
 }
 
-/// Each row as its outcome, its device and its problem.
+/// Each row as its outcome, its device, and the problems of the row or its cells.
 fn results(plan: &Plan) -> Vec<String> {
-    let rows = plan.rows.iter();
-    let texts = rows.map(|it| format!("{:?} {} {}", it.outcome, it.device, it.problem));
+    let texts = plan.rows.iter().map(|row| {
+        let of_cells: String = row.left_out.iter().map(|cell| &*cell.problem).collect();
+        format!("{:?} {} {}{of_cells}", row.outcome, row.device, row.problem)
+    });
     texts.map(|text| text.trim().to_owned()).collect()
 }
 
@@ -112,8 +114,7 @@ fn rows_are_matched_by_each_key_and_empty_cells_erase_nothing() {
     assert_eq!(plan.summary(), summary);
 }
 
-#[test]
-fn what_cannot_be_decided_is_unreadable() {
+fn site_with_keys() -> Site {
     let mut site = Site::new();
     site.enroll(
         "mon-1",
@@ -121,20 +122,21 @@ fn what_cannot_be_decided_is_unreadable() {
     );
     site.enroll("mon-2", &[(AssetNumber, "A2"), (Mac, "00:a0:37:00:00:01")]);
     site.enroll("old", &[(AssetNumber, "A3")]).state = DeviceState::Revoked;
-    let long = format!("B1;{};;", "x".repeat(257));
+    site
+}
+
+#[test]
+fn what_cannot_be_decided_is_unreadable() {
+    let site = site_with_keys();
     for (rows, expected) in [
-        (&["B1;S9;;", "B2;s9;;"][..], "is also in line"),
-        (&["A2;S1;;"], "serial S1 is that of mon-1"),
-        (&["B1;;;00:a0:37:00:00:01"], "is that of mon-2"),
+        (&[";S9;Acme;", ";s9;Acme Inc;"][..], "is also in line"),
+        (&[";1.2E+11;Acme;"], "a spreadsheet"),
         (&["A2;S7;;", "A2;S8;;"], "is also in line"),
         (&["A3;S7;;"], "old is revoked"),
-        (&["B1;1.2E+11;;"], "serial is \"1.2E+11\": a spreadsheet"),
-        (&["B1;;;00:a0"], "one MAC address"),
         (&["B1;S9;Acme;;Inc."], "more cells"),
         (&["ICU 412;;;"], "only one cell"),
         (&[";n/a;Acme;"], "can be an id"),
         (&["mon-1;S9;;"], "another device's"),
-        (&[&*long], "more than 256 bytes"),
     ] {
         let plan = plan(&site, &[&["asset_number;serial;vendor;mac"], rows].concat());
         for row in &plan.rows {
@@ -145,6 +147,65 @@ fn what_cannot_be_decided_is_unreadable() {
             );
         }
     }
+}
+
+#[test]
+fn an_unusable_cell_is_named_and_the_rest_of_its_row_is_taken() {
+    let site = site_with_keys();
+    let long = format!("B1;{};;", "x".repeat(257));
+
+    for (rows, expected) in [
+        (&["B1;S9;;", "B2;s9;;"][..], "is also in line"),
+        (&["A2;S1;;"], "serial S1 is that of mon-1"),
+        (&["B1;;;00:a0:37:00:00:01"], "is that of mon-2"),
+        (&["B1;1.2E+11;;"], "serial is \"1.2E+11\": a spreadsheet"),
+        (&["B1;;;00:a0"], "one MAC address"),
+        (&[&*long], "more than 256 bytes"),
+        (&["1.2E+11;S9;;"], "a spreadsheet"),
+    ] {
+        let rows: Vec<_> = rows.iter().map(|row| format!("{row};OR")).collect();
+        let plan = plan(
+            &site,
+            &["asset_number;serial;vendor;mac;room", &rows.join("\n")],
+        );
+
+        for row in &plan.rows {
+            let changes = |field| row.changes.iter().any(|change| change.field == field);
+            assert!(changes(Location), "{row:?}");
+            assert!(!changes(row.left_out[0].field), "{row:?}");
+            assert!(row.left_out[0].problem.contains(expected), "{row:?}");
+        }
+    }
+}
+
+#[test]
+fn a_row_with_the_keys_of_two_devices_changes_neither() {
+    let mut site = site_with_keys();
+    site.enroll("mon-4", &[(AssetNumber, "A4"), (Serial, "S4")]);
+
+    let plan = plan(&site, &["asset_number;serial;room", "A4;S1;OR"]);
+    assert_eq!(plan.rows[0].outcome, Outcome::Unreadable);
+}
+
+#[test]
+fn models_may_share_a_serial_and_a_device_may_have_two_mac_addresses() {
+    let mut site = site_with_keys();
+    site.enroll(
+        "ct",
+        &[(AssetNumber, "A5"), (Model, "Tomo 64"), (Serial, "17")],
+    );
+    let lines = [
+        "asset_number;model;serial;mac",
+        "A5;Tomo 64;17;",
+        "B1;Sono 2;17;",
+        "B2;Sono 20;17;",
+        "A2;;;00:a0:37:00:00:09, 00:a0:37:00:00:01",
+    ];
+
+    assert_eq!(
+        results(&plan(&site, &lines)),
+        ["Match ct", "New b1", "New b2", "Match mon-2"]
+    );
 }
 
 #[test]
@@ -208,10 +269,10 @@ fn answers_of_the_mds2_form_are_read_and_an_invalid_one_is_named() {
     });
     assert_eq!(
         values.collect::<Vec<_>>(),
-        ["no n/a", "see-notes yes", "", "", "no", ""]
+        ["no n/a", "see-notes yes", "", "yes", "no", ""]
     );
-    assert_eq!(plan.with(Outcome::New).count(), 5);
-    let problem = &plan.rows[3].problem;
+    assert_eq!(plan.with(Outcome::New).count(), 6);
+    let problem = &plan.rows[3].left_out[0].problem;
     assert!(
         problem.contains("perhaps") && problem.contains("write yes, no"),
         "{problem}"
@@ -233,10 +294,10 @@ fn a_serial_is_doubled_only_among_vendors_that_may_be_the_same() {
     assert_eq!(
         results(&plan(&Site::new(), &lines)),
         [
-            "Unreadable b1 serial S77 is also in line 4: correct one",
+            "New b1 serial S77 is also in line 4: correct one",
             "New b2",
-            "Unreadable b3 serial S77 is also in line 2: correct one",
-            "Unreadable b4 serial S77 is also in line 4: correct one",
+            "New b3 serial S77 is also in line 2: correct one",
+            "New b4 serial S77 is also in line 4: correct one",
             "New b5",
             "New b6",
             "Unreadable b2 it repeats line 3: remove it",

@@ -6,6 +6,7 @@ mod classes;
 mod diagnoses;
 mod exports;
 mod imports;
+mod meanings;
 mod paths;
 mod rows;
 mod saved_lists;

@@ -90,10 +90,10 @@ fn a_version_is_replaced_only_by_a_later_one() {
         ("2.12", "mon-1: 2.12|OR", "1 taken"),
         ("2.1", "mon-1: OR", "stays 2.10"),
         ("2,1", "mon-1: OR", "stays 2.10"),
-        ("2.100", "", "may have made"),
-        ("2.4", "", "is older"),
-        ("2,12", "", "into a number"),
-        ("current", "", "cannot be compared"),
+        ("2.100", "mon-1: OR", "may have made"),
+        ("2.4", "mon-1: OR", "is older"),
+        ("2,12", "mon-1: OR", "into a number"),
+        ("current", "mon-1: OR", "cannot be compared"),
     ] {
         let text = format!("device;version;location\nmon-1;{version};OR");
         let (plan, account) = import(&site, text.as_bytes()).unwrap();
@@ -148,7 +148,7 @@ fn what_is_known_is_not_replaced_silently_by_a_doubtful_value() {
         ("Serial;Version", "Z7;2.3", "", "another serial"),
         ("Version", "2.2999999999999998", "", "a number"),
         ("Risk;Room", "Class 3;OR", "p: OR", "stays life-support"),
-        ("Risk", "Diagnostic", "p: diagnostic", ""),
+        ("Risk", "Diagnostic", "", "--lower p"),
     ] {
         check(
             &site,
@@ -184,6 +184,13 @@ fn a_cell_that_matters_is_read_or_named() {
         ("Risk;Life Support", "B;Yes", "1: life-support|1", ""),
         ("Risk;Life Support", "B;No", "1: B|1", ""),
         ("MAC", "0:9:fb:cc:d:2", "1: 00:09:fb:cc:0d:02|1", ""),
+        (
+            "MAC",
+            "LAN 0200.0000.0001 / 0200.0000.0002",
+            "1: 02:00:00:00:00:01|1",
+            "00:02, only",
+        ),
+        ("Location;Room", "ICU;04. Jan", "1: ICU|1", "Room is"),
         ("Status Description", "Disposed", "", "not enrolled"),
         ("Disposal Date", "2001-01-02", "", "not enrolled"),
         ("Disposal Date", "12/31/9999", "1: 1", ""),

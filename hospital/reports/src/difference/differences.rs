@@ -256,6 +256,15 @@ fn caveats(
             first_of(&lines, 10)
         ));
     }
+
+    let rows = plan.iter().flat_map(|plan| &plan.rows);
+    let incomplete = rows.filter(|row| !row.left_out.is_empty());
+    let lines: Vec<_> = incomplete.map(|row| row.line.to_string()).collect();
+    if !lines.is_empty() {
+        let lines = first_of(&lines, 10);
+        caveats.push(format!("lines of the file with an unusable cell: {lines}"));
+    }
+
     caveats
 }
 

@@ -489,6 +489,27 @@ async function aListIsImportedOnlyAsItsPreviewShowedIt({ page }) {
   assert.deepEqual(page.problems, []);
 }
 
+async function aPersonExplainsAMarkAndNamesTheDeviceThatIsLowered({ page }) {
+  const dialog = page.getByRole("dialog");
+  const list = "device;Risk;Life Support\nus-1;Diagnostic;○\nus-2;Diagnostic;○";
+  const file = { name: "list.csv", mimeType: "text/csv", buffer: Buffer.from(list) };
+  for (const id of ["us-1", "us-2"]) await ward(`device edit ${id} --criticality life-support`);
+
+  await dialog.getByRole("button", { name: "Close" }).click();
+  await page.getByRole("button", { name: "Import a list…" }).click();
+  await dialog.getByLabel("CSV file or Excel workbook").setInputFiles(file);
+  await dialog.getByLabel("Meaning of ○ under Life Support").selectOption("no");
+  await dialog.getByLabel("us-2 is not life support").check();
+  await dialog.getByText("Criticality: life-support → diagnostic").waitFor();
+  await checkAccessibility(page);
+  await dialog.getByRole("button", { name: "Import" }).click();
+  await dialog.getByText("Updated: 1").waitFor();
+
+  assert.match(await ward("device show us-1"), /life-support/);
+  assert.match(await ward("device show us-2"), /diagnostic/);
+  assert.deepEqual(page.problems, []);
+}
+
 support.run(
   enrolDevices,
   theListHasTheExploitedFindingFirstAndFilters,
@@ -508,4 +529,5 @@ support.run(
   anInstalledPatchResolvesTheFindingOfItsDevice,
   severalFindingsAreAcceptedExceptOneThatHasChanged,
   aListIsImportedOnlyAsItsPreviewShowedIt,
+  aPersonExplainsAMarkAndNamesTheDeviceThatIsLowered,
 );

@@ -4,9 +4,13 @@ use std::path::Path;
 
 use clap::Args;
 use common::error::Error;
+use common::text::counted_ungrouped;
 use inventory::Field;
-use inventory::import::{DeviceList, MappedFile, StoredMappings, Target, implied_field};
+use inventory::import::{
+    DeviceList, ListedValue, MappedFile, Meaning, StoredMappings, Target, implied_field,
+};
 use kms_client::Client;
+use spreadsheet::cell::quoted;
 
 use crate::error::{Failure, Reason};
 use crate::notices::print_plain;
@@ -20,6 +24,12 @@ pub(crate) struct MapArguments {
     #[arg(long, value_name = "COLUMN=FIELD", value_parser = assignment, help = map_help())]
     #[arg(long_help = format!("{}\n\n{JOINED_HELP}", map_help()))]
     map: Vec<(String, Target)>,
+    /// Say what a value means, such as 'Life Support:LS=yes'; may be repeated.
+    ///
+    /// An import lists the values that Ward does not know with their possible answers, and keeps
+    /// the answers with the mapping. The answer `unknown` removes a kept one.
+    #[arg(long, value_name = "COLUMN:VALUE=ANSWER", value_parser = value_answer)]
+    value: Vec<(String, Meaning)>,
 }
 
 /// A table with its mapping.
@@ -33,7 +43,7 @@ impl DeviceFile {
     pub(crate) async fn read(
         client: &Client,
         path: &Path,
-        MapArguments { map }: &MapArguments,
+        MapArguments { map, value }: &MapArguments,
         read: &ReadArguments,
     ) -> Result<Self, Failure> {
         let name = path.display().to_string();
@@ -44,11 +54,47 @@ impl DeviceFile {
         });
         let mapped = MappedFile::read(&bytes, &read.options(), stored, map);
         let mapped = mapped.map_err(|error| Failure::from(error).of(&name))?;
-        let file = Self { name, mapped };
+        let mut file = Self { name, mapped };
         if file.mapped.has_new_mapping {
             file.print_mapping();
         }
+
+        for (cell, meaning) in value {
+            let answered = file.answer(cell, *meaning);
+            answered.map_err(|error| Failure::from(error).of(&file.name))?;
+        }
+
         Ok(file)
+    }
+
+    /// Gives `COLUMN:VALUE` a meaning. Both parts may have colons of their own.
+    fn answer(&mut self, cell: &str, meaning: Meaning) -> Result<(), Error> {
+        let mapping = &mut self.mapped.mapping;
+        let colons = cell.rmatch_indices(':');
+        let mut splits = colons.map(|(at, _)| (&cell[..at], &cell[at + 1..]));
+
+        let (column, value) = splits
+            .find(|(column, _)| mapping.position(column).is_some())
+            .or_else(|| cell.split_once(':'))
+            .ok_or_else(|| Error::invalid(VALUE_FORM))?;
+
+        mapping.answer(column, value, meaning)
+    }
+
+    /// Lets a person say what the unknown values mean.
+    pub(super) fn request_meanings(&mut self) -> Result<(), Failure> {
+        let values = unknown_values(&self.list()?);
+
+        for value in values {
+            let Some(meaning) = request_meaning(&value)? else {
+                break;
+            };
+            self.mapped
+                .mapping
+                .answer(&value.column, &value.value, meaning)?;
+        }
+
+        Ok(())
     }
 
     fn print_mapping(&self) {
@@ -88,10 +134,54 @@ impl DeviceFile {
     }
 }
 
+pub(super) fn unknown_values(list: &DeviceList<'_>) -> Vec<ListedValue> {
+    let unknown = list
+        .questions()
+        .filter(|value| value.meaning == Meaning::Unknown);
+
+    unknown.cloned().collect()
+}
+
+/// `None` if the person wants no further question.
+fn request_meaning(value: &ListedValue) -> Result<Option<Meaning>, Failure> {
+    print_plain(format!(
+        "{} is {} in {}, first in line {}. {}",
+        value.column,
+        quoted(&value.value),
+        counted_ungrouped(value.rows, "row"),
+        value.first_line,
+        value.question
+    ));
+
+    let meanings = Meaning::alternatives(value.meanings);
+    loop {
+        let typed = prompt(&format!("Type {meanings} [Enter skips it, q skips all]: "))?;
+        if typed.is_empty() || typed.trim() == "q" {
+            return Ok(None);
+        }
+        if typed.trim().is_empty() {
+            return Ok(Some(Meaning::Unknown));
+        }
+        if let Ok(meaning) = typed.parse::<Meaning>()
+            && value.meanings.contains(&meaning)
+        {
+            return Ok(Some(meaning));
+        }
+    }
+}
+
+fn value_answer(text: &str) -> Result<(String, Meaning), Error> {
+    let (cell, meaning) = text
+        .rsplit_once('=')
+        .ok_or_else(|| Error::invalid(VALUE_FORM))?;
+
+    Ok((cell.to_owned(), meaning.parse()?))
+}
+
 fn map_help() -> String {
     format!(
         "Read a column as a field, such as 'Tag No=asset_number'; may be repeated. The fields are \
-         device, {}, and ignore. Others are read as proposed",
+         device, {}, life_support, status, and ignore. Others are read as proposed",
         Field::ALL.map(Field::as_str).join(", ")
     )
 }
@@ -106,5 +196,6 @@ fn assignment(text: &str) -> Result<(String, Target), Error> {
     Ok((column.trim().to_owned(), target))
 }
 
+const VALUE_FORM: &str = "write COLUMN:VALUE=ANSWER, such as 'Life Support:LS=yes'";
 const JOINED_HELP: &str = "Several columns for location or contact are joined. Two columns of one \
                            name with different values need this option.";

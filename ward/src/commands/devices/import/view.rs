@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use common::text::first_of;
-use inventory::import::{Change, Mapping, MatchedBy, Outcome, Plan, PlannedRow};
+use inventory::import::{Change, ListedValue, Mapping, MatchedBy, Outcome, Plan, PlannedRow};
 use serde::Serialize;
 use spreadsheet::Account;
 use sys::terminal::visible_value;
@@ -24,6 +24,7 @@ pub(super) struct ImportView<'a> {
     #[serde(flatten)]
     plan: &'a Plan,
     account: Account,
+    unknown_values: Vec<ListedValue>,
 }
 
 impl<'a> ImportView<'a> {
@@ -31,6 +32,7 @@ impl<'a> ImportView<'a> {
         plan: &'a Plan,
         mapping: &'a Mapping,
         account: Account,
+        unknown_values: Vec<ListedValue>,
         dry_run: bool,
         enroll: bool,
     ) -> Self {
@@ -43,6 +45,7 @@ impl<'a> ImportView<'a> {
             counts: counts.into(),
             plan,
             account,
+            unknown_values,
         }
     }
 
@@ -109,9 +112,14 @@ fn detail(row: &PlannedRow) -> String {
     let observed = |it: &Change| format!("observed {} is {}", it.field.as_str(), it.before);
     let by_mac =
         (row.matched_by == MatchedBy::ObservedMac).then(|| "matched by its observed MAC".into());
+    let left_out = row
+        .left_out
+        .iter()
+        .map(|cell| format!("{} left out", cell.field.as_str()));
     let parts = by_mac.into_iter().chain(row.changes.iter().map(change));
     let parts: Vec<_> = parts
         .chain(row.not_as_observed.iter().map(observed))
+        .chain(left_out)
         .collect();
     parts.join("; ")
 }
