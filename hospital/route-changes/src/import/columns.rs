@@ -1,13 +1,14 @@
 //! The columns of a file of routes, and the route that a row describes.
 
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use common::error::Error;
-use common::text::nearest;
-use inventory::import::is_status_column;
+use common::text::{first_of, nearest};
+use inventory::import::{is_status_column, unknown_statuses};
 use routes::fields::Field;
 use routes::{Route, Service, values};
-use spreadsheet::{DoubledColumn, Row, cell, conversions};
+use spreadsheet::{DoubledColumn, Row, Sheet, cell, conversions};
 
 pub struct Columns {
     fields: spreadsheet::Columns<Field>,
@@ -95,6 +96,47 @@ impl Columns {
     }
 }
 
+impl ParsedRow {
+    /// A rule `n/a` or `all` would allow only messages of that name, and so stop the device. A rule
+    /// that the stored route has already is meant literally.
+    pub(super) fn refuse_remarks_as_rules(&mut self, stored: Option<&Route>) {
+        for field in Field::options().filter(|field| matches!(field, Field::Allow(_))) {
+            let text = field.text(&self.route);
+            let is_stored = stored.is_some_and(|stored| field.text(stored) == text);
+
+            if is_remark(&text) && !is_stored {
+                self.errors.push(format!(
+                    "{field} `{text}` would allow only what has this name: empty the cell to \
+                     allow everything, or set such a rule with `ward route edit`"
+                ));
+            }
+        }
+    }
+}
+
+/// Names the statuses that may mean that a device is disposed, and whose rows are read.
+pub(super) fn note_on_statuses(sheet: &Sheet) -> Option<String> {
+    let rows = sheet.rows.iter();
+    let unknown = rows.flat_map(|row| unknown_statuses(&sheet.header, row));
+    let unknown: BTreeSet<_> = unknown.map(cell::quoted).collect();
+    if unknown.is_empty() {
+        return None;
+    }
+
+    let values = first_of(&Vec::from_iter(unknown), 20);
+    Some(format!(
+        "Ward does not know the status {values}, which skips no row; write Disposed to skip one"
+    ))
+}
+
+fn is_remark(rule: &str) -> bool {
+    let rule = rule.to_lowercase();
+
+    // `/` is a path or a topic.
+    let is_placeholder = !rule.is_empty() && rule != "/" && cell::is_placeholder(&rule);
+    is_placeholder || REMARKS.split(' ').any(|remark| remark == rule)
+}
+
 fn set(field: Field, route: &mut Route, text: &str) -> Result<(), Error> {
     let is_id = [Field::Device, Field::Edge, Field::Service].contains(&field);
     let is_address = [Field::Listen, Field::From].contains(&field);
@@ -157,3 +199,5 @@ fn with_suggestion(cell: &str) -> String {
 pub(super) const HEADER: &str = "the header is device,protocol,edge,listen,from,service";
 const REQUIRED: [Field; 4] = [Field::Device, Field::Listen, Field::From, Field::Service];
 const UPSTREAM: &str = "upstream";
+const REMARKS: &str = "all any everything unrestricted default alle yes y true ja no n false nein \
+    x ✓ ✔ na #n/a";

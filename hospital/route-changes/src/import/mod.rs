@@ -29,7 +29,8 @@ pub fn table(bytes: &[u8], options: &Options) -> Result<(Columns, Sheet), Error>
         .ok_or_else(|| Error::invalid(format!("no line names the columns: {HEADER}")))?;
     let columns = Columns::of(&sheet.header)?;
     sheet.check_not_empty().map_err(invalid)?;
-    sheet.skip(inventory::import::disposal);
+    let now_ms = sys::clock::wall_ms();
+    sheet.skip(|header, row| inventory::import::disposal(header, row, now_ms));
     if sheet.rows.is_empty() {
         return Err(Error::invalid(
             "the status of every row says that its device is disposed",

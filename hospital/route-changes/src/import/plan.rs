@@ -8,7 +8,7 @@ use routes::fields::{self, Difference, Field, Fields};
 use routes::{EntryError, EntryName, Route, Service, check};
 use spreadsheet::{Account, Outcome, Row, Sheet};
 
-use super::columns::{Columns, ParsedRow};
+use super::columns::{Columns, ParsedRow, note_on_statuses};
 use crate::{boxes, lookup, precheck};
 
 #[derive(Default)]
@@ -59,6 +59,7 @@ impl Plan {
             let name = row.route.name();
             let former = stored.get(&name).copied();
             retain_options(&mut row, columns, former);
+            row.refuse_remarks_as_rules(former);
             let service = plan.service(list, &row.route.service).ok();
             boxes::set_profile(list, service, former, &mut row.route);
             let mut planned = PlannedRow::new(line, row, columns, former);
@@ -202,9 +203,12 @@ impl Plan {
                 Outcome::Taken.at(row.line, "")
             }
         };
-        sheet.account(self.rows.iter().map(decision), |column| {
+        let mut account = sheet.account(self.rows.iter().map(decision), |column| {
             Columns::field(sheet.header.cell(column))
-        })
+        });
+
+        account.assumed.notes.extend(note_on_statuses(sheet));
+        account
     }
 
     /// The routes that the cluster has as the file has them.

@@ -222,3 +222,21 @@ fn a_disposed_device_gets_no_route() {
     check_report(text, &["Skipped line 2: Status is", "1 taken, 1 skipped"]);
     assert_eq!(plan(text).changes().routes.len(), 1);
 }
+
+#[test]
+fn a_status_that_only_resembles_a_disposal_skips_no_route() {
+    let text = "device,listen,from,service,Status\n\
+                mon-2,10.0.0.4:2,any,lab,Active - Removed from PM\n\
+                mon-3,10.0.0.4:3,any,lab,Lost and found";
+
+    check_report(text, &["not know the status \"Lost and found\"", "2 taken"]);
+}
+
+#[test]
+fn a_remark_in_a_column_of_rules_is_no_rule() {
+    for remark in ["ALL", "TBD", "n/a", "-", "Yes"] {
+        let text = format!("device,listen,from,service,allow_hl7\nm,10.0.0.4:2,any,lab,{remark}");
+
+        check_report(&text, &["would allow only what has this name"]);
+    }
+}
