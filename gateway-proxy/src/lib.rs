@@ -16,6 +16,7 @@
 //! * How the cluster's routes arrive: `process/cluster_routes/`
 //! * The order of the steps in a change of routes: `process/cluster_routes/handover.rs`
 //! * Floating addresses, for a standby edge: `config/floating.rs`
+//! * Which member gets such an address: `process/health/level.rs`; its flows: `edge/floating.rs`
 //! * Which devices a member of an edge group serves: `admission/group.rs`
 //! * Routes that lead back to themselves: `flow/loops.rs`
 //!
@@ -87,6 +88,7 @@ pub mod drain;
 pub mod edge;
 pub mod firewall;
 pub mod flow;
+pub mod host_address;
 pub mod limits;
 pub mod memory;
 pub mod port;

@@ -1,8 +1,7 @@
 //! Where the cluster may make this gateway listen or connect (ADR 0052). What the settings file
 //! itself names is not held to the bounds.
 
-use std::io::ErrorKind;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::RangeInclusive;
 
 use common::error::Error;
@@ -12,6 +11,7 @@ use net::identity::Endpoint;
 
 use super::file::{BoundsSection, ReverseBoundsSection, Role};
 use super::{ConfigError, meaningless, parse_network};
+use crate::host_address::is_missing;
 
 /// `[bounds]`, checked, and the addresses that are refused whatever it says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -259,7 +259,7 @@ impl OwnAddress {
     }
 
     fn covers(self, ip: IpAddr, port: u16) -> bool {
-        let is_host = |own: IpAddr| own == ip || (own.is_unspecified() && is_local(ip));
+        let is_host = |own: IpAddr| own == ip || (own.is_unspecified() && !is_missing(ip));
         self.port == port && self.ip.is_none_or(is_host)
     }
 }
@@ -284,12 +284,6 @@ impl From<&HostPort> for OwnAddress {
             port: address.port(),
         }
     }
-}
-
-/// Whether this host has the address; true where the kernel does not say.
-fn is_local(ip: IpAddr) -> bool {
-    let bound = UdpSocket::bind((ip, 0));
-    !bound.is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }
 
 fn each<T>(

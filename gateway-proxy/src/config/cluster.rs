@@ -2,7 +2,7 @@
 //! means here. Each is checked as if it were written in the file, with its profile filled in.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use protocols::protocol::Protocol;
@@ -15,6 +15,7 @@ use super::{
     Service, TlsProfile, address, edge, listen, meaningless, named_service, refuse_other_role,
     reverse, tls,
 };
+use crate::host_address;
 
 #[derive(Clone, Debug)]
 pub struct ClusterSettings {
@@ -155,7 +156,7 @@ impl ClusterSettings {
 
     fn route_profile(&self, route: &routes::Route) -> Result<RouteProfile, Refusal> {
         // Its rules would cut the box itself off from the network.
-        if self.is_box && UdpSocket::bind((route.listen.ip(), 0)).is_ok() {
+        if self.is_box && host_address::is_present(route.listen.ip()) {
             let message = "listen: that is the box's own address; give that of the server";
             return Err(Refusal::new(message));
         }

@@ -1,5 +1,5 @@
 //! Finds the devices whose listeners are bound to an address that this host no longer has. Such a
-//! listener stays open and reports no error. A floating address may be absent, and is only shown.
+//! listener stays open and reports no error. A floating address may be absent: see `floating.rs`.
 
 use std::collections::{HashMap, HashSet};
 use std::io::ErrorKind;
@@ -12,6 +12,7 @@ use routes::EntryName;
 use super::{GatewayState, Health};
 use crate::admin::FloatingAddress;
 use crate::config::{Config, RoleConfig};
+use crate::host_address::{is_missing, is_present};
 
 /// The addresses of the listeners, with port 0.
 #[derive(Default)]
@@ -20,7 +21,6 @@ pub(super) struct ListenAddresses {
     devices: HashMap<DeviceId, Vec<Option<SocketAddr>>>,
     /// Of an edge's routes. A core's address is not listed: another core may carry its routes.
     routes: Vec<(EntryName, SocketAddr)>,
-    floating: Vec<IpAddr>,
 }
 
 /// What depends on an address that the host lacks.
@@ -50,7 +50,7 @@ impl Health {
     pub(super) fn floating_state(&self, has_only_unknown_devices: bool) -> GatewayState {
         // A lease is used only once the devices are known.
         let has_devices = self.0.device_table.lease().until().is_some();
-        if self.0.addresses.load().floating.is_empty() {
+        if self.0.floating.addresses().is_empty() {
             GatewayState::Ready
         } else if has_only_unknown_devices {
             GatewayState::NotReady
@@ -63,21 +63,18 @@ impl Health {
 
     /// Asks the kernel which of the floating addresses this host has now.
     pub(crate) fn floating_addresses(&self) -> Vec<FloatingAddress> {
-        let addresses = self.0.addresses.load();
+        let addresses = self.0.floating.addresses();
         let check = |&address: &IpAddr| FloatingAddress {
             address,
             is_present: is_present(address),
         };
-        addresses.floating.iter().map(check).collect()
+        addresses.iter().map(check).collect()
     }
 }
 
 impl ListenAddresses {
     pub(super) fn of(config: &Config) -> Self {
-        let mut addresses = Self {
-            floating: config.floating.clone(),
-            ..Self::default()
-        };
+        let mut addresses = Self::default();
         match &config.role {
             RoleConfig::Edge(edge) => {
                 for route in &edge.routes {
@@ -107,7 +104,7 @@ impl ListenAddresses {
     /// Asks the kernel for each address by binding it. Nothing is sent.
     pub(super) fn lost(&self) -> Lost {
         self.lost_where(|address| match UdpSocket::bind(address) {
-            Ok(socket) => is_bound_to_missing_address(&socket),
+            Ok(_) => is_missing(address.ip()),
             Err(error) => error.kind() == ErrorKind::AddrNotAvailable,
         })
     }
@@ -151,53 +148,9 @@ impl ListenAddresses {
     }
 }
 
-/// False also where the kernel does not answer.
-fn is_present(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(_) => UdpSocket::bind((ip, 0)).is_ok_and(|it| !is_bound_to_missing_address(&it)),
-        IpAddr::V6(ip) => {
-            let digits = format!("{:032x}", ip.to_bits());
-            let all = std::fs::read_to_string("/proc/net/if_inet6").unwrap_or_default();
-            all.lines().any(|line| line.starts_with(&digits))
-        }
-    }
-}
-
-/// With `ip_nonlocal_bind`, any address can be bound. Linux still has no route from an IPv4 address
-/// that the host lacks.
-fn is_bound_to_missing_address(socket: &UdpSocket) -> bool {
-    let own = socket.local_addr().ok().filter(SocketAddr::is_ipv4);
-    let error = own.and_then(|own| socket.connect(own).err());
-    error.is_some_and(|error| error.kind() == ErrorKind::NetworkUnreachable)
-}
-
 #[cfg(test)]
 mod tests {
-    use socket2::{Domain, Socket, Type};
-
     use super::*;
-
-    #[test]
-    fn an_address_is_missing_although_it_can_be_bound() {
-        for (ip, is_missing) in [
-            ([203, 0, 113, 77], true),
-            ([127, 0, 0, 2], false),
-            ([0, 0, 0, 0], false),
-        ] {
-            let socket = Socket::new(Domain::IPV4, Type::DGRAM, None).unwrap();
-            socket.set_freebind_v4(true).unwrap();
-            socket.bind(&SocketAddr::from((ip, 0)).into()).unwrap();
-            let found = is_bound_to_missing_address(&socket.into());
-            assert_eq!(found, is_missing, "{ip:?}");
-        }
-    }
-
-    #[test]
-    fn only_an_address_of_this_host_is_present() {
-        let all = ["127.0.0.1", "::1", "203.0.113.77", "2001:db8::77"];
-        let found = all.map(|ip| is_present(ip.parse().unwrap()));
-        assert_eq!(found, [true, true, false, false]);
-    }
 
     #[test]
     fn a_lost_address_concerns_the_routes_that_listen_on_it() {

@@ -4,13 +4,14 @@
 //! Until then they are in `gateway.toml.stored`, and while that file exists `ward enroll` can be
 //! repeated without a valid token.
 
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use common::error::Error;
 use common::reason::Reason as KmsReason;
 use common::time::{DAY_MS, age};
+use gateway_proxy::host_address;
 use kms_client::model::{Document, DocumentKind};
 use kms_client::{Client, JoinToken};
 use net::identity::{Identity, IdentityDir, Role};
@@ -290,7 +291,7 @@ fn has_local_ops(settings: &Table) -> bool {
         .get("ops")
         .and_then(|ops| ops.get("listen")?.as_str());
     let address = listen.and_then(|text| text.parse::<SocketAddr>().ok());
-    address.is_some_and(|address| UdpSocket::bind((address.ip(), 0)).is_ok())
+    address.is_some_and(|address| host_address::is_present(address.ip()))
 }
 
 /// The paths of certificates and keys anywhere in `value`.
