@@ -3,6 +3,7 @@
 `cable.py serve PORT LOG ADDRESS...`    answers TCP and UDP with whom it sees, and logs that
 `cable.py tcp|udp ADDRESS PORT TEXT N`  sends TEXT N times in one message, and prints the answer
 `cable.py stream PORT TEXT ADDRESS...`  sends TEXT over TCP, UDP and in fragments until it is killed
+`cable.py hold listen|connect ADDRESS PORT`  has one idle connection, and prints how it ends
 `cable.py frames PORT_NAME TEXT`        sends frames of the link layer, and tagged ones with TEXT
 """
 import contextlib
@@ -69,6 +70,22 @@ def stream(port, text, *addresses):
         time.sleep(0.02)
 
 
+def hold(role, address, port):
+    peer = open_socket(address, "tcp")
+    if role == "listen":
+        peer.bind((address, int(port)))
+        peer.listen()
+        peer, _ = peer.accept()
+    else:
+        while peer.connect_ex((address, int(port))):
+            time.sleep(0.05)
+    print("open", flush=True)
+    try:
+        peer.recv(1)
+    except ConnectionResetError:
+        print("reset")
+
+
 def frames(name, text):
     link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
     link.bind((name, 0))
@@ -96,4 +113,4 @@ if verb in ["tcp", "udp"]:
     with open_socket(address, verb) as client:
         print(exchange(client, address, port, text.encode() * int(count), 0.7).decode(), end="")
 else:
-    {"serve": serve, "stream": stream, "frames": frames}[verb](*arguments)
+    {"serve": serve, "stream": stream, "hold": hold, "frames": frames}[verb](*arguments)

@@ -8,14 +8,18 @@
 //!
 //! Servers answer with the address that they see, which is the core's if the tunnel was used.
 
+mod host;
 mod lab;
+mod moves;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 
 use cluster_tests::process::wait;
 
-use self::lab::{BOX, Lab, NODE, OPERATOR, PLANTED, SERVER, SERVER_V6, send};
+use self::lab::{
+    BOX, FOLLOW, GATEWAY, Lab, NODE, OPERATOR, PLANTED, SERVER, SERVER_V6, STATUS, send,
+};
 
 fn one_command_makes_a_box(lab: &Lab) {
     let enroll = lab.invite("box-1 --role edge --group bed-17")
@@ -298,6 +302,9 @@ fn a_box_protects_its_device_and_leaks_nothing() {
         &format!("python3 \"$CABLE\" frames eth1 {PLANTED}"),
     );
     a_host_on_the_uplink_is_not_the_device(&lab);
+    host::a_new_route_resets_an_idle_connection_on_both_sides(&mut lab);
+    host::the_rules_outlast_a_stop_of_nftables(&mut lab);
+    host::what_another_firewall_drops_is_reported(&mut lab);
     the_device_changes_its_address(&mut lab);
     let stream = format!("python3 \"$CABLE\" stream 2575 {PLANTED} {SERVER} {SERVER_V6}");
     lab.start("stream", "device", &stream);
@@ -373,11 +380,6 @@ fn a_router_intercepts_datagrams_with_their_fragments() {
 /// The device's address in another subnet than that of the box.
 const MOVED: &str = "10.4.0.64";
 /// With the user and the capability of its unit.
-const GATEWAY: &str = r#"setpriv --reuid 64201 --regid 64201 --clear-groups --inh-caps +net_admin \
-    --ambient-caps +net_admin "$WARD" gateway --config "$BOX/gateway.toml""#;
-const FOLLOW: &str = r#""$WARD" gateway firewall-rules --config "$BOX/gateway.toml" --follow \
-    --out root/etc/ward-gateway-rules.sh"#;
-const STATUS: &str = r#""$WARD" gateway status --config "$BOX/gateway.toml""#;
 const POWER_CUT: &str = r#"ip link set eth1 down
 ip link del ward0
 nft flush ruleset

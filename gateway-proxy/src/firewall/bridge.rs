@@ -3,6 +3,7 @@
 use common::released_text::route_errors::RouteFault;
 use serde::{Deserialize, Serialize};
 
+use super::rules::RuleSet;
 use crate::config::Inline;
 
 /// For which interfaces the rules are loaded, and what keeps them from working.
@@ -10,6 +11,32 @@ use crate::config::Inline;
 pub struct LoadedBridge {
     pub interfaces: Inline,
     pub fault: Option<BridgeFault>,
+    /// Apart from `fault`, of which releases can read no further variant.
+    #[serde(default)]
+    pub dropped: DroppedTraffic,
+}
+
+/// The device's traffic that the box has taken, and that its host has not delivered.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+pub struct DroppedTraffic {
+    /// Between the device and the gateway, in either direction.
+    pub routed: RuleSet,
+    /// Whether any without a route is among it.
+    pub bridged: bool,
+}
+
+impl DroppedTraffic {
+    /// What to do about `routed`.
+    pub(crate) const REMEDY: &str = "let it accept input with the mark 0x57, and the answers \
+        (ufw: `-A ufw-before-input -m mark --mark 0x57 -j ACCEPT` in before.rules; firewalld: \
+        open the route's port), and check rp_filter: see \"Other firewalls\" in \
+        docs/devices/boxes.md";
+
+    /// What `bridged` means, and what to do.
+    pub(crate) const BRIDGED_EXPLANATION: &str = "another firewall on this box drops traffic that \
+        has no route, which may include alarms; let it forward within the bridge, or set \
+        net.bridge.bridge-nf-call-iptables and -ip6tables to 0: see \"Other firewalls\" in \
+        docs/devices/boxes.md";
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]

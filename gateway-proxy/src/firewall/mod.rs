@@ -7,7 +7,7 @@ mod loaded;
 mod required;
 mod rules;
 
-pub use bridge::{BridgeFault, LoadedBridge};
+pub use bridge::{BridgeFault, DroppedTraffic, LoadedBridge};
 pub use loaded::{LoadedRules, ROUTING_TABLE, read_json};
 pub use required::rules_of;
 pub(crate) use required::{REMEDY, RequiredRules, RulesFault};

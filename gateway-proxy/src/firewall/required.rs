@@ -11,7 +11,7 @@ use common::status::Status;
 use protocols::protocol::Protocol;
 use routes::EntryName;
 
-use super::bridge::BridgeFault;
+use super::bridge::{BridgeFault, DroppedTraffic};
 use super::loaded::{LoadedRules, has_routing, read_json};
 use super::rules::{Rule, RuleSet, Transport};
 use crate::config::{AllowedSources, Config, Entries, Inline, RoleConfig, Service};
@@ -33,17 +33,21 @@ pub(crate) struct RulesCheck<'a> {
     pub(crate) is_followed: bool,
     /// Of the file, if there is one of this boot.
     pub(crate) status: Option<Status>,
-    /// Of a box; it concerns every route.
-    pub(crate) bridge_fault: Option<BridgeFault>,
+    /// Whether a box's host drops traffic that has no route.
+    pub(crate) is_bridge_blocked: bool,
 }
 
-/// Why an entry's rules are not known to be in the kernel; the worst last.
+/// Why an entry's rules are not known to work; the worst last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RulesFault {
     /// They were loaded by hand, and nothing has checked them since.
     Unconfirmed,
     /// They may work, and count as not loaded: `--follow` has ended, or a script wrote no file.
     Unrecorded,
+    /// They are loaded, and a box's host drops what they take. That of other entries it does not.
+    SomeDropped,
+    /// The same for all entries.
+    AllDropped,
     Missing,
     Bridge(BridgeFault),
 }
@@ -56,6 +60,17 @@ impl RulesCheck<'_> {
             .iter()
             .filter(|(_, fault)| **fault != RulesFault::Unconfirmed);
         failed.map(|(name, _)| *name).collect()
+    }
+
+    /// The error of an entry, with its remedy, if the cause is one that only a box has.
+    pub(crate) fn box_error(&self, name: &EntryName) -> Option<String> {
+        match self.faults.get(name)? {
+            RulesFault::Bridge(fault) => Some(fault.route_error()),
+            RulesFault::SomeDropped | RulesFault::AllDropped => {
+                Some(RouteFault::HostFirewall.message(&format!("; {}", DroppedTraffic::REMEDY)))
+            }
+            RulesFault::Unconfirmed | RulesFault::Unrecorded | RulesFault::Missing => None,
+        }
     }
 
     /// Whether the kernel may have this entry's rules all the same.
@@ -137,7 +152,7 @@ impl RequiredRules {
 
     /// Reads `firewall.json`, unless nothing needs rules.
     pub(crate) fn check(&self) -> RulesCheck<'_> {
-        if self.by_entry.is_empty() {
+        if self.by_entry.is_empty() && !self.is_box() {
             return RulesCheck::default();
         }
         let boot_id = sys::clock::boot_id();
@@ -170,10 +185,22 @@ impl RequiredRules {
         let fits = bridge.map(|bridge| &bridge.interfaces) == self.inline.as_ref();
         let bridge = bridge.filter(|_| fits && status.is_good());
         let bridge_fault = bridge.and_then(|bridge| bridge.fault);
+
+        let dropped = bridge.map(|bridge| &bridge.dropped);
+        let is_dropped = |rules: &Vec<Rule>| {
+            dropped.is_some_and(|dropped| rules.iter().any(|rule| dropped.routed.covers(rule)))
+        };
+        let if_dropped = if self.by_entry.values().all(is_dropped) {
+            RulesFault::AllDropped
+        } else {
+            RulesFault::SomeDropped
+        };
+
         let faults = self.by_entry.iter().filter_map(|(name, rules)| {
             let is_listed = fits && rules.iter().all(|rule| loaded.covers(rule));
             let fault = match bridge_fault {
                 Some(fault) => RulesFault::Bridge(fault),
+                None if is_listed && is_dropped(rules) => if_dropped,
                 None if is_listed => if_listed?,
                 None => RulesFault::Missing,
             };
@@ -183,7 +210,7 @@ impl RequiredRules {
             faults: faults.collect(),
             is_followed: status.is_good() && loaded.checked_ms.is_some(),
             status: Some(status),
-            bridge_fault,
+            is_bridge_blocked: dropped.is_some_and(|dropped| dropped.bridged),
         }
     }
 
@@ -296,6 +323,34 @@ mod tests {
             let json = serde_json::to_vec(&loaded).unwrap();
             std::fs::write(LoadedRules::path(dir.path()), json).unwrap();
             assert_eq!(required.check().not_loaded(), [&name]);
+        }
+    }
+
+    #[test]
+    fn only_the_route_whose_packets_the_host_drops_is_not_in_force() {
+        let device = "mon-1".parse().unwrap();
+        let entries = [("lab", 2575), ("pacs", 104)].map(|(service, port)| {
+            let rule = Rule::closed(Transport::Tcp, ([192, 0, 2, 7], port).into());
+            (route_name(&device, service), vec![rule])
+        });
+        let required = RequiredRules {
+            inline: Some(Inline::new("br0", "eth1").unwrap()),
+            by_entry: entries.into(),
+            ..RequiredRules::default()
+        };
+        let rules = ["0.0.0.0/0 to 192.0.2.7:2575", "0.0.0.0/0 to 192.0.2.7:104"];
+
+        for (count, fault) in [(1, RulesFault::SomeDropped), (2, RulesFault::AllDropped)] {
+            let evidence = serde_json::json!({"boot_id": "", "checked_ms": 0, "intercepted": rules,
+                "bridge": {"interfaces": required.inline,
+                    "dropped": {"routed": rules[..count], "bridged": false}}});
+            let loaded = serde_json::from_value(evidence).unwrap();
+            let check = required.compare(&loaded, Duration::ZERO);
+
+            assert_eq!(check.by_device().remove(&device), Some(fault));
+            assert_eq!(check.not_loaded().len(), count);
+            let error = check.box_error(&route_name(&device, "lab")).unwrap();
+            assert!(error.len() <= routes::MESSAGE_BYTES_MAX, "{error}");
         }
     }
 

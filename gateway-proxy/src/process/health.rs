@@ -5,6 +5,9 @@
 //! one that the KMS does not know, except that it is named.
 
 mod addresses;
+mod floating;
+mod level;
+mod link;
 mod progress;
 #[cfg(test)]
 mod tests;
@@ -23,13 +26,15 @@ use kms_client::model::{GatewayCondition, GatewayFault};
 use routes::EntryName;
 
 use self::addresses::{Extent, ListenAddresses, Lost};
+use self::floating::Observations;
+pub(crate) use self::level::Level;
 pub(crate) use self::progress::{GatewayState, Progress};
 use super::host_names::HostNames;
 use crate::admin::{Fault, TimeLeft};
 use crate::admission::{DeviceTable, Leave};
 use crate::config::Config;
-use crate::edge::{EdgeRoutes, UnservedReason};
-use crate::firewall::{BridgeFault, RequiredRules, RulesFault};
+use crate::edge::{EdgeRoutes, Floating, UnservedReason};
+use crate::firewall::{BridgeFault, DroppedTraffic, RequiredRules, RulesFault};
 use crate::limits::{HEALTH_INTERVAL, NAME_RETRY_INTERVAL};
 use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
@@ -50,6 +55,8 @@ struct Shared {
     addresses: ArcSwap<ListenAddresses>,
     /// What needs an address which the host lacked at the last check.
     lost_addresses: ArcSwap<Lost>,
+    floating: Floating,
+    observations: Mutex<Observations>,
     /// How an edge reaches its cores.
     edge_routes: ArcSwap<EdgeRoutes>,
     host_names: ArcSwap<HostNames>,
@@ -86,6 +93,8 @@ pub(crate) struct Condition {
 enum Cause {
     Revoked,
     Firewall(RulesFault),
+    /// A box's host drops traffic that has no route.
+    BridgeBlocked,
     NoLease,
     Unknown,
     NoCertificate,
@@ -109,6 +118,8 @@ impl Health {
             has_route_table: AtomicBool::new(false),
             addresses: ArcSwap::default(),
             lost_addresses: ArcSwap::default(),
+            floating: Floating::default(),
+            observations: Mutex::default(),
             edge_routes: ArcSwap::default(),
             host_names: ArcSwap::default(),
             required_rules: ArcSwap::default(),
@@ -148,6 +159,7 @@ impl Health {
         let addresses = ListenAddresses::of(config);
         self.0.lost_addresses.store(Arc::new(addresses.lost()));
         self.0.addresses.store(Arc::new(addresses));
+        self.0.floating.set_addresses(config.floating.clone());
     }
 
     /// The devices depend on the firewall rules of this configuration now.
@@ -207,8 +219,13 @@ impl Health {
         let mut expected = 0;
         let mut unserved = 0;
         let mut unarchived = 0;
-        let rules_faults = self.0.required_rules.load().check().by_device();
+        let required_rules = self.0.required_rules.load();
+        let rules = required_rules.check();
+        let rules_faults = rules.by_device();
         let mut concerned = BTreeMap::<Cause, Vec<&DeviceId>>::new();
+        if rules.is_bridge_blocked {
+            concerned.insert(Cause::BridgeBlocked, devices.clone());
+        }
         let unserved_devices = self
             .0
             .edge_routes
@@ -363,9 +380,7 @@ impl Health {
             self.0.lost_addresses.store(Arc::new(lost));
             let now = self.check();
             telemetry::ready(now.readiness.is_good());
-            for floating in self.floating_addresses() {
-                telemetry::floating_address(floating.address, floating.is_present);
-            }
+            self.observe_floating(&now);
             telemetry::offline_time_left(self.time_left().map_or(0, |left| left.first_s));
             for cause in Cause::ALL {
                 let reason = cause.reason();
@@ -431,6 +446,10 @@ impl Health {
             (Cause::Revoked | Cause::NoLease, Some(refused)) => {
                 format!("the KMS grants no lease: {}", refused.sentence)
             }
+            (Cause::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped), _) => {
+                let remedy = cause.explanation();
+                format!("another firewall on this box drops packets of their routes; {remedy}")
+            }
             (Cause::SomeCores, _) => {
                 let cores = self.0.edge_routes.load().missing_cores(devices).join(", ");
                 format!("no tunnel to {cores}: {}", cause.explanation())
@@ -473,7 +492,10 @@ fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
 }
 
 impl Cause {
-    const ALL: [Self; 22] = [
+    const ALL: [Self; 25] = [
+        Self::BridgeBlocked,
+        Self::Firewall(RulesFault::SomeDropped),
+        Self::Firewall(RulesFault::AllDropped),
         Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)),
         Self::Firewall(RulesFault::Unconfirmed),
         Self::Firewall(RulesFault::Unrecorded),
@@ -502,7 +524,9 @@ impl Cause {
     fn effect(self) -> &'static str {
         match self {
             Self::Revoked
-            | Self::Firewall(RulesFault::Missing | RulesFault::Bridge(_))
+            | Self::Firewall(
+                RulesFault::Missing | RulesFault::Bridge(_) | RulesFault::AllDropped,
+            )
             | Self::NoLease
             | Self::Unknown
             | Self::NoCertificate
@@ -511,9 +535,11 @@ impl Cause {
             | Self::NoRoute(Extent::All)
             | Self::NoAddress(Extent::All)
             | Self::Archive(_, true) => NOT_SERVED,
-            Self::SomeCores | Self::NoRoute(Extent::Some) | Self::NoAddress(Extent::Some) => {
-                "partly_served"
-            }
+            Self::BridgeBlocked
+            | Self::Firewall(RulesFault::SomeDropped)
+            | Self::SomeCores
+            | Self::NoRoute(Extent::Some)
+            | Self::NoAddress(Extent::Some) => "partly_served",
             Self::Archive(_, false) => "not_archived",
             Self::Firewall(RulesFault::Unconfirmed | RulesFault::Unrecorded)
             | Self::StaleAddress => AT_RISK,
@@ -525,6 +551,8 @@ impl Cause {
             Self::Revoked => "DENIED",
             Self::Firewall(RulesFault::Unconfirmed) => routes::FIREWALL_UNCONFIRMED,
             Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)) => "CABLES_SWAPPED",
+            Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => "HOST_FIREWALL",
+            Self::BridgeBlocked => routes::BRIDGE_BLOCKED,
             Self::Firewall(_) => routes::NO_FIREWALL_RULES,
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
@@ -552,6 +580,10 @@ impl Cause {
                     this gateway unencrypted; enable ward-gateway-rules-follow"
             }
             Self::Firewall(RulesFault::Bridge(fault)) => fault.explanation(),
+            Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => {
+                DroppedTraffic::REMEDY
+            }
+            Self::BridgeBlocked => DroppedTraffic::BRIDGED_EXPLANATION,
             Self::Firewall(RulesFault::Missing) => {
                 "their firewall rules are not loaded, so their packets pass this gateway \
                     unencrypted; enable ward-gateway-rules-follow"

@@ -14,7 +14,7 @@ use ipnet::IpNet;
 use kms_client::model::{
     BypassedRoute, ContainLevel, Containment, EntryStatus, GatewayCondition, Route,
 };
-use routes::FIREWALL_UNCONFIRMED;
+use routes::{BRIDGE_BLOCKED, FIREWALL_UNCONFIRMED};
 use serde::Serialize;
 
 use crate::limits::AT_ONCE_MAX;
@@ -135,6 +135,23 @@ pub fn firewall_note(gateway: &str, condition: &GatewayCondition) -> Option<Stri
     ))
 }
 
+/// A warning if this box does not pass the traffic that has no route.
+#[must_use]
+pub fn bridge_note(gateway: &str, condition: &GatewayCondition) -> Option<String> {
+    let is_blocked = condition
+        .faults
+        .iter()
+        .any(|it| it.reason == BRIDGE_BLOCKED);
+
+    is_blocked.then(|| {
+        format!(
+            "another firewall on {gateway} drops its device's traffic that has no route, which may \
+             include alarms; there, let it forward within the bridge, or set \
+             net.bridge.bridge-nf-call-iptables and -ip6tables to 0"
+        )
+    })
+}
+
 /// For a group whose gateways are all revoked.
 #[must_use]
 pub fn enrolment_advice(group: &str) -> String {
@@ -168,7 +185,7 @@ impl fmt::Display for AddressNote {
             } => write!(
                 f,
                 "warning: the address {address} of {device_id} is also covered by {routes}, which \
-                 this order does not cut; narrow that `from`, or block the address in the network"
+                 gateways still accept; narrow that `from`, or block the address in the network"
             ),
             Self::NoSingleAddress(ids) => write!(
                 f,

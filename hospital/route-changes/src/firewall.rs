@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use inventory::containment::firewall_note;
+use inventory::containment::{bridge_note, firewall_note};
 use kms_client::Client;
 use kms_client::model::{ClusterReport, GatewayHealth};
 
-/// A warning for each gateway whose firewall rules nothing checks.
+/// A warning for each gateway whose firewall rules nothing checks, or whose bridge is blocked.
 pub async fn firewall_warnings(client: &Client) -> Vec<String> {
     let report = report_if_prompt(client).await;
     let gateways = report.iter().flat_map(|report| &report.gateways);
@@ -14,7 +14,10 @@ pub async fn firewall_warnings(client: &Client) -> Vec<String> {
 }
 
 pub fn firewall_warning(health: &GatewayHealth) -> Option<String> {
-    firewall_note(&health.gateway_id, health.condition.as_ref()?)
+    let gateway = &health.gateway_id;
+    let condition = health.condition.as_ref()?;
+
+    firewall_note(gateway, condition).or_else(|| bridge_note(gateway, condition))
 }
 
 /// The cluster's report, for a note that must neither fail a command nor delay it for long.

@@ -28,14 +28,16 @@ pub fn script(filter: &PortFilter, interface: &str) -> String {
         body += &chain(&format!("observe_{}", side.own), &side.observe());
         body += &chain(&format!("filter_{}", side.own), &side.filter(filter));
     }
-    let hook = |name| format!("type filter hook {name} priority filter; policy accept;");
+    let hook = |position| format!("type filter hook {position}; policy accept;");
+    // Before other programs' filters, whose drops a box counts. A loaded chain cannot change its
+    // priority, and releases have one named `forward`.
     let forward = [
-        hook("forward"),
+        hook("forward priority filter - 2"),
         format!("iifname \"{interface}\" jump filter_out"),
         format!("oifname \"{interface}\" jump filter_in"),
     ];
     let mut input = vec![
-        hook("input"),
+        hook("input priority filter"),
         format!("iifname \"{interface}\" meta pkttype host {COUNT_SENT}"),
     ];
     if filter.mode == PortMode::Isolate {
@@ -45,7 +47,7 @@ pub fn script(filter: &PortFilter, interface: &str) -> String {
         input.extend(passed.map(|it| format!("{it} accept")));
         input.push(format!("iifname \"{interface}\" meta mark 0 drop"));
     }
-    body += &(chain("forward", &forward) + &chain("input", &input));
+    body += &(chain("bridged", &forward) + &chain("input", &input));
     format!("table {TABLE}\nflush table {TABLE}\ntable {TABLE} {{\n{body}}}\n")
 }
 

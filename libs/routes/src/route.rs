@@ -246,8 +246,14 @@ pub const NO_FIREWALL_RULES: &str = "NO_FIREWALL_RULES";
 /// The reason in a gateway's health while its host lacks the address of a listener.
 pub const ADDRESS_LOST: &str = "ADDRESS_LOST";
 
+/// The reason in the health of a group's gateways while none of them has their floating address.
+pub const ADDRESS_UNASSIGNED: &str = "ADDRESS_UNASSIGNED";
+
 /// The reason in a gateway's health while nothing checks rules that were loaded by hand.
 pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";
+
+/// The reason in a box's health while another firewall on its host drops traffic without a route.
+pub const BRIDGE_BLOCKED: &str = "BRIDGE_BLOCKED";
 
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);

@@ -1,9 +1,9 @@
 //! Ward's use of the operating system: wiping allocator, process hardening, clocks, owned tasks,
 //! durable files, reserved ports, logs, shutdown and readiness.
 //!
-//! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`], [`page_cache`],
-//! [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate takes the time, its tasks and its
-//! files from here, so that a wrong clock can be tested and every task has a name.
+//! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`], [`ethernet`],
+//! [`page_cache`], [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate takes the time, its
+//! tasks and its files from here, so that a wrong clock can be tested and every task has a name.
 //!
 //! # Where to change what
 //!
@@ -17,6 +17,7 @@ pub mod clock;
 pub mod connect;
 pub mod crash;
 pub mod durable;
+pub mod ethernet;
 pub mod file;
 pub mod harden;
 pub mod log;

@@ -65,6 +65,7 @@ export function dateTime(ms) {
 /** @type {Record<string, string>} */
 const REASONS = {
   ARCHIVE_STALLED: "the archive cannot be written",
+  BRIDGE_BLOCKED: "a firewall on the box drops traffic that has no route",
   CERTIFICATE_EXPIRED: "a certificate has expired",
   CORE_UNREACHABLE: "no core gateway is reached",
   DEVICE_CONTAINED: "the device is contained",
@@ -72,6 +73,7 @@ const REASONS = {
   DEVICE_UNREACHABLE: "the device does not answer",
   EDGE_UNREACHABLE: "no edge gateway is reached",
   FIREWALL_UNCONFIRMED: "nothing confirms the firewall's rules",
+  HOST_FIREWALL: "a firewall on the box drops the traffic of a route",
   MESSAGE_REFUSED: "the route does not allow the message",
   NO_FIREWALL_RULES: "the firewall's rules are missing",
   NO_LEASE: "the gateway has no permission from the cluster",

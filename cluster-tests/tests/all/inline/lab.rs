@@ -16,7 +16,7 @@ use testkit::skip;
 pub(super) struct Lab {
     /// Killed before the network goes.
     running: HashMap<&'static str, Group>,
-    network: Network,
+    pub(super) network: Network,
     pub(super) dir: tempfile::TempDir,
 }
 
@@ -261,10 +261,15 @@ pub(super) const BOX: &str = "root/var/lib/ward/gateway";
 
 pub(super) const OPERATOR: &str = r#""$WARD" --data-dir node"#;
 pub(super) const NODE: &str = r#""$WARD" node --config node/node.toml"#;
+pub(super) const GATEWAY: &str = r#"setpriv --reuid 64201 --regid 64201 --clear-groups \
+    --inh-caps +net_admin --ambient-caps +net_admin "$WARD" gateway --config "$BOX/gateway.toml""#;
+pub(super) const FOLLOW: &str = r#""$WARD" gateway firewall-rules --config "$BOX/gateway.toml" \
+    --follow --out root/etc/ward-gateway-rules.sh"#;
+pub(super) const STATUS: &str = r#""$WARD" gateway status --config "$BOX/gateway.toml""#;
 const CORE_BOUNDS: &str = r#"cat >> core/gateway.toml <<END
 [bounds]
 connect = ["10.0.0.0/8", "fd00::/16"]
-ports = ["2575"]
+ports = ["2575", "2577"]
 END"#;
 
 const BRIDGE: &str = r#"files=root/etc/systemd/network/05-ward-bridge
@@ -312,6 +317,7 @@ chmod +x lease"#,
         "box",
         r#"ip address flush dev eth1; ip link set eth1 down; ip route add default via 10.1.0.1
 echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad
+echo 1 | tee /proc/sys/net/ipv4/ip_nonlocal_bind /proc/sys/net/ipv6/ip_nonlocal_bind
 umask 022; units=root/lib/systemd/system; mkdir -p $units root/var/lib/ward broken
 chown 64201:64201 root/var/lib/ward
 cp "$(dirname "$CABLE")"/../../deploy/systemd/ward-gateway*.service $units

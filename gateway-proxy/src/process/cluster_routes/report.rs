@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::admin::RoutesState;
-use crate::firewall::{BridgeFault, REMEDY, RequiredRules};
+use crate::firewall::{REMEDY, RequiredRules};
 use crate::limits::{
     FIREWALL_PENDING_MAX, KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_PENDING_MAX,
     ROUTE_REPORT_TIMEOUT,
@@ -80,7 +80,7 @@ impl Outcome {
             .applied
             .retain(|name| missing.binary_search(&name).is_err());
         for name in missing {
-            let bridge = rules.bridge_fault.map(BridgeFault::route_error);
+            let bridge = rules.box_error(name);
             let cause = self.required_rules.cause(name, &rules);
             if let Ok(at) = self.errors.binary_search_by(|error| error.entry.cmp(name)) {
                 // The cause comes first, since `RouteFault` is read from the beginning.

@@ -22,7 +22,7 @@ pub use self::diagnosis::{Cause, Diagnosis};
 use self::gateway_absence::GatewayAbsence;
 use self::path::Path;
 use self::unknown_source::UnknownSource;
-use crate::containment::enrolment_advice;
+use crate::containment::{bridge_note, enrolment_advice};
 use crate::declared::{Gateway, NO_DATA_KEY};
 use crate::gateway_row::GatewayRow;
 use crate::limits::{ARCHIVE_GAP_RECENT_MS, PEER_CURRENT_MS, REPORT_AGE_MAX_MS};
@@ -88,6 +88,7 @@ impl Diagnoser<'_> {
             source.diagnose(row, diagnosis, is_overdue, now_ms)
         });
         let diagnosis = reverse::with_other_address(diagnosis, row);
+        let diagnosis = self.with_blocked_bridge(diagnosis, row);
         let Some(edge) = self.box_without_release(row).filter(|_| unserved.is_none()) else {
             return diagnosis;
         };
@@ -101,6 +102,22 @@ impl Diagnoser<'_> {
             );
         }
         diagnosis.with_note(&format!("Also, {warning}."), advice)
+    }
+
+    /// Answers on a route show nothing about the device's other traffic.
+    fn with_blocked_bridge(&self, diagnosis: Diagnosis, row: &Row) -> Diagnosis {
+        let Some(GatewayRow { gateway, .. }) = self.gateway(&row.gateway) else {
+            return diagnosis;
+        };
+        let Some(note) = bridge_note(&gateway.id, &gateway.condition) else {
+            return diagnosis;
+        };
+
+        let advice = "See \"Other firewalls\" in docs/devices/boxes.md.";
+        if diagnosis.status.is_bad() {
+            return diagnosis.with_note(&format!("Also, {note}."), advice);
+        }
+        Diagnosis::bad(Cause::GatewayFailed, format!("{note}."), advice)
     }
 
     /// The group of the device's routes, if all its gateways are revoked.
@@ -506,6 +523,12 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
             Advice::from("On the gateway's host: systemctl enable --now ward-gateway-rules-follow.")
         }
         Some(RouteFault::CablesSwapped) => Advice::from("Swap the box's two cables."),
+        Some(RouteFault::HostFirewall) => Advice::from(
+            "Change that firewall, or turn it off. The fault ends once packets arrive again.",
+        ),
+        Some(RouteFault::AddressUnassigned) => {
+            Advice::from("On each host of its group: systemctl status keepalived, and ip link.")
+        }
         Some(RouteFault::AddressLost) => edit_route(
             "Give the gateway's host that address again, or change the route",
             ".",

@@ -12,6 +12,10 @@ pub enum RouteFault {
     CablesSwapped,
     /// The host lacks the address of its listener.
     AddressLost,
+    /// A box takes its packets, and another firewall on that host drops them.
+    HostFirewall,
+    /// Its gateways have applied it, and none has the floating address that it listens on.
+    AddressUnassigned,
 }
 
 impl RouteFault {
@@ -22,6 +26,8 @@ impl RouteFault {
             Self::NoFirewallRules,
             Self::CablesSwapped,
             Self::AddressLost,
+            Self::HostFirewall,
+            Self::AddressUnassigned,
         ]
         .into_iter()
         .find(|fault| message.starts_with(fault.phrase()))
@@ -41,6 +47,10 @@ impl RouteFault {
                  swap its two cables"
             }
             Self::AddressLost => "the host no longer has the address that this route listens on",
+            Self::AddressUnassigned => {
+                "no gateway in contact with the cluster has the floating address"
+            }
+            Self::HostFirewall => "another firewall on the box drops its packets",
         }
     }
 }

@@ -9,7 +9,9 @@ use gateway_proxy::firewall::{Rule, RuleSet, rules_of};
 use serde::Serialize;
 
 use crate::error::Failure;
-use crate::host::firewall::{Loader, PortTable, box_script, recording_script};
+use crate::host::firewall::{
+    Loader, PortTable, Resets, UplinkMonitor, box_script, recording_script,
+};
 use crate::host::gateway_file::load;
 use crate::output::{Format, Output, line, print};
 use crate::progress;
@@ -61,6 +63,8 @@ fn follow(arguments: &RulesArguments, mut file: Config, mut loader: Loader) -> R
     let _log = sys::log::start(sys::log::FILTER, &[]);
     let mut logged = Vec::new();
     let mut port = PortTable::new(&file, arguments.out.as_deref());
+    let mut resets = Resets::default();
+    let mut uplink = UplinkMonitor::default();
     loop {
         let began = sys::clock::monotonic();
         let lock = loader.lock();
@@ -77,6 +81,16 @@ fn follow(arguments: &RulesArguments, mut file: Config, mut loader: Loader) -> R
             }
             failures.push(failure.to_string());
         }
+
+        if let Some(inline) = &file.inline
+            && let Err(failure) = resets.ensure(inline, port.is_isolated())
+        {
+            failures.push(failure.to_string());
+        }
+
+        // Before the rules are checked: the bridge's routes go with its last address.
+        failures.extend(uplink.check(&file).err().map(|it| it.to_string()));
+
         let rules = required(&file, arguments.closed).unwrap_or_else(|failure| {
             failures.push(failure.to_string());
             rules_of(&file, arguments.closed)
@@ -90,6 +104,14 @@ fn follow(arguments: &RulesArguments, mut file: Config, mut loader: Loader) -> R
             }
             failures.push(failure.to_string());
         }
+
+        if let Some(inline) = &file.inline
+            && let Some(loaded) = loader.rules()
+            && let Err(failure) = resets.probe(inline, loaded)
+        {
+            failures.push(failure.to_string());
+        }
+
         drop(lock);
         for failure in failures.iter().filter(|failure| !logged.contains(*failure)) {
             tracing::error!("{failure}");

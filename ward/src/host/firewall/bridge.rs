@@ -14,7 +14,7 @@ use std::net::IpAddr;
 
 use common::ids::GatewayId;
 use gateway_proxy::config::Inline;
-use gateway_proxy::firewall::RuleSet;
+use gateway_proxy::firewall::{RuleSet, Transport};
 
 use super::script::{FAMILIES, Family, MARK, set_rule, table};
 
@@ -63,7 +63,9 @@ fi
 if {{ ip link show dev {bridge} up | grep -q . && ip link show dev {port}; }} > /dev/null 2>&1; then
     # 802.1X and LLDP pass.
     ip link set dev {bridge} type bridge group_fwd_mask {GROUP_FORWARD_MASK:#x}
-{answers}    ip link set dev {port} master {bridge} up
+{answers}    # A port that is in the bridge may be off because the uplink is.
+    ip link show dev {port} | grep -qF ' master {bridge} ' ||
+        ip link set dev {port} master {bridge} up
 fi
 "
     )
@@ -86,14 +88,17 @@ pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> 
         "listed=$(nft -n list table bridge {table} || true)\necho \"$listed\"\n\
          set -- $(ip -br link show dev {bridge} up || true)\n\
          if echo \"$listed\" | grep -q \"ether daddr set ${{3:-none}}\" &&\n{routing}\
-         ip link show dev {port} up | grep -qF ' master {bridge} '\nthen echo {COMPLETE}\nfi\n"
+         ip link show dev {port} | grep -qF ' master {bridge} '\nthen echo {COMPLETE}\nfi\n"
     )
 }
 
 fn tables(table: &str, port: &str, rules: &RuleSet) -> String {
     let from_device = format!("iifname \"{port}\" ");
-    let taken = requests(rules, &from_device, "goto deliver");
+    let taken = requests(rules, &from_device, &format!("meta mark set {MARK}"));
     let dropped = requests(rules, "", "drop");
+    // With swapped cables, a reset for a server might be in the name of another host.
+    let resets = format!("oifname \"{port}\" tcp flags & rst != 0 ");
+    let misdirected = requests(&rules.only(Transport::Tcp), &resets, "drop");
     let mut answers = String::new();
     let mut errors = String::new();
     for (family, servers) in servers(rules) {
@@ -117,15 +122,17 @@ table inet {table} {{
 table bridge {table}
 delete table bridge {table}
 table bridge {table} {{
-    chain deliver {{
-        meta mark set {MARK} meta pkttype set host ether daddr set $mac
-    }}
     chain requests {{
         type filter hook prerouting priority dstnat; policy accept;
 {taken}    }}
+    # A chain of its own, so that the table of connections first sees the frame as it was sent.
+    chain deliver {{
+        type filter hook prerouting priority dstnat + 2; policy accept;
+        {from_device}meta mark {MARK} meta pkttype set host ether daddr set $mac
+    }}
     # In either direction, since the cables may be swapped.
     chain bridged {{
-        type filter hook forward priority filter; policy accept;
+        type filter hook forward priority filter - 2; policy accept;
 {dropped}{errors}    }}
     # What the box routed would evade the filter of the port. That filter runs first, and takes
     # any mark for a route's.
@@ -136,7 +143,7 @@ table bridge {table} {{
     # Answers, and errors that quote a packet, leave by the device's port only.
     chain answers {{
         type filter hook output priority filter; policy accept;
-        oifname \"{port}\" accept
+{misdirected}        oifname \"{port}\" accept
         icmp type {{ destination-unreachable, redirect, time-exceeded, parameter-problem }} drop
         icmpv6 type {{ 1-4, nd-redirect }} drop
 {answers}    }}

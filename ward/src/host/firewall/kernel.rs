@@ -8,6 +8,7 @@ use common::ids::GatewayId;
 use common::networks::parse_network;
 use gateway_proxy::config::Inline;
 use gateway_proxy::firewall::{Rule, RuleSet, Transport};
+use serde_json::Value;
 
 use super::{bridge, script};
 use crate::error::{Failure, Reason};
@@ -91,6 +92,16 @@ pub(super) fn load(owner: &Owner, rules: &RuleSet) -> Result<Listing, Failure> {
     Ok(listing)
 }
 
+/// Resets the gateway's connections at the servers of these rules, which ends their flows on both
+/// sides. On a kernel that cannot, they end when their keepalives fail.
+pub(super) fn reset_connections(rules: &[Rule]) -> Result<(), Failure> {
+    let streams = rules.iter().filter(|rule| rule.transport == Transport::Tcp);
+    for server in streams.filter_map(|rule| rule.server) {
+        shell(&format!("ss --kill --tcp --numeric src '{server}'\n"))?;
+    }
+    Ok(())
+}
+
 /// Reads an element of a set. The order of its parts says what it is for.
 fn edge_rule(element: &str) -> Option<Rule> {
     let parts: Vec<_> = element.split('|').collect();
@@ -122,6 +133,21 @@ pub(super) fn run(script: &str) -> Result<(), Failure> {
         return Err(not_loaded(errors.lines().next().unwrap_or_default()));
     }
     Ok(())
+}
+
+/// Runs a script for `nft -f`, which is one transaction.
+pub(super) fn run_nft(script: &str) -> Result<(), Failure> {
+    run(&format!("nft -f - <<'END'\n{script}END\n"))
+}
+
+/// The objects that `nft list` prints. `None` if it fails.
+pub(super) fn list_json(what: &str) -> Option<Vec<Value>> {
+    let output = shell(&format!("nft -j list {what}\n")).ok()?;
+    let mut listing: Value = serde_json::from_slice(&output.stdout).ok()?;
+    listing
+        .get_mut("nftables")?
+        .as_array_mut()
+        .map(std::mem::take)
 }
 
 pub(super) fn shell(script: &str) -> Result<Output, Failure> {

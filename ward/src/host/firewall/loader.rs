@@ -18,6 +18,7 @@ use gateway_proxy::limits::FIREWALL_CHECK_AGE_MAX;
 use serde::Serialize;
 
 use super::cables;
+use super::delivery::Delivery;
 use super::kernel::{self, Listing, Owner};
 use crate::error::Failure;
 use crate::output::json;
@@ -31,6 +32,7 @@ pub(crate) struct Loader {
     boot_script: Option<PathBuf>,
     /// What this process has loaded last, and what the kernel had then.
     loaded: Option<(RuleSet, Listing)>,
+    delivery: Delivery,
 }
 
 impl Loader {
@@ -44,6 +46,7 @@ impl Loader {
             state_dir: config.state_dir.clone(),
             boot_script,
             loaded: None,
+            delivery: Delivery::default(),
         }
     }
 
@@ -55,6 +58,11 @@ impl Loader {
     /// Whether it has loaded rules before.
     pub(crate) fn has_loaded(&self) -> bool {
         self.loaded.is_some()
+    }
+
+    /// Those that it has loaded last.
+    pub(crate) fn rules(&self) -> Option<&RuleSet> {
+        self.loaded.as_ref().map(|(rules, _)| rules)
     }
 
     /// Excludes other loaders until it is dropped. `None` before the gateway has made its folder.
@@ -75,25 +83,32 @@ impl Loader {
             // The bridge or the port may have appeared since.
             self.load(&rules)?;
         }
-        self.save(&rules)
+
+        let counted = match &self.owner.inline {
+            Some(inline) => self.delivery.check(&rules, &inline.device_port),
+            None => Ok(()),
+        };
+        self.save(&rules).and(counted)
     }
 
     /// Loads only the `required` rules, and returns those that it has removed.
     pub(crate) fn prune(&mut self, required: &RuleSet) -> Result<Vec<Rule>, Failure> {
         let (former, _) = self.with_former(required)?;
+        let removed: Vec<_> = former.iter().filter(|it| !required.covers(it)).collect();
+
+        // A box's rule is for all of a server's connections; a router's may leave some in force.
+        if self.owner.inline.is_some() {
+            kernel::reset_connections(&removed)?;
+        }
+
         self.load(required)?;
         self.save(required)?;
-        Ok(former
-            .iter()
-            .filter(|rule| !required.covers(rule))
-            .collect())
+        Ok(removed)
     }
 
     fn with_former(&self, required: &RuleSet) -> Result<(RuleSet, Listing), Failure> {
         let retained = read_json::<RuleSet>(&self.retained_path()).ok();
-        let retained = retained
-            .as_ref()
-            .or(self.loaded.as_ref().map(|(rules, _)| rules));
+        let retained = retained.as_ref().or(self.rules());
         let retained = retained.into_iter().flat_map(RuleSet::iter);
         let known: RuleSet = retained.chain(required.iter()).collect();
         let listing = Listing::read(&self.owner, &known)?;
@@ -102,6 +117,7 @@ impl Loader {
     }
 
     fn load(&mut self, rules: &RuleSet) -> Result<(), Failure> {
+        self.delivery.restart();
         let listing = kernel::load(&self.owner, rules).inspect_err(|_| {
             // Where this fails too, the last check expires.
             if self.has_loaded() {
@@ -131,8 +147,11 @@ impl Loader {
         } else {
             cables::are_swapped(inline, &self.ward_hosts)?.then_some(BridgeFault::Swapped)
         };
-        let interfaces = inline.clone();
-        Ok(Some(LoadedBridge { interfaces, fault }))
+        Ok(Some(LoadedBridge {
+            interfaces: inline.clone(),
+            fault,
+            dropped: self.delivery.dropped(),
+        }))
     }
 
     /// Writes that the kernel has these rules now.

@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 
 use gateway_proxy::config::Config;
 use gateway_proxy::port::{LoadedPort, PortFiles};
+use inventory::PortMode;
 use segments::port::PortFilter;
 use segments::port_nft::{TABLE, script};
 
-use super::kernel::{run, shell};
+use super::kernel::{run_nft, shell};
 use super::port_audit::Auditor;
 use crate::error::{Failure, Reason};
 
@@ -21,6 +22,7 @@ pub(crate) struct PortTable {
     loaded: Option<(String, Vec<u8>)>,
     recorded: Option<LoadedPort>,
     state: PortState,
+    is_isolated: bool,
 }
 
 /// Whether the kernel has the port's rules, even if that could not be recorded.
@@ -42,11 +44,16 @@ impl PortTable {
             loaded: None,
             recorded: None,
             state: PortState::NotArrived,
+            is_isolated: false,
         }
     }
 
     pub(crate) fn is_loaded(&self) -> bool {
         self.state == PortState::Loaded
+    }
+
+    pub(crate) fn is_isolated(&self) -> bool {
+        self.is_isolated
     }
 
     /// Whether there are rules, and the kernel has not taken them.
@@ -65,6 +72,7 @@ impl PortTable {
             read => read.map_err(|it| Failure::io("cannot read the rules of the port", &it))?,
         };
         let filter = PortFilter::new(&rules);
+        self.is_isolated = filter.mode == PortMode::Isolate;
         self.load(script(&filter, &inline.device_port))?;
         let now_s = sys::clock::boottime().as_secs();
         let loaded = LoadedPort {
@@ -96,7 +104,7 @@ impl PortTable {
             return Ok(());
         }
         self.state = PortState::Failed;
-        run(&format!("nft -f - <<'END'\n{script}END\n"))?;
+        run_nft(&script)?;
         let listing = list()?;
         if listing.is_empty() {
             let sentence = "the rules of the port were removed as soon as they were loaded";

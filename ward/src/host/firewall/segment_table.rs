@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use common::released_text::segment_script::is_segment_script;
 use segments::nft;
 
-use super::kernel::{run, shell};
+use super::kernel::{run, run_nft, shell};
 use crate::error::{Failure, Reason};
 
 pub(crate) struct SegmentTable {
@@ -83,7 +83,7 @@ impl SegmentTable {
             None => false,
         };
         if !is_loaded {
-            run(&format!("nft -f - <<'END'\n{script}END\n"))?;
+            run_nft(script)?;
             let listing = list()?;
             if listing.is_empty() {
                 let sentence = "the rules were removed as soon as they were loaded";
