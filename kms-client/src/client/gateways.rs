@@ -1,5 +1,6 @@
 //! Gateways: they announce themselves, hold leases and acknowledge orders; operators revoke them.
 
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -13,7 +14,8 @@ use super::Client;
 use super::nodes::Route;
 use crate::limits::REPORTED_ORDERS_MAX;
 use crate::model::{
-    ContainOrder, GatewayCondition, GatewayRole, Lease, condition_to_wire, level_to_wire,
+    ContainOrder, FloatingReport, GatewayCondition, GatewayRole, Lease, condition_to_wire,
+    level_to_wire,
 };
 
 impl Client {
@@ -88,7 +90,7 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<Lease, Error> {
-        Ok(self.request_lease(condition, false).await?.0)
+        Ok(self.request_lease(condition, &[], false).await?.0)
     }
 
     /// As [`renew_lease_with_condition`](Self::renew_lease_with_condition), for a program that
@@ -101,12 +103,37 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<(Lease, Option<String>), Error> {
-        self.request_lease(condition, true).await
+        self.renew_lease_with_floating(condition, &[]).await
+    }
+
+    /// As [`renew_member_lease`](Self::renew_member_lease), and reports the gateway's floating
+    /// addresses with its condition.
+    ///
+    /// # Errors
+    ///
+    /// As [`renew_lease`](Self::renew_lease).
+    pub async fn renew_lease_with_floating(
+        &self,
+        condition: Option<&GatewayCondition>,
+        floating: &[FloatingReport],
+    ) -> Result<(Lease, Option<String>), Error> {
+        self.request_lease(condition, floating, true).await
+    }
+
+    /// Returns the gateways that report that their host has this floating address.
+    ///
+    /// # Errors
+    ///
+    /// As [`cluster_status`](Self::cluster_status).
+    pub async fn floating_address_holders(&self, address: IpAddr) -> Result<Vec<String>, Error> {
+        let status = self.call(v1::GetClusterStatusRequest::default()).await?;
+        Ok(ward_proto::health::holders(&status, address))
     }
 
     async fn request_lease(
         &self,
         condition: Option<&GatewayCondition>,
+        floating: &[FloatingReport],
         knows_groups: bool,
     ) -> Result<(Lease, Option<String>), Error> {
         // Stored before each attempt is sent; the answer belongs to the last one.
@@ -116,7 +143,7 @@ impl Client {
             sent_at_ns.store(now_ns, Ordering::Relaxed);
             let request = v1::RenewLeaseRequest {
                 generation: attempt.generation.number(),
-                condition: condition.map(condition_to_wire),
+                condition: condition.map(|condition| condition_to_wire(condition, floating)),
                 knows_groups,
             };
             async move {

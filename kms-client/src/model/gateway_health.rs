@@ -1,5 +1,6 @@
 //! The health of gateways: each reports its condition when it renews its lease.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use ward_proto::v1;
@@ -44,6 +45,15 @@ pub struct GatewayFault {
     pub lasts: Duration,
 }
 
+/// What a gateway reports of an address that moves between the hosts of its group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FloatingReport {
+    /// The address that devices connect to.
+    pub address: IpAddr,
+    /// For how long the gateway's host has lacked it; `None` while it has it.
+    pub absent_for: Option<Duration>,
+}
+
 impl GatewayHealth {
     /// For how long the gateway has had no lease, if its last one has expired.
     #[must_use]
@@ -54,14 +64,24 @@ impl GatewayHealth {
     }
 }
 
-pub(crate) fn condition_to_wire(condition: &GatewayCondition) -> v1::GatewayCondition {
+pub(crate) fn condition_to_wire(
+    condition: &GatewayCondition,
+    floating: &[FloatingReport],
+) -> v1::GatewayCondition {
+    let milliseconds = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    let address = |report: &FloatingReport| v1::FloatingAddress {
+        address: report.address.to_string(),
+        absent_ms: report.absent_for.map(milliseconds),
+    };
     let fault = |fault: &GatewayFault| v1::GatewayFault {
         reason: fault.reason.clone(),
         effect: fault.effect.clone(),
         devices: fault.devices,
-        for_ms: u64::try_from(fault.lasts.as_millis()).unwrap_or(u64::MAX),
+        for_ms: milliseconds(fault.lasts),
     };
+
     v1::GatewayCondition {
+        floating: floating.iter().map(address).collect(),
         archive_without_store: condition.archive_without_store,
         ready: condition.ready,
         devices: condition.devices,

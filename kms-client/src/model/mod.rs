@@ -95,7 +95,7 @@ use envelope::context::{EncryptionContext, reserved};
 use envelope::id::Id;
 pub use envelope::id::{KeyId, KeyVersion, ObjectId};
 use envelope::secret::SecretKey;
-pub use gateway_health::{GatewayCondition, GatewayFault, GatewayHealth};
+pub use gateway_health::{FloatingReport, GatewayCondition, GatewayFault, GatewayHealth};
 pub(crate) use gateway_health::{condition_to_wire, health_from_wire};
 pub use identity::{CreatedJoinToken, IssuedCertificate, KnownIdentity};
 pub use import::ImportParameters;

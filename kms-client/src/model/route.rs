@@ -64,7 +64,7 @@ pub struct EntryStatus {
     /// The gateways that have not reported that revision yet, have no lease, or start or stop.
     pub pending: Vec<String>,
     /// The gateways that cannot apply it, each with the reason. The id is empty where no core
-    /// gateway has announced itself.
+    /// gateway has announced itself, or no edge has the route's floating address.
     pub errors: Vec<(String, String)>,
 }
 

@@ -5,6 +5,7 @@
 //! counts.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -92,6 +93,11 @@ fn bounded(mut condition: GatewayCondition) -> GatewayCondition {
         .faults
         .retain(|fault| is_identifier(&fault.reason) && is_identifier(&fault.effect));
     condition.faults.truncate(FAULTS_MAX);
+
+    condition
+        .floating
+        .retain(|it| it.address.parse::<IpAddr>().is_ok());
+    condition.floating.truncate(FLOATING_MAX);
     condition
 }
 
@@ -103,6 +109,8 @@ fn milliseconds(time: Duration) -> u64 {
 const GATEWAYS_MAX: usize = 4_096;
 /// Most faults of one gateway.
 const FAULTS_MAX: usize = 32;
+/// Most floating addresses of one gateway.
+const FLOATING_MAX: usize = 256;
 /// The longest reason or effect of a fault.
 const FAULT_TEXT_BYTES_MAX: usize = 40;
 
@@ -118,6 +126,7 @@ mod tests {
         let began = sys::clock::monotonic();
         let with_faults = |reasons: &[&str]| GatewayCondition {
             archive_without_store: false,
+            floating: Vec::new(),
             ready: false,
             devices: 2,
             faults: reasons

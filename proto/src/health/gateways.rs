@@ -70,7 +70,7 @@ fn one_gateway(health: Option<&GatewayHealth>, stable_ms: u64) -> Verdict {
     Status::observed("it reports that it serves its devices", Some(age), lease).into()
 }
 
-fn has_lease(health: &GatewayHealth) -> bool {
+pub(super) fn has_lease(health: &GatewayHealth) -> bool {
     health.heard_ms <= health.lease_ms
 }
 
@@ -99,7 +99,7 @@ fn reported_faults(condition: &GatewayCondition) -> Problem {
 }
 
 /// For how long the same node has led, and has seen no other node fail or return.
-fn cluster_stable_ms(status: &GetClusterStatusResponse) -> u64 {
+pub(super) fn cluster_stable_ms(status: &GetClusterStatusResponse) -> u64 {
     let Some(leader) = leader_report(status) else {
         return 0;
     };

@@ -8,6 +8,7 @@
 //! check in the file of its subject.
 
 mod backups;
+mod floating;
 mod gateways;
 mod nodes;
 mod problem;
@@ -21,6 +22,7 @@ use std::collections::BTreeMap;
 use common::status::Status;
 use common::text::first_of;
 
+pub use self::floating::{UnassignedAddresses, holders};
 pub use self::gateways::gateway_runs;
 pub use self::problem::{
     BackupCoverage, FailingNode, GatewayFault, NAMES_SHOWN, NodeFault, Problem, Severity,

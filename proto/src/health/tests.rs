@@ -6,7 +6,7 @@ use common::released_text::health::NO_AUTOMATIC_SEAL;
 use common::status::Status;
 use routes::FIREWALL_UNCONFIRMED;
 
-use super::{Health, Problem, Severity, Subject, gateway_runs};
+use super::{Health, Problem, Severity, Subject, UnassignedAddresses, gateway_runs, holders};
 use crate::v1::{self, Ailment, GatewayHealth, GetClusterStatusResponse};
 
 const NOW_MS: u64 = 1_800_000_000_000;
@@ -53,6 +53,7 @@ fn report(age_ms: u64, ready: bool, faults: &[[&str; 2]]) -> GatewayHealth {
             devices: 40,
             faults: faults.iter().map(fault).collect(),
             archive_without_store: false,
+            floating: Vec::new(),
         }),
     }
 }
@@ -247,4 +248,49 @@ fn the_sentence_about_seals_counts_only_from_a_node_that_sends_no_fact() {
     assert!(!needs_people(Some(false), NO_AUTOMATIC_SEAL));
     assert!(needs_people(None, NO_AUTOMATIC_SEAL));
     assert!(!needs_people(None, "any text"));
+}
+
+#[test]
+fn a_floating_address_that_no_member_has_is_a_fault() {
+    let address = std::net::IpAddr::from([10, 20, 0, 4]);
+    let member = |age_ms, absent_ms| {
+        let mut health = report(age_ms, true, &[]);
+        health.condition.as_mut().unwrap().floating = vec![v1::FloatingAddress {
+            address: address.to_string(),
+            absent_ms,
+        }];
+        Some(health)
+    };
+
+    for (case, other, has_node_failed, is_fault, holder_count) in [
+        ("has it", member(0, None), false, false, 1),
+        ("lacks it", member(0, Some(1)), false, true, 0),
+        ("is off", member(LEASE_MS + 1, None), false, true, 0),
+        ("is unknown", None, false, true, 0),
+        ("may have a lease", None, true, false, 0),
+        ("is older", Some(report(0, true, &[])), false, false, 0),
+    ] {
+        let mut status = cluster(member(0, Some(5_000)));
+        status.gateways.push(v1::GatewayStatus {
+            gateway_id: "other".to_owned(),
+            health: other,
+            ..v1::GatewayStatus::default()
+        });
+        if has_node_failed {
+            fail(&mut status.nodes[2], Some(1_000));
+        }
+        assert_eq!(holders(&status, address).len(), holder_count, "{case}");
+
+        let in_other_groups = UnassignedAddresses::find(&status, |id| vec![id.to_owned()]);
+        assert!(in_other_groups.contains("edge", address), "{case}");
+
+        let found = UnassignedAddresses::find(&status, |_| vec!["edge".into(), "other".into()]);
+        found.add_faults(&mut status.gateways);
+        let health = Health::assess(&status, NOW_MS);
+        assert_eq!(
+            health.gateway("edge").is_healthy(),
+            Some(!is_fault),
+            "{case}"
+        );
+    }
 }

@@ -3,7 +3,7 @@
 
 use collector_api::refusal::RefusalReason;
 use common::time::age;
-use routes::ADDRESS_LOST;
+use routes::{ADDRESS_LOST, ADDRESS_UNASSIGNED};
 
 use super::advice::Advice;
 use super::answers::Exchange;
@@ -69,6 +69,7 @@ impl Path<'_> {
                     "reaches no core gateway for"
                 }
                 ADDRESS_LOST => "has lost the address of",
+                ADDRESS_UNASSIGNED => "and the rest of its group lack the floating address of",
                 _ => return None,
             };
             Some((what, self.start(fault.lasts.as_millis() as u64)?))

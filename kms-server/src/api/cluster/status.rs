@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
-use ward_proto::health::gateway_runs;
+use ward_proto::health::{UnassignedAddresses, gateway_runs};
 use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
     Ailment, GatewayHealth, GatewayStatus, GetClusterStatusRequest, GetClusterStatusResponse,
@@ -120,7 +120,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         backups.failure = backup_failure;
     }
     let automatic_seals = automatic_seals(node);
-    GetClusterStatusResponse {
+    let mut status = GetClusterStatusResponse {
         cluster_id: Bytes::copy_from_slice(node.cluster_id.as_bytes()),
         seal_status: Some(assess::seals(&automatic_seals, &nodes).into()),
         lacks_automatic_seal: Some(automatic_seals.is_empty()),
@@ -143,27 +143,74 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
             let sealed_ms = seal.sealed_ms;
             Some(ManualSeal { by, sealed_ms })
         }),
+    };
+
+    unassigned_addresses(node, &status).add_faults(&mut status.gateways);
+    status
+}
+
+/// Why a route that its gateways have applied may still not be in force.
+pub(crate) struct Outages {
+    /// The gateways that no node knows to run.
+    pub(crate) absent: BTreeSet<String>,
+    pub(crate) unassigned: UnassignedAddresses,
+}
+
+/// Other members are asked only until no outage is left, so that a slow one rarely delays this.
+pub(crate) async fn outages(node: &NodeContext) -> Outages {
+    let known = node.replica.status();
+    let queries = known.members.iter().map(|member| query(node, member));
+    let mut queries: FuturesUnordered<_> = queries.collect();
+    let leader = known.leader.map_or(0, |leader| leader.0);
+
+    let mut reports = node.leases.gateway_health(sys::clock::monotonic());
+    let mut status = GetClusterStatusResponse::default();
+    let mut view = None;
+    loop {
+        status.gateways = gateways(node, newest(reports.clone()));
+        let found = outages_in(node, &status);
+        if found.absent.is_empty() && found.unassigned.is_empty() {
+            return found;
+        }
+
+        let Some(member) = queries.next().await else {
+            break;
+        };
+        if member.status.node_id == leader {
+            view = member.leader_view;
+        }
+        status.nodes.push(member.status);
+        reports.extend(member.gateways);
+    }
+
+    // The nodes' health shows whether an absent gateway may have a lease after all.
+    status.health = Some(health::compute_health(
+        &mut status.nodes,
+        leader,
+        view.as_ref(),
+    ));
+    outages_in(node, &status)
+}
+
+fn outages_in(node: &NodeContext, status: &GetClusterStatusResponse) -> Outages {
+    let all = status.gateways.iter();
+    let absent = all.filter(|gateway| !gateway.health.as_ref().is_some_and(gateway_runs));
+
+    Outages {
+        absent: absent.map(|gateway| gateway.gateway_id.clone()).collect(),
+        unassigned: unassigned_addresses(node, status),
     }
 }
 
-/// The gateways that no node knows to run. Other members are asked only until none is left.
-pub(crate) async fn absent_gateways(node: &NodeContext) -> BTreeSet<String> {
-    let mut reports = node.leases.gateway_health(sys::clock::monotonic());
-    let members = node.replica.status().members;
-    let others = members.iter().filter(|member| member.node_id != node.id);
-    let mut queries: FuturesUnordered<_> = others.map(|member| query(node, member)).collect();
-    loop {
-        let all = gateways(node, newest(reports.clone())).into_iter();
-        let absent = all.filter(|gateway| !gateway.health.as_ref().is_some_and(gateway_runs));
-        let absent: BTreeSet<_> = absent.map(|gateway| gateway.gateway_id).collect();
-        if absent.is_empty() {
-            return absent;
-        }
-        match queries.next().await {
-            Some(member) => reports.extend(member.gateways),
-            None => return absent,
-        }
-    }
+fn unassigned_addresses(
+    node: &NodeContext,
+    status: &GetClusterStatusResponse,
+) -> UnassignedAddresses {
+    node.replica.read(|index| {
+        UnassignedAddresses::find(status, |id| {
+            index.edges_named(index.group_of(id).unwrap_or(id))
+        })
+    })
 }
 
 /// The names of the seals that need no person.

@@ -1,7 +1,9 @@
 //! ListRoutes: routes and services, each with the gateways at which it is not in force.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
+use common::released_text::route_errors::RouteFault;
 use prost::Message;
 use ward_proto::admin::v1::{
     EntryStatus, GatewayError, GatewayRoutes, ListRoutesRequest, ListRoutesResponse, StoredRoute,
@@ -10,7 +12,7 @@ use ward_proto::admin::v1::{
 use ward_proto::v1;
 
 use super::reverse_table;
-use crate::api::cluster::status::absent_gateways;
+use crate::api::cluster::status::{Outages, outages};
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::api::route_entries::{decode, name_of};
@@ -26,20 +28,21 @@ pub(crate) async fn list(
     let action = Action::ReadRoutes;
     call.authorize_read(call.record(action.name(), "routes"), action)
         .await?;
-    let absent = Box::pin(absent_gateways(&call.node)).await;
+    let outages = Box::pin(outages(&call.node)).await;
     let applied = convert::applied(call.node.replica.applied_index());
     let page = call
         .node
         .replica
-        .read(|index| page(index, &absent, &request))?;
+        .read(|index| page(index, &outages, &request))?;
     Ok(ListRoutesResponse { applied, ..page })
 }
 
 fn page(
     index: &Index,
-    absent: &BTreeSet<String>,
+    outages: &Outages,
     request: &ListRoutesRequest,
 ) -> Result<ListRoutesResponse, ApiError> {
+    let absent = &outages.absent;
     let mut page = ListRoutesResponse::default();
     let mut services = BTreeMap::new();
     for (key, entry) in index.routes_of("") {
@@ -84,21 +87,41 @@ fn page(
             service.ok_or_else(|| ApiError::internal("a stored route has no service"))?;
         let concerned = [&index.edges_named(&entry.edge)[..], cores].concat();
         let revision = entry.revision.max(*revision);
+
+        let route: v1::Route = decode(&entry.message)?;
+        let mut status = status(index, absent, entry, revision, &[key, service], &concerned);
+        status
+            .errors
+            .extend(address_error(outages, &route, &concerned));
+
         let route = StoredRoute {
-            route: Some(decode(&entry.message)?),
-            status: Some(status(
-                index,
-                absent,
-                entry,
-                revision,
-                &[key, service],
-                &concerned,
-            )),
+            route: Some(route),
+            status: Some(status),
         };
         bytes += route.encoded_len();
         page.routes.push(route);
     }
     Ok(page)
+}
+
+/// The error of a route that listens on a floating address which none of its gateways has.
+fn address_error(
+    outages: &Outages,
+    route: &v1::Route,
+    gateways: &[String],
+) -> Option<GatewayError> {
+    let address = route.listen.parse::<SocketAddr>().ok()?.ip();
+    let is_unassigned = gateways
+        .iter()
+        .any(|id| outages.unassigned.contains(id, address));
+
+    is_unassigned.then(|| GatewayError {
+        gateway_id: String::new(),
+        message: RouteFault::AddressUnassigned.message(&format!(
+            " {address}; check keepalived and the cables at the hosts of {}",
+            route.edge
+        )),
+    })
 }
 
 /// How far the other ends of routes have applied them, for a gateway that has `known_revision`.
