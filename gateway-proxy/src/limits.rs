@@ -178,6 +178,10 @@ pub const CORE_TIMEOUT: Duration = Duration::from_secs(3);
 /// A core that has sent nothing for so long is probed.
 pub const CORE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 
+/// The same at an edge with a floating address, also while the core is away. Both members must
+/// notice a change at about the same time, or the address moves for nothing.
+pub const FLOATING_PROBE_INTERVAL: Duration = Duration::from_secs(2);
+
 /// How long one that did not answer is left alone, within a quarter more or less; it doubles up to
 /// [`CORE_RETRY_MAX`].
 pub const CORE_RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -329,9 +333,19 @@ pub const OFFER_TIMEOUT: Duration = Duration::from_secs(10);
 /// longer than connecting to the device may take, so that the edge can say what the matter is.
 pub const OFFER_ANSWER_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// How long an edge's host may leave an OPEN unacknowledged while another edge of its group offers
-/// a tunnel. Longer than two retransmissions.
-pub const OFFER_ACK_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long an edge may leave an OPEN unanswered while another edge of its group offers a tunnel.
+/// Longer than two retransmissions. It doubles with each attempt, since the device may be slow.
+pub const OFFER_FAILOVER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long an edge is expected to offer another tunnel after one of its own was used.
+pub const OFFER_REFILL_TIME: Duration = Duration::from_secs(1);
+
+/// How long a member without a link to the devices leaves an OPEN unanswered.
+pub const NO_LINK_ANSWER_DELAY: Duration = Duration::from_millis(1_500);
+const _: () = assert!(OFFER_FAILOVER_TIMEOUT.as_millis() < NO_LINK_ANSWER_DELAY.as_millis());
+
+/// How long such a member serves one UDP session towards a device.
+pub const NO_LINK_SESSION_TIME: Duration = Duration::from_secs(15);
 
 /// The longest time between an edge's offers to a core that does not accept them or is unreachable;
 /// it doubles up to there, from [`OFFER_RETRY_INTERVAL`].
@@ -472,7 +486,7 @@ pub const LISTEN_BACKLOG: i32 = 4_096;
 /// The most that UDP over IPv4 permits.
 pub const DATAGRAM_BYTES_MAX: usize = 65_507;
 
-/// Of one device, in each direction. So many may also come at once.
+/// Of one route, in each direction. So many may also come at once.
 pub const DATAGRAMS_PER_SECOND_MAX: u64 = 2_000;
 
 /// The age from which a datagram is dropped, unless `max_delay_ms` names another.
@@ -481,10 +495,13 @@ pub const MAX_DELAY_MS_DEFAULT: u32 = 2_000;
 /// The drift of two clocks between their records can be most of this.
 pub const MAX_DELAY_MS_MIN: u32 = 100;
 
-/// Sessions of one device at the ports of a gateway.
+/// Routes whose rates are remembered. Beyond that, those without a session are forgotten.
+pub const UDP_ROUTE_LIMITS_MAX: usize = 2 * FLOWS_MAX;
+
+/// Sessions of one route at its port.
 pub const UDP_SESSIONS_MAX: usize = 64;
 
-/// New sessions of one device: each forged port would otherwise cost a flow.
+/// New sessions of one route: each forged port would otherwise cost a flow.
 pub const UDP_SESSIONS_PER_SECOND_MAX: u64 = 10;
 pub const UDP_SESSION_BURST_MAX: u64 = 128;
 
@@ -511,7 +528,7 @@ pub const UDP_PEER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The fastest record of a clock counts for one or two such periods.
 pub const UDP_CLOCK_WINDOW_MS: u64 = 30_000;
 
-/// Lines a minute about the sessions of one device that open or end.
+/// Lines a minute about the sessions of one route that open or end.
 pub const UDP_SESSION_LINES_MAX: u32 = 20;
 
 const _: () = assert!(sys::udp::BATCH_BYTES <= PLAIN_BYTES);

@@ -13,7 +13,6 @@ use archive::tap::FlowInfo;
 use common::ids::{FlowId, ServiceName};
 use net::identity::CertificateInfo;
 use sys::log::Line;
-use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
@@ -26,7 +25,7 @@ use crate::flow::registry::FlowRecord;
 use crate::flow::reject::FirstBytes;
 use crate::flow::serve::{ConnectError, Recording, forward, not_opened};
 use crate::flow::{FlowEnd, FlowParts, LocalSide};
-use crate::limits::{OFFER_ACK_TIMEOUT, OFFER_IDLE_TIMEOUT};
+use crate::limits::{OFFER_FAILOVER_TIMEOUT, OFFER_IDLE_TIMEOUT};
 use crate::reporting::LocalPeer;
 use crate::socket::listener::{self, Listener};
 use crate::socket::{LocalConnection, LocalOptions};
@@ -98,6 +97,9 @@ pub(super) async fn open_flow(
                 open,
                 info,
                 until: Instant::now() + shared.timeouts.offer,
+                refused_by: Vec::new(),
+                refusal: None,
+                failover_timeout: OFFER_FAILOVER_TIMEOUT,
                 admitted,
                 task,
             });
@@ -214,12 +216,7 @@ async fn serve(
     drain: &Drain,
 ) -> Option<Box<Tunnel>> {
     if let Err(unwanted) = request.check() {
-        not_opened(
-            &request.info,
-            &request.open,
-            FlowNumber::CONNECTION,
-            unwanted,
-        );
+        abandon(&request, unwanted);
         return Some(tunnel);
     }
     // Where the edge is revoked, or no longer serves the device, another one may.
@@ -234,41 +231,61 @@ async fn serve(
         find_another(shared, request, drain);
         return None;
     };
+    let opened_at = Instant::now();
     let answered = tokio::select! {
         biased;
         denied = request.admitted.guard.stopped() => Err(FlowEnd::Revoked(denied)),
         error = request.local.reset_by_peer() => Err(FlowEnd::LocalLost(error)),
         answered = open(shared, &mut tunnel, key, number, &request) => Ok(answered),
     };
-    let answer = match answered {
-        Ok(answer) => answer,
+    match answered {
         Err(unwanted) => {
             tunnel.abort(number, unwanted.abort_reason(LocalSide::Upstream));
-            not_opened(
-                &request.info,
-                &request.open,
-                FlowNumber::CONNECTION,
-                unwanted,
-            );
-            return None;
+            abandon(&request, unwanted);
+            None
         }
-    };
-    match answer {
-        Ok(OpenResponse::Accepted) => run(shared, tunnel, number, request).await,
-        Ok(OpenResponse::Rejected { reason, .. }) => {
+        Ok(Ok(OpenResponse::Accepted)) => run(shared, tunnel, number, request).await,
+        Ok(Ok(OpenResponse::Rejected { reason, .. })) => {
             tunnel.inbox.end();
             let reason = RejectReason::named(&reason).unwrap_or(RejectReason::Denied);
-            reject_flow(shared, *request, reason);
+            after_refusal(shared, request, key, reason, drain);
             Some(tunnel)
         }
-        Err(error) => {
+        Ok(Err(error)) => {
             tracing::info!(flow = %request.open.flow, error = %common::error::with_causes(&error),
                 "offered tunnel was dead");
             tunnel.abort(number, "ABORTED");
+            shared
+                .offers
+                .demote(&request.info.device, &request.info.service, key);
+            if request.failover_timeout <= opened_at.elapsed() {
+                request.failover_timeout *= 2;
+            }
             find_another(shared, request, drain);
             None
         }
     }
+}
+
+/// Tries another edge of the group, which may have what this one lacks: a lease, or a path to the
+/// device. A refusal by an order or a policy is final.
+fn after_refusal(
+    shared: &CoreContext,
+    mut request: Box<ServerFlow>,
+    key: DeviceKey,
+    reason: RejectReason,
+    drain: &Drain,
+) {
+    if !reason.is_retryable() {
+        return reject_flow(shared, *request, reason);
+    }
+
+    shared
+        .offers
+        .demote(&request.info.device, &request.info.service, key);
+    request.refused_by.push(key);
+    request.refusal = Some(reason);
+    find_another(shared, request, drain);
 }
 
 /// Sends OPEN to the edge, and waits for its answer, as long as the server may wait and at least as
@@ -282,7 +299,6 @@ async fn open(
     request: &ServerFlow,
 ) -> Result<OpenResponse, TunnelError> {
     tunnel.queue(number, &ControlFrame::Open(request.open.clone()))?;
-    let tcp = Arc::clone(tunnel.tcp());
     let answer = async {
         loop {
             if let Some(answer) = tunnel.inbox.flow().and_then(|flow| flow.answer.clone()) {
@@ -297,18 +313,18 @@ async fn open(
     let answered = tokio::select! {
         biased;
         answered = tokio::time::timeout_at(until, answer) => answered.ok(),
-        () = superseded(shared, &tcp, key, &request.info) => None,
+        () = superseded(shared, request, key) => None,
     };
     answered.unwrap_or_else(|| Err(std::io::Error::from(std::io::ErrorKind::TimedOut).into()))
 }
 
-/// Returns when the edge's host has not acknowledged what was sent, and another edge offers a
-/// tunnel. The offers of a host that has failed look alive for [`OFFER_IDLE_TIMEOUT`].
-async fn superseded(shared: &CoreContext, tcp: &TcpStream, key: DeviceKey, info: &FlowInfo) {
+/// Returns when the edge is late, and another edge could take the flow. The offers of an edge that
+/// is off or frozen look alive for [`OFFER_IDLE_TIMEOUT`], and those of one without a cable to the
+/// devices for ever.
+async fn superseded(shared: &CoreContext, request: &ServerFlow, key: DeviceKey) {
     loop {
-        tokio::time::sleep(OFFER_ACK_TIMEOUT).await;
-        let is_silent = sys::tcp::progress(tcp).is_ok_and(|it| it.in_flight || it.waiting);
-        if is_silent && shared.offers.demote(&info.device, &info.service, key) {
+        tokio::time::sleep(request.failover_timeout).await;
+        if shared.offers.has_other_edge(request, key) {
             return;
         }
     }
@@ -356,8 +372,8 @@ async fn run(
     usable
 }
 
-/// Finds another tunnel for a connection whose last one was dead, in a task of its own: the task of
-/// the tunnel ends here. Nothing of the connection was read.
+/// Finds another tunnel for a connection whose last one has failed, in a task of its own: the task
+/// of the tunnel may end here. Nothing of the connection was read.
 fn find_another(shared: &CoreContext, mut request: Box<ServerFlow>, drain: &Drain) {
     // An edge may have connected to the device on the last tunnel. It must not take this flow for
     // that one.
@@ -376,9 +392,13 @@ async fn dispatch(shared: &CoreContext, request: Box<ServerFlow>, drain: &Drain)
         Ok(()) => {}
         Err((request, ConnectError::Rejected(reason))) => reject_flow(shared, *request, reason),
         Err((request, ConnectError::Abandoned(ending))) => {
-            not_opened(&request.info, &request.open, FlowNumber::CONNECTION, ending);
+            abandon(&request, ending);
         }
     }
+}
+
+fn abandon(request: &ServerFlow, ending: FlowEnd) {
+    not_opened(&request.info, &request.open, FlowNumber::CONNECTION, ending);
 }
 
 fn reject_flow(shared: &CoreContext, request: ServerFlow, reason: RejectReason) {

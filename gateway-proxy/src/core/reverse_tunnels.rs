@@ -4,7 +4,8 @@
 use std::collections::HashMap;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use archive::tap::FlowInfo;
@@ -19,7 +20,7 @@ use crate::config::ReverseListener;
 use crate::drain::Drain;
 use crate::flow::FlowEnd;
 use crate::flow::serve::ConnectError;
-use crate::limits::OFFERS_PER_ROUTE_MAX;
+use crate::limits::{OFFER_REFILL_TIME, OFFERS_PER_ROUTE_MAX};
 use crate::socket::LocalConnection;
 use crate::tunnel::frame::Open;
 
@@ -33,10 +34,21 @@ struct TunnelQueue {
     /// The tunnel that was last active comes last: it is the least likely to be dead. Offers whose
     /// tunnel has ended are closed.
     offers: Mutex<Vec<Offer>>,
+    /// The edges with a tunnel on offer or just used. Locked after `offers`.
+    edges: Mutex<HashMap<DeviceKey, EdgeRecord>>,
     offered: AtomicU64,
     /// Its listener was removed. Changed under the lock of `offers`.
     is_over: AtomicBool,
     more: Notify,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct EdgeRecord {
+    /// Edges that have never failed are used first, then the one that failed longest ago. So flows
+    /// stay with an edge that works.
+    failed_at: Option<Instant>,
+    /// Until then it is waited for, although all its tunnels are in use.
+    expected_until: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -65,6 +77,11 @@ pub(super) struct ServerFlow {
     pub(super) info: FlowInfo,
     /// Until then it may be assigned to a tunnel, to another one if the first was dead.
     pub(super) until: Instant,
+    /// The edges that have refused it, and the last reason.
+    pub(super) refused_by: Vec<DeviceKey>,
+    pub(super) refusal: Option<RejectReason>,
+    /// How long the next edge may take to answer while there is another one.
+    pub(super) failover_timeout: Duration,
     /// Dropped after the connection.
     pub(super) admitted: AdmittedFlow,
     pub(super) task: TaskTrackerToken,
@@ -126,7 +143,8 @@ impl ReverseTunnels {
             tunnel,
         });
         drop(offers);
-        waiting.more.notify_one();
+        // All of them: the first may be waiting for another edge.
+        waiting.more.notify_waiters();
         Ok(TunnelOffer {
             waiting,
             number,
@@ -154,13 +172,17 @@ impl ReverseTunnels {
             // Before the check, so that a tunnel offered right after it is noticed.
             let mut more = pin!(waiting.more.notified());
             more.as_mut().enable();
-            while let Some(offer) = waiting.pop() {
+            while let Some(offer) = waiting.pop(&request.refused_by, Instant::now()) {
                 match offer.tunnel.send(request) {
                     Ok(()) => return Ok(()),
                     // That tunnel has ended meanwhile.
                     Err(back) => request = back,
                 }
             }
+            if request.refusal.is_some() && !waiting.has_edge_except(&request.refused_by) {
+                break;
+            }
+
             let why = tokio::select! {
                 denied = request.admitted.guard.stopped() => {
                     ConnectError::Abandoned(FlowEnd::Revoked(denied))
@@ -171,26 +193,31 @@ impl ReverseTunnels {
                 // Nothing is offered any more.
                 () = drain.started() => break,
                 () = more => continue,
+                // An expected edge may have failed.
+                () = tokio::time::sleep(OFFER_REFILL_TIME / 4) => continue,
                 () = tokio::time::sleep_until(request.until) => break,
             };
             return Err((request, why));
         }
-        Err((
-            request,
-            ConnectError::Rejected(RejectReason::EdgeUnreachable),
-        ))
+        let reason = request.refusal.unwrap_or(RejectReason::EdgeUnreachable);
+        Err((request, ConnectError::Rejected(reason)))
     }
 
-    /// Lets the tunnels of the edge with this key be used last. Returns whether another edge offers
-    /// one.
-    pub(super) fn demote(&self, device: &DeviceId, service: &ServiceName, key: DeviceKey) -> bool {
-        let Some(waiting) = self.find(device, service) else {
-            return false;
-        };
-        let mut offers = waiting.lock();
-        offers.retain(|offer| !offer.tunnel.is_closed());
-        offers.sort_by_key(|offer| offer.key != key);
-        offers.last().is_some_and(|offer| offer.key != key)
+    /// Lets the tunnels of the edge with this key be used last, until another edge fails.
+    pub(super) fn demote(&self, device: &DeviceId, service: &ServiceName, key: DeviceKey) {
+        if let Some(waiting) = self.find(device, service) {
+            let now = Instant::now();
+            let mut edges = waiting.current_edges(&mut waiting.lock(), now);
+            edges.entry(key).or_default().failed_at = Some(now);
+        }
+    }
+
+    /// Whether the connection could still go to another edge than the one with this key.
+    pub(super) fn has_other_edge(&self, request: &ServerFlow, key: DeviceKey) -> bool {
+        let excluded = [request.refused_by.as_slice(), &[key]].concat();
+        let waiting = self.find(&request.info.device, &request.info.service);
+
+        Instant::now() < request.until && waiting.is_some_and(|it| it.has_edge_except(&excluded))
     }
 
     fn find(&self, device: &DeviceId, service: &ServiceName) -> Option<Arc<TunnelQueue>> {
@@ -228,11 +255,49 @@ impl TunnelQueue {
         offers.clear();
     }
 
-    fn pop(&self) -> Option<Offer> {
-        self.lock().pop()
+    /// Takes the most recently active tunnel of the best edge that is not `excluded`.
+    fn pop(&self, excluded: &[DeviceKey], now: Instant) -> Option<Offer> {
+        let mut offers = self.lock();
+        let mut edges = self.current_edges(&mut offers, now);
+
+        let rank = |key: &DeviceKey| {
+            let edge = edges.get(key).filter(|_| !excluded.contains(key))?;
+            Some(edge.failed_at)
+        };
+        let best = edges.keys().filter_map(rank).min()?;
+        let position = offers
+            .iter()
+            .rposition(|offer| rank(&offer.key) == Some(best))?;
+
+        let offer = offers.remove(position);
+        edges.entry(offer.key).or_default().expected_until = Some(now + OFFER_REFILL_TIME);
+        Some(offer)
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Offer>> {
+    fn has_edge_except(&self, excluded: &[DeviceKey]) -> bool {
+        let edges = self.current_edges(&mut self.lock(), Instant::now());
+        edges.keys().any(|key| !excluded.contains(key))
+    }
+
+    /// Removes closed offers, and the edges that have no other and are not expected.
+    fn current_edges(
+        &self,
+        offers: &mut Vec<Offer>,
+        now: Instant,
+    ) -> MutexGuard<'_, HashMap<DeviceKey, EdgeRecord>> {
+        offers.retain(|offer| !offer.tunnel.is_closed());
+
+        let mut edges = self.edges.lock().unwrap_or_else(PoisonError::into_inner);
+        edges.retain(|key, edge| {
+            Some(now) < edge.expected_until || offers.iter().any(|offer| offer.key == *key)
+        });
+        for offer in offers {
+            edges.entry(offer.key).or_default();
+        }
+        edges
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Offer>> {
         self.offers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -269,12 +334,12 @@ mod tests {
             .collect();
         offered[0].mark_active();
         let waiting = Arc::clone(&offered[0].waiting);
-        let taken: Vec<_> = std::iter::from_fn(|| waiting.pop()).collect();
+        let taken: Vec<_> = std::iter::from_fn(|| waiting.pop(&[], Instant::now())).collect();
         let numbers: Vec<_> = taken.iter().map(|offer| offer.number).collect();
         assert_eq!(numbers, [0, 2, 1]);
         // A used offer is not put back.
         offered[1].mark_active();
-        assert!(waiting.pop().is_none());
+        assert!(waiting.pop(&[], Instant::now()).is_none());
     }
 
     #[test]
@@ -285,14 +350,24 @@ mod tests {
         let offer = |key| offers.offer(&device, &service, key).unwrap();
         let first = offer(KEY);
         assert!(
-            !offers.demote(&device, &service, KEY),
+            !first.waiting.has_edge_except(&[KEY]),
             "it is the only edge"
         );
         let _others = [[2; 32], KEY].map(offer);
-        assert!(offers.demote(&device, &service, KEY));
-        let taken = std::iter::from_fn(|| first.waiting.pop());
-        let numbers: Vec<_> = taken.map(|offer| offer.number).collect();
-        assert_eq!(numbers, [1, 2, 0]);
+        assert!(first.waiting.has_edge_except(&[KEY]));
+
+        offers.demote(&device, &service, KEY);
+        // A PING shows that it reaches the core, not that it reaches the device.
+        first.mark_active();
+        let next = |excluded: &[DeviceKey], now| Some(first.waiting.pop(excluded, now)?.number);
+        let now = Instant::now();
+        assert_eq!(next(&[], now), Some(1));
+        assert_eq!(next(&[], now), None, "the other is about to offer more");
+        assert_eq!(next(&[[2; 32]], now), Some(0), "the other has refused");
+
+        let later = now + OFFER_REFILL_TIME;
+        assert_eq!(next(&[KEY], later), None);
+        assert_eq!(next(&[], later), Some(2));
     }
 
     #[test]
