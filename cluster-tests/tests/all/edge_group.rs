@@ -2,6 +2,7 @@
 //! shipped for it, and while no host has the address.
 
 use std::fs;
+use std::net::TcpStream;
 use std::time::Duration;
 
 use cluster_tests::process::service::signal;
@@ -34,6 +35,7 @@ fn keepalived_moves_the_address_and_no_acknowledged_message_is_lost() {
             "each cut hits the device: {report:?}"
         );
     }
+    the_mac_address_moves_too(&group);
     a_frozen_gateway_loses_the_address(&group);
     an_order_is_effective_while_both_are_active(&group);
     group.operator("cluster revoke-gateway edge-1 --yes");
@@ -43,13 +45,43 @@ fn keepalived_moves_the_address_and_no_acknowledged_message_is_lost() {
     group.wait_for_answer(EDGES[1]);
 }
 
+/// Otherwise a device that ignores gratuitous ARP goes on sending to the former host.
+fn the_mac_address_moves_too(group: &EdgeGroup) {
+    let ignore = "echo 1 > /proc/sys/net/ipv4/conf/eth0/drop_gratuitous_arp";
+    group.network.shell("devices", ignore);
+    for host in [group.wait_for_active(), "devices"] {
+        group.network.shell(host, "ip neighbour flush all");
+    }
+    group.wait_for_answer("devices");
+
+    let entry = group
+        .network
+        .shell("devices", "ip neighbour show 10.20.0.4");
+    let entry = String::from_utf8(entry).expect("text");
+    assert!(entry.contains("00:00:5e:00:01:57"), "{entry}");
+}
+
 fn a_frozen_gateway_loses_the_address(group: &EdgeGroup) {
     let active = group.wait_for_active();
+    let connect = || TcpStream::connect(FLOATING).expect("a connection");
+    let idle = group.network.within("devices", connect);
+    let source = idle.local_addr().expect("its address");
+    let is_open = || {
+        let line = format!("ss -Htn state established dst {source}");
+        !group.network.shell(active, &line).is_empty()
+    };
+    wait::until("the gateway has the connection", || is_open().then_some(()));
+
     let pid = group.processes[active].pid();
     signal(pid, Signal::STOP);
     group.wait_for_answer("devices");
     signal(pid, Signal::CONT);
     assert_ne!(group.wait_for_active(), active);
+
+    // It would block a server that accepts one connection at a time.
+    wait::until("the former holder ends the connection", || {
+        (!is_open()).then_some(())
+    });
 }
 
 /// A connection from an edge's own host reaches that edge, as long as the host has the address.
@@ -87,6 +119,7 @@ fn a_member_without_the_address_is_ready_also_after_an_upgrade_and_without_the_k
     assert_ready_without_address(&group, member);
     assert!(!group.is_answered("devices", FLOATING, Duration::from_secs(1)));
     a_route_of_the_file_passes_the_check(&group, member);
+    an_address_that_no_host_has_is_not_healthy(&group, member);
 
     gateway(&group, EDGES[0], "upgrade");
     let _successor = Successor::of(&group, EDGES[0]);
@@ -103,6 +136,25 @@ fn a_member_without_the_address_is_ready_also_after_an_upgrade_and_without_the_k
         .network
         .shell(EDGES[0], "ip address add 10.20.0.4/24 dev eth0");
     group.wait_for_answer(EDGES[0]);
+}
+
+fn an_address_that_no_host_has_is_not_healthy(group: &EdgeGroup, member: &str) {
+    let faults = [
+        ("cluster status", "ADDRESS_UNASSIGNED"),
+        ("route list", "has the floating address 10.20.0.4"),
+        ("device diagnose mon-1", "systemctl status keepalived"),
+    ];
+
+    for (verb, is_fault) in [("add", false), ("delete", true)] {
+        group
+            .network
+            .shell(member, &format!("ip address {verb} 10.20.0.4/24 dev eth0"));
+        for (command, fault) in faults {
+            wait::until(&format!("`{command}` follows the address"), || {
+                (group.operator(command).contains(fault) == is_fault).then_some(())
+            });
+        }
+    }
 }
 
 fn assert_ready_without_address(group: &EdgeGroup, member: &str) {

@@ -11,7 +11,7 @@ use sys::task::AbortOnDrop;
 use super::EdgeRoutes;
 use super::core_health::{CoreHealth, CoreState, core, core_removed};
 use super::pool::CoreConnector;
-use crate::limits::{CORE_CHECK_INTERVAL, CORE_TIMEOUT};
+use crate::limits::{CORE_CHECK_INTERVAL, CORE_TIMEOUT, FLOATING_PROBE_INTERVAL};
 
 /// The cores of an edge. Another configuration may have others.
 #[derive(Clone, Default)]
@@ -29,12 +29,17 @@ struct CheckedCore(Vec<Arc<CoreConnector>>);
 
 impl HealthChecker {
     /// Checks the cores of these routes from now on.
-    pub fn apply(&self, routes: &EdgeRoutes) {
+    pub fn apply(&self, routes: &EdgeRoutes, has_floating_address: bool) {
         let cores = routes.connectors_by_core().into_iter();
         let cores: Arc<[CheckedCore]> = cores.map(CheckedCore).collect();
         let checked = Arc::clone(&cores);
         let task = sys::task::spawn("cores", async move {
-            join_all(checked.iter().map(CheckedCore::check_loop)).await;
+            join_all(
+                checked
+                    .iter()
+                    .map(|core| core.check_loop(has_floating_address)),
+            )
+            .await;
         });
         let checks = Checks {
             cores: Arc::clone(&cores),
@@ -68,9 +73,13 @@ impl CheckedCore {
         &self.health().core().id
     }
 
-    async fn check_loop(&self) {
+    async fn check_loop(&self, has_floating_address: bool) {
+        let mut probed_at = sys::clock::monotonic();
         loop {
-            if self.health().is_due() {
+            let is_outdated =
+                has_floating_address && probed_at.elapsed() >= FLOATING_PROBE_INTERVAL;
+            if is_outdated || self.health().is_due() {
+                probed_at = sys::clock::monotonic();
                 self.probe().await;
             }
             core(&self.health().state());

@@ -62,6 +62,7 @@ fn dispatcher(
     });
     let routes: Vec<_> = routes.collect();
     let by_host = by_host(&routes);
+    let floating = shared.floating.clone();
     move |accepted, task| {
         // Routes that share a listener have no address in common.
         let source = accepted.source.ip();
@@ -74,14 +75,25 @@ fn dispatcher(
             };
             return listener::reset_denied(accepted, only);
         };
+        let tracked = floating.track(&accepted);
         let connection = forward.prepare_connection(accepted);
         let forward = Arc::clone(forward);
         // The task's owner is the runtime: it ends with its flow, or when the runtime is dropped
         // at the end of a drain, which resets the connection.
-        sys::task::spawn_connection("flow", async move {
-            forward.serve(connection).await;
-            drop(task);
-        });
+        if let Some(tracked) = tracked {
+            sys::task::spawn_connection("flow", async move {
+                tokio::select! {
+                    () = forward.serve(connection) => {}
+                    () = tracked.expire_after_move() => {}
+                }
+                drop(task);
+            });
+        } else {
+            sys::task::spawn_connection("flow", async move {
+                forward.serve(connection).await;
+                drop(task);
+            });
+        }
     }
 }
 

@@ -7,6 +7,7 @@ mod credentials;
 mod device_certificates;
 mod device_tls;
 mod dial;
+mod floating;
 mod forward;
 mod health_check;
 mod hold;
@@ -31,6 +32,7 @@ use std::sync::Arc;
 pub use core_health::CoreHealth;
 pub use credentials::{Credentials, DeviceTls};
 pub use device_certificates::DeviceCertificates;
+pub(crate) use floating::Floating;
 pub use health_check::HealthChecker;
 pub use pool::CoreConnector;
 use protocols::protocol::Protocol;
@@ -54,6 +56,7 @@ pub struct EdgeContext {
     admission: Admission,
     rejecter: Rejecter,
     header_reader: HeaderReader,
+    floating: Floating,
 }
 
 /// A route with what it needs, shared by every data thread.
@@ -83,7 +86,12 @@ impl EdgeContext {
             admission: Admission::new(device_table),
             rejecter: Rejecter::new(timeouts.refusal),
             header_reader: HeaderReader::new(timeouts.proxy_header),
+            floating: Floating::default(),
         }
+    }
+
+    pub(crate) fn with_floating(self, floating: Floating) -> Self {
+        Self { floating, ..self }
     }
 }
 

@@ -27,7 +27,10 @@ use crate::flow::serve::{
     serve_opened,
 };
 use crate::flow::{LocalSide, TunnelReuse, loops};
-use crate::limits::{IDLE_TUNNEL_AGE_MAX, OFFER_RETRY_INTERVAL, PING_INTERVAL};
+use crate::limits::{
+    IDLE_TUNNEL_AGE_MAX, NO_LINK_ANSWER_DELAY, NO_LINK_SESSION_TIME, OFFER_RETRY_INTERVAL,
+    PING_INTERVAL,
+};
 use crate::reporting::LocalPeer;
 use crate::socket::LocalOptions;
 use crate::socket::udp::SessionOptions;
@@ -176,6 +179,11 @@ impl OfferedTunnel {
         core: &CertificateInfo,
         mut opened: Box<OpenedFlow>,
     ) -> Result<Option<Box<Tunnel>>, RejectedFlow<Box<OpenedFlow>>> {
+        let ends = self.defer_to_members_with_link().await;
+        if tunnel_is_reset(&opened.tunnel) {
+            return Ok(None);
+        }
+
         let route = &self.reverse.route;
         let admitted = match self.admit(core, &mut opened) {
             Ok(admitted) => admitted,
@@ -191,8 +199,9 @@ impl OfferedTunnel {
         let target = ConnectTarget {
             udp: route.protocol.is_udp().then(|| SessionOptions {
                 device: route.device.clone(),
+                service: route.service.clone(),
                 max_delay_ms: route.max_delay_ms,
-                ends: vec![self.drain.clone()],
+                ends,
                 report_unreachable: {
                     let route = Arc::clone(route);
                     Arc::new(move |detail: String| {
@@ -224,6 +233,31 @@ impl OfferedTunnel {
                 None
             }
         })
+    }
+
+    /// Returns what ends a UDP session, whose datagrams would vanish unnoticed without a link.
+    ///
+    /// A member without a link to the devices answers late, so that the core tries another one. It
+    /// does not refuse: it may be the last member, and reach this device through a router.
+    async fn defer_to_members_with_link(&self) -> Vec<Drain> {
+        let link_loss = self.shared.floating.link_loss();
+        if !link_loss.has_started() {
+            return vec![self.drain.clone(), link_loss];
+        }
+
+        rest(NO_LINK_ANSWER_DELAY, &self.drain).await;
+
+        // Another member may be back later, and only a new session can go there.
+        let retry = Drain::default();
+        let ends = vec![self.drain.clone(), retry.clone()];
+        if self.reverse.route.protocol.is_udp() {
+            // Owned by the runtime; ends after that time.
+            sys::task::spawn_connection("session without link", async move {
+                tokio::time::sleep(NO_LINK_SESSION_TIME).await;
+                retry.start();
+            });
+        }
+        ends
     }
 
     fn admit(
@@ -297,6 +331,12 @@ impl OfferedTunnel {
             self.reverse.health.record_success(&self.reverse.route);
         }
     }
+}
+
+/// Whether the core has given the flow to another member meanwhile. The device would otherwise get
+/// a second connection.
+fn tunnel_is_reset(tunnel: &Tunnel) -> bool {
+    sys::tcp::progress(&**tunnel.tcp()).is_ok_and(|progress| progress.peer_ended)
 }
 
 /// Whose flow it is, and where it may go, says the route. The core's certificate must still be

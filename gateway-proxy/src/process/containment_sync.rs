@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwap;
 use common::error::Error;
-use common::ids::DeviceId;
+use common::ids::{DeviceId, GatewayId};
 use futures::{StreamExt, stream};
 use kms_client::Client;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
@@ -44,6 +44,7 @@ pub(super) struct ContainmentSync {
 }
 
 struct SyncTasks {
+    id: GatewayId,
     state_dir: PathBuf,
     client: Client,
     device_table: DeviceTable,
@@ -81,6 +82,7 @@ impl ContainmentSync {
             changed: Notify::new(),
         });
         let follower = Arc::new(SyncTasks {
+            id: config.id.clone(),
             state_dir: config.state_dir.clone(),
             client: client.clone(),
             pending: PendingLease::new(Arc::clone(device_table.lease())),
@@ -142,6 +144,12 @@ impl ContainmentSync {
         let health = self.health().clone();
         vec![
             spawn_owned("host names", health.clone().refresh_host_names()),
+            spawn_owned(
+                "moves",
+                health
+                    .clone()
+                    .follow_moves(leases.client.clone(), leases.id.clone()),
+            ),
             spawn_owned("health", async move { health.watch().await }),
             spawn_owned("leases", async move { leases.renew().await }),
             spawn_owned("orders", async move { orders.follow_orders().await }),
@@ -193,7 +201,11 @@ impl SyncTasks {
             // request to the node that answered.
             let reports_condition = self.reports_condition.load(Ordering::Relaxed);
             let condition = reports_condition.then(|| self.health.condition());
-            let pause = match self.client.renew_member_lease(condition.as_ref()).await {
+            let floating = self.health.floating_reports();
+            let renewed = self
+                .client
+                .renew_lease_with_floating(condition.as_ref(), &floating);
+            let pause = match renewed.await {
                 Ok((lease, group)) => {
                     if self.device_table.set_group(group) {
                         self.state_writer.changed.notify_one();

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::OnceLock;
 
 use axum::Router;
-use axum::http::StatusCode;
+use axum::http::{StatusCode, Uri};
 use axum::routing::get;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use net::page_server::{PageListener, with_help, with_released_names};
@@ -14,14 +14,22 @@ use sys::task::AbortOnDrop;
 use tokio::net::TcpStream;
 
 use crate::limits::OPS_CONNECTIONS_MAX;
-use crate::process::health::Health;
+use crate::process::health::{Health, Level};
 use crate::socket::BoundListener;
 use crate::socket::listener::Listener;
 
 /// `/ready`: the state, and a line for each thing that is wrong. It names no device.
-pub(crate) fn ready(health: &Health) -> (StatusCode, String) {
+pub(crate) fn ready(health: &Health, uri: &Uri) -> (StatusCode, String) {
+    let mut parameters = uri.query().unwrap_or_default().split('&');
+    let name = parameters.find_map(|parameter| parameter.strip_prefix("level="));
+    let level = name.and_then(Level::named);
+    if name.is_some() && level.is_none() {
+        let advice = "write level=accepting, level=serving or level=complete\n";
+        return (StatusCode::BAD_REQUEST, advice.to_owned());
+    }
+
     let now = health.check();
-    let status = if now.readiness.is_good() {
+    let status = if health.passes_check(&now, level) {
         StatusCode::OK
     } else {
         StatusCode::SERVICE_UNAVAILABLE
@@ -41,7 +49,10 @@ pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<Abort
     let recorder = recorder();
     let app = Router::new()
         .route("/live", get(|| async { "live\n" }))
-        .route("/ready", get(move || async move { ready(&health) }))
+        .route(
+            "/ready",
+            get(move |uri: Uri| async move { ready(&health, &uri) }),
+        )
         .route("/metrics", get(move || async move { page(&recorder) }));
     Ok(AbortOnDrop(sys::task::spawn("ops", async move {
         if let Err(error) = axum::serve(listener, app).await {

@@ -40,7 +40,7 @@ pub struct EdgeGroup {
 
 impl EdgeGroup {
     /// Starts everything but keepalived and the devices; `None` without [`TOOLS`]. The routes are
-    /// in force then, and no host has the floating address.
+    /// applied then, and no host has the floating address.
     ///
     /// # Panics
     /// When a process does not start, or a route does not come into force.

@@ -180,7 +180,8 @@ impl ControlPlane {
     /// Looks after the cores that the routes of now lead to.
     pub(super) fn watch_cores(&self) {
         if let DataPlane::Edge { edge_routes, .. } = &self.role {
-            self.cores.apply(edge_routes);
+            let has_floating_address = !self.health().floating().addresses().is_empty();
+            self.cores.apply(edge_routes, has_floating_address);
             self.health().set_routes(edge_routes);
         }
     }
@@ -370,7 +371,8 @@ impl ControlPlane {
 fn prepare_edge(config: &Config, identity: &Identity, client: Client) -> ControlPlane {
     let containment = ContainmentSync::load(config, &client);
     let role = DataPlane::Edge {
-        shared: EdgeContext::new(containment.device_table(), Timeouts::default()),
+        shared: EdgeContext::new(containment.device_table(), Timeouts::default())
+            .with_floating(containment.health().floating().clone()),
         edge_routes: open_routes(
             config,
             identity,

@@ -1,0 +1,77 @@
+//! Whether this host has a working link to the network of an address. It reads the kernel's files,
+//! since the gateway's systemd unit permits no netlink socket.
+
+use std::fs::read_to_string;
+use std::net::{IpAddr, Ipv6Addr};
+
+use ipnet::IpNet;
+
+/// True also where the kernel does not answer.
+pub(super) fn is_up(address: IpAddr) -> bool {
+    let path = match address {
+        IpAddr::V4(_) => "/proc/self/net/route",
+        IpAddr::V6(_) => "/proc/self/net/ipv6_route",
+    };
+    let Ok(table) = read_to_string(path) else {
+        return true;
+    };
+
+    // A route stays when its cable is pulled, unless a network manager removes it.
+    let mut routes = table.lines().filter_map(direct_route);
+    routes.any(|(network, interface)| network.contains(&address) && has_carrier(interface))
+}
+
+fn has_carrier(interface: &str) -> bool {
+    let carrier = read_to_string(format!("/sys/class/net/{interface}/carrier"));
+    !carrier.is_ok_and(|carrier| carrier.trim() == "0")
+}
+
+/// The network and the interface of a route without a router.
+fn direct_route(line: &str) -> Option<(IpNet, &str)> {
+    let columns: Vec<_> = line.split_ascii_whitespace().collect();
+
+    let (network, router, interface) = match *columns.as_slice() {
+        [interface, address, router, _, _, _, _, mask, _, _, _] => (
+            IpNet::with_netmask(ipv4(address)?, ipv4(mask)?),
+            router,
+            interface,
+        ),
+        [address, length, _, _, router, _, _, _, _, interface] => {
+            let address = Ipv6Addr::from_bits(u128::from_str_radix(address, 16).ok()?);
+            let length = u8::from_str_radix(length, 16).ok()?;
+            (IpNet::new(address.into(), length), router, interface)
+        }
+        _ => return None,
+    };
+
+    // IPv6 lists what is unreachable as a route through `lo`.
+    let is_direct = router.bytes().all(|digit| digit == b'0') && interface != "lo";
+    is_direct.then_some((network.ok()?, interface))
+}
+
+fn ipv4(digits: &str) -> Option<IpAddr> {
+    Some(u32::from_str_radix(digits, 16).ok()?.to_ne_bytes().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_routes_without_a_router_count() {
+        let none = "0".repeat(32);
+        let table = format!(
+            "Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT
+             eth1 00000000 0100150A 0003 0 0 0 00000000 0 0 0
+             eth0 0000140A 00000000 0001 0 0 0 00FFFFFF 0 0 0
+             fd000000000000000000000000000000 40 {none} 00 {none} 00000100 1 0 00000001 eth2
+             {none} 00 {none} 00 {none} ffffffff 1 0 00200200 lo"
+        );
+
+        let routes = table.lines().filter_map(direct_route);
+        let found: Vec<_> = routes
+            .map(|(network, name)| format!("{network} {name}"))
+            .collect();
+        assert_eq!(found, ["10.20.0.0/24 eth0", "fd00::/64 eth2"]);
+    }
+}
