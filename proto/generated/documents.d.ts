@@ -21,6 +21,14 @@ declare namespace documents {
     scan_every_ms: number;
     left_out_addresses: Record<string, string>;
     less_critical: string[];
+    postponed: Record<string, string>;
+  }
+  interface OrderAddresses {
+    ordered_ms: number;
+    blocked: string[];
+    spared: Record<string, string>;
+    epoch: number;
+    included: string[];
   }
   interface SegmentEntry {
     number: number;
@@ -39,6 +47,7 @@ declare namespace documents {
     enrolled_ms: number;
     criticality: string;
     is_included: boolean;
+    is_left_out: boolean;
   }
   interface PortRules {
     devices: string[];
@@ -52,6 +61,7 @@ declare namespace documents {
   }
   interface ColumnMapping {
     columns: Record<string, string>;
+    values: Record<string, string>;
   }
   interface FirmwareKey {
     vendor: string;

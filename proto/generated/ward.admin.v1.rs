@@ -9973,7 +9973,8 @@ pub struct EntryStatus {
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct GatewayError {
-    /// The gateway id; empty if no core gateway has announced itself.
+    /// The gateway id; empty if no core gateway has announced itself, or if no edge has the floating
+    /// address of the route.
     #[prost(string, tag = "1")]
     pub gateway_id: ::prost::alloc::string::String,
     /// For people.

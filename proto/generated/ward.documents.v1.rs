@@ -57,8 +57,8 @@ pub struct Segment {
     /// The time after which its last scan is too old.
     #[prost(uint64, tag = "9")]
     pub scan_every_ms: u64,
-    /// The addresses that left-out life support had then, each with its device. They stay left out if
-    /// its routes change.
+    /// The addresses and networks that routes of such devices have named since then, each with its
+    /// device. They still count as the device's when its routes change.
     #[prost(btree_map = "string, string", tag = "10")]
     pub left_out_addresses: ::prost::alloc::collections::BTreeMap<
         ::prost::alloc::string::String,
@@ -67,6 +67,38 @@ pub struct Segment {
     /// The devices that were less critical only by their class, which a firewall does not know.
     #[prost(string, repeated, tag = "11")]
     pub less_critical: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The addresses that are not filtered until it is enforced again, each with the device of life
+    /// support or unknown criticality that would have lost traffic.
+    #[prost(btree_map = "string, string", tag = "12")]
+    pub postponed: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+}
+/// Where firewalls apply a containment order otherwise than the routes say: a document of the kind
+/// `order`, named by the contained device.
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct OrderAddresses {
+    /// When the order was given.
+    #[prost(uint64, tag = "1")]
+    pub ordered_ms: u64,
+    /// The addresses that stay filtered, whatever routes name them.
+    #[prost(string, repeated, tag = "2")]
+    pub blocked: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The addresses that are not filtered, each with the device that would lose traffic.
+    #[prost(btree_map = "string, string", tag = "3")]
+    pub spared: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+    /// That of the order. The document also applies to the next one, unless that is a release.
+    #[prost(uint64, tag = "4")]
+    pub epoch: u64,
+    /// The other devices that a person has named, so that their addresses are not spared.
+    #[prost(string, repeated, tag = "5")]
+    pub included: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Connections that a segment permits.
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -122,6 +154,9 @@ pub struct Port {
     /// Whether the device was named as life support or of unknown criticality.
     #[prost(bool, tag = "5")]
     pub is_included: bool,
+    /// Whether its class has since become life support or unknown. Only orders then apply to it.
+    #[prost(bool, tag = "6")]
+    pub is_left_out: bool,
 }
 /// What a box knows about its port. A node makes it from the documents, and does not store it.
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -161,6 +196,12 @@ pub struct ColumnMapping {
     /// By the column's name in lower case and without punctuation: a field, `device` or `ignore`.
     #[prost(btree_map = "string, string", tag = "1")]
     pub columns: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+    /// What people have said that values mean, by `column:value`, with the column named as above.
+    #[prost(btree_map = "string, string", tag = "2")]
+    pub values: ::prost::alloc::collections::BTreeMap<
         ::prost::alloc::string::String,
         ::prost::alloc::string::String,
     >,

@@ -3078,6 +3078,9 @@ pub struct ListDevicesRequest {
     /// The required freshness.
     #[prost(message, optional, tag = "3")]
     pub read: ::core::option::Option<ReadOptions>,
+    /// Lists only the devices that are restricted, isolated or revoked. Nodes before 0.4.0 list all.
+    #[prost(bool, tag = "4")]
+    pub only_contained: bool,
 }
 /// A page of devices, ordered by id.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4410,12 +4413,27 @@ pub struct GatewayCondition {
     /// The number of devices in its settings.
     #[prost(uint32, tag = "2")]
     pub devices: u32,
-    /// Faults that affect devices it should serve; empty if there are none.
+    /// Faults that affect devices it should serve; empty if there are none. The node adds
+    /// `ADDRESS_UNASSIGNED` while no gateway of its group reports that it has a floating address.
     #[prost(message, repeated, tag = "3")]
     pub faults: ::prost::alloc::vec::Vec<GatewayFault>,
     /// Whether it has an archive, and no store for its segments: they are only on its own disk.
     #[prost(bool, tag = "4")]
     pub archive_without_store: bool,
+    /// The floating addresses in its settings; empty for gateways of older versions.
+    #[prost(message, repeated, tag = "5")]
+    pub floating: ::prost::alloc::vec::Vec<FloatingAddress>,
+}
+/// An address that moves between the hosts of an edge group.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct FloatingAddress {
+    /// An IPv4 or IPv6 address.
+    #[prost(string, tag = "1")]
+    pub address: ::prost::alloc::string::String,
+    /// For how many milliseconds the gateway's host has lacked it; absent while it has it.
+    #[prost(uint64, optional, tag = "2")]
+    pub absent_ms: ::core::option::Option<u64>,
 }
 /// A fault that affects some of a gateway's devices.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

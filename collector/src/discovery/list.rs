@@ -1,9 +1,11 @@
-//! Answers ListHosts and ListHostTraffic.
+//! Answers ListHosts, ListHostTraffic and DescribeNetworks.
 
+use std::cell::LazyCell;
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use collector_api::v1;
+use collector_api::{fact, v1};
 use common::error::Error;
 use common::networks::parse_network;
 use findings::host::{Host, Peer, Port, Source};
@@ -24,7 +26,55 @@ pub(crate) fn list(
     vendors: &Vendors,
     now_ms: u64,
 ) -> Vec<v1::Host> {
-    if observations.hosts.is_empty() {
+    select(observations, view, vendors, now_ms, &|_| true)
+}
+
+/// Who is in some networks, or a peer of one of their hosts.
+pub(crate) fn describe(
+    observations: &Observations,
+    view: &ClusterView,
+    vendors: &Vendors,
+    networks: &[String],
+) -> Result<v1::DescribeNetworksResponse, Error> {
+    let traffic = traffic(observations, networks)?;
+    let networks = parse_networks(networks)?;
+
+    let peers: BTreeSet<IpAddr> = traffic
+        .iter()
+        .flat_map(|host| &host.connections)
+        .filter_map(|connection| connection.peer.parse().ok())
+        .collect();
+    let is_selected = |address: IpAddr| {
+        peers.contains(&address) || networks.iter().any(|network| network.contains(&address))
+    };
+
+    let devices = observations.devices.iter();
+    let devices = devices.filter(|(_, device)| {
+        let address = device.fact(fact::ADDRESS).unwrap_or_default();
+        address.parse().is_ok_and(is_selected)
+    });
+    let now_ms = sys::clock::wall_ms();
+
+    Ok(v1::DescribeNetworksResponse {
+        device_ids: devices.map(|(id, _)| id.clone()).collect(),
+        hosts: select(observations, view, vendors, now_ms, &is_selected),
+        traffic,
+        now_ms,
+    })
+}
+
+fn select(
+    observations: &Observations,
+    view: &ClusterView,
+    vendors: &Vendors,
+    now_ms: u64,
+    is_selected: &dyn Fn(IpAddr) -> bool,
+) -> Vec<v1::Host> {
+    if !observations
+        .hosts
+        .iter()
+        .any(|(address, _)| is_selected(*address))
+    {
         return Vec::new();
     }
     let devices = matching::candidates(observations, view);
@@ -37,7 +87,7 @@ pub(crate) fn list(
     let hosts = observations
         .hosts
         .iter()
-        .filter(|(_, host)| host.was_seen());
+        .filter(|(address, host)| host.was_seen() && is_selected(**address));
     let hosts = hosts.filter_map(|(address, host)| list.host(*address, host));
     let mut hosts: Vec<_> = hosts.collect();
     limit_alerts(&mut hosts);
@@ -49,14 +99,18 @@ pub(crate) fn traffic(
     observations: &Observations,
     networks: &[String],
 ) -> Result<Vec<v1::HostTraffic>, Error> {
-    let networks = networks.iter().map(|text| parse_network(text));
-    let networks = IpNet::aggregate(&networks.collect::<Result<_, _>>()?);
-    let routed = Routed::of(observations);
+    let networks = parse_networks(networks)?;
+    let routed = LazyCell::new(|| Routed::of(observations));
     let ranges = networks.iter().map(|it| it.network()..=it.broadcast());
     let hosts = ranges.flat_map(|range| observations.hosts.range(range));
     let traffic =
         hosts.map(|(address, host)| host.traffic(*address, |it| routed.forwards(*address, it)));
     Ok(traffic.collect())
+}
+
+fn parse_networks(texts: &[String]) -> Result<Vec<IpNet>, Error> {
+    let networks = texts.iter().map(|text| parse_network(text));
+    Ok(IpNet::aggregate(&networks.collect::<Result<_, _>>()?))
 }
 
 /// These hosts with only their addresses and devices, whether the list has them or not.

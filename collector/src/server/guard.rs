@@ -30,6 +30,10 @@ const ACTIONS: &[(&str, CollectorAction)] = &[
         CollectorAction::ReadObservations,
     ),
     (
+        "DiscoveryService/DescribeNetworks",
+        CollectorAction::ReadObservations,
+    ),
+    (
         "DiscoveryService/ReportFirewall",
         CollectorAction::ImportObservations,
     ),

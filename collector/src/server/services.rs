@@ -159,6 +159,19 @@ impl DiscoveryService for Api {
         .await
     }
 
+    async fn describe_networks(
+        &self,
+        request: Request<v1::DescribeNetworksRequest>,
+    ) -> Answer<v1::DescribeNetworksResponse> {
+        let networks = request.into_inner().networks;
+        self.answer(move |collector| {
+            let view = collector.directory.view().unwrap_or_default();
+            let observations = collector.observations();
+            discovery::list::describe(&observations, &view, &collector.vendors, &networks)
+        })
+        .await
+    }
+
     async fn report_firewall(
         &self,
         request: Request<v1::ReportFirewallRequest>,

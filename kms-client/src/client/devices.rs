@@ -10,7 +10,7 @@ use ward_proto::v1;
 use super::Client;
 use crate::limits::{CONTAINMENT_WAIT_MAX, PAGE_SIZE};
 use crate::model::{
-    ContainOrder, ContainmentDetail, ContainmentReport, Device, Inventory, NewDevice,
+    ContainLevel, ContainOrder, ContainmentDetail, ContainmentReport, Device, Inventory, NewDevice,
     detail_from_wire, device_from_wire, inventory_to_wire, level_to_wire, statements_from_wire,
 };
 
@@ -133,6 +133,23 @@ impl Client {
     ///
     /// Only those of every verb: no node answered before the deadline.
     pub async fn list_devices(&self) -> Result<Vec<Device>, Error> {
+        self.device_pages(false).await
+    }
+
+    /// Lists the devices that are restricted, isolated, revoked or retired, by id.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list_devices`].
+    pub async fn list_contained_devices(&self) -> Result<Vec<Device>, Error> {
+        let mut devices = self.device_pages(true).await?;
+
+        // Older nodes list all devices.
+        devices.retain(|device| device.containment.level >= ContainLevel::Restrict);
+        Ok(devices)
+    }
+
+    async fn device_pages(&self, only_contained: bool) -> Result<Vec<Device>, Error> {
         let mut devices = Vec::new();
         let mut page_token = String::new();
         loop {
@@ -140,6 +157,7 @@ impl Client {
                 page_size: PAGE_SIZE,
                 page_token,
                 read: None,
+                only_contained,
             });
             let page = page.await?;
             for device in page.devices {

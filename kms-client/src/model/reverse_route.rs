@@ -20,6 +20,18 @@ pub struct StoredReverseRoute {
     pub gateways: Vec<String>,
 }
 
+impl StoredReverseRoute {
+    /// Makes one that no gateway must apply yet.
+    #[must_use]
+    pub fn new(route: ReverseRoute, status: EntryStatus) -> Self {
+        Self {
+            route,
+            status,
+            gateways: Vec::new(),
+        }
+    }
+}
+
 impl TryFrom<admin::StoredReverseRoute> for StoredReverseRoute {
     type Error = Error;
 

@@ -33,7 +33,7 @@ pub(crate) async fn list(
         .await?;
     let record = call.record(action.name(), &format!("document/{kind}/{selected}"));
     let facts = RequestAttributes::Document {
-        kind: kind.as_str(),
+        kind: kind.policy_name(),
     };
     if kind == DocumentKind::Gateway && call.caller.role == Role::Gateway {
         let facts = RequestAttributes::None;
@@ -238,7 +238,7 @@ async fn write(
     // A conflict in apply may be with a rotation; deciding again compares the revision anew.
     let made = execute(call, intent, OnConflict::Retry, record, |_barrier| {
         let facts = RequestAttributes::DocumentChange {
-            kind: &key.kind,
+            kind: parse_kind(&key.kind)?.policy_name(),
             change,
             one_machine: call.node.one_machine,
         };

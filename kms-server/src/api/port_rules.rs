@@ -53,7 +53,8 @@ pub(crate) async fn get(
         };
         rules.is_enforced = true;
         rules.segment = open::<Segment>(node, &key)?.map(|it| part_for(it, &port.device));
-        rules.is_left_out = !port.is_included && criticality(node, device)? != port.criticality;
+        rules.is_left_out = !port.is_included
+            && (port.is_left_out || criticality(node, device)? != port.criticality);
         rules.is_restricted = order.level == ContainLevel::Restrict;
         rules.is_isolated = order.level >= ContainLevel::Isolate;
         rules.epoch = order.epoch;

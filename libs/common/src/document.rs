@@ -46,6 +46,8 @@ pub enum DocumentKind {
     Gateway,
     /// That a box filters its device's port; named as the device's edge.
     Port,
+    /// The addresses at which firewalls apply a containment order; named by the device id.
+    Order,
 }
 
 impl DocumentKind {
@@ -68,12 +70,23 @@ impl DocumentKind {
         Self::Share,
         Self::Gateway,
         Self::Port,
+        Self::Order,
     ];
 
-    /// Its name in requests and policies.
+    /// Its name in requests.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
+    }
+
+    /// Its name in policies. The addresses of orders count as segments, so that the stored policies
+    /// of routers and collectors permit them.
+    #[must_use]
+    pub fn policy_name(self) -> &'static str {
+        if self == Self::Order {
+            return Self::Segment.as_str();
+        }
+        self.as_str()
     }
 }
 

@@ -1202,6 +1202,29 @@ pub struct FirewallOrder {
     #[prost(string, tag = "4")]
     pub problem: ::prost::alloc::string::String,
 }
+/// Requests who is in some networks.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DescribeNetworksRequest {
+    /// Such as `10.20.0.7/32`.
+    #[prost(string, repeated, tag = "1")]
+    pub networks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// Who is in the networks, or a peer of one of their hosts.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DescribeNetworksResponse {
+    /// The devices that last connected to a gateway from such an address.
+    #[prost(string, repeated, tag = "1")]
+    pub device_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The hosts with such an address.
+    #[prost(message, repeated, tag = "2")]
+    pub hosts: ::prost::alloc::vec::Vec<Host>,
+    /// The connections of the hosts in the networks.
+    #[prost(message, repeated, tag = "3")]
+    pub traffic: ::prost::alloc::vec::Vec<HostTraffic>,
+    /// The collector's clock.
+    #[prost(uint64, tag = "4")]
+    pub now_ms: u64,
+}
 /// Generated client implementations.
 pub mod discovery_service_client {
     #![allow(
@@ -1382,6 +1405,36 @@ pub mod discovery_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Returns who was seen in some networks, and whom they talk to. Needs `ReadObservations`.
+        pub async fn describe_networks(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DescribeNetworksRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeNetworksResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.collector.v1.DiscoveryService/DescribeNetworks",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.collector.v1.DiscoveryService",
+                        "DescribeNetworks",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
         /// Notes what the caller's firewall has loaded, until the collector stops. Needs
         /// `ImportObservations`.
         pub async fn report_firewall(
@@ -1451,6 +1504,14 @@ pub mod discovery_service_server {
             request: tonic::Request<super::ListHostTrafficRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ListHostTrafficResponse>,
+            tonic::Status,
+        >;
+        /// Returns who was seen in some networks, and whom they talk to. Needs `ReadObservations`.
+        async fn describe_networks(
+            &self,
+            request: tonic::Request<super::DescribeNetworksRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeNetworksResponse>,
             tonic::Status,
         >;
         /// Notes what the caller's firewall has loaded, until the collector stops. Needs
@@ -1662,6 +1723,52 @@ pub mod discovery_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ListHostTrafficSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.collector.v1.DiscoveryService/DescribeNetworks" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeNetworksSvc<T: DiscoveryService>(pub Arc<T>);
+                    impl<
+                        T: DiscoveryService,
+                    > tonic::server::UnaryService<super::DescribeNetworksRequest>
+                    for DescribeNetworksSvc<T> {
+                        type Response = super::DescribeNetworksResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DescribeNetworksRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as DiscoveryService>::describe_networks(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeNetworksSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

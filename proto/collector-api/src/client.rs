@@ -166,6 +166,15 @@ impl CollectorClient {
         self.call(path, request).await
     }
 
+    /// Returns who was seen in some networks, and whom they talk to.
+    pub async fn describe_networks(
+        &self,
+        request: v1::DescribeNetworksRequest,
+    ) -> Result<v1::DescribeNetworksResponse, Error> {
+        let path = "/ward.collector.v1.DiscoveryService/DescribeNetworks";
+        self.call(path, request).await
+    }
+
     /// Returns the traffic that a box has seen on its device's port.
     pub async fn get_port_audit(
         &self,

@@ -93,7 +93,10 @@ fn values(kind: &str) -> Option<Vec<&'static str>> {
         // A gateway becomes an edge or a core only after it has joined.
         "context.role" => vec!["node", "gateway", "app", "operator"],
         GATEWAY_ROLE => vec!["edge", "core"],
-        "context.kind" => DocumentKind::ALL.iter().map(|it| it.as_str()).collect(),
+        "context.kind" => DocumentKind::ALL
+            .iter()
+            .map(|it| it.policy_name())
+            .collect(),
         "context.change" => vec!["create", "replace", "delete"],
         "context.protocol" => Protocol::ALL.map(Protocol::as_str).to_vec(),
         "context.purpose" => vec!["get", "show", "export", "replay", "verify", ""],

@@ -74,11 +74,20 @@ pub(crate) async fn list(
     let page = Page::new(request.page_size, request.page_token);
     let applied = convert::applied(call.node.replica.applied_index());
     let records = call.node.replica.read(|index| {
+        let is_listed = |device: &&DeviceRecord| {
+            !request.only_contained
+                || index.containment(&device.device_id).level >= ContainLevel::Restrict
+        };
+
         let Some(own) = member_scope::devices(index, &call.caller) else {
-            return page.take(index.devices(page.after()).cloned());
+            return page.take(index.devices(page.after()).filter(is_listed).cloned());
         };
         let ids = own.keys().filter(|id| id.as_str() > page.after());
-        page.take(ids.filter_map(|id| index.device(id)).cloned())
+        page.take(
+            ids.filter_map(|id| index.device(id))
+                .filter(is_listed)
+                .cloned(),
+        )
     });
     let devices = records.iter().map(|record| {
         if to_gateway {
