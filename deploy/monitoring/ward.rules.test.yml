@@ -127,6 +127,8 @@ tests:
       - {series: 'ward_collector_connections_refused_total{instance="bad"}', values: 0+1x120}
       - {series: 'ward_collector_findings_open{worst="KEV",instance="good"}', values: 0+0x120}
       - {series: 'ward_collector_findings_open{worst="KEV",instance="bad"}', values: 1+0x120}
+      - {series: 'ward_collector_devices_cut_off{instance="good"}', values: 0+0x120}
+      - {series: 'ward_collector_devices_cut_off{instance="bad"}', values: 1+0x120}
       - {series: 'ward_collector_alarms_total{severity="high",instance="good"}', values: 3+0x120}
       - {series: 'ward_collector_alarms_total{severity="low",instance="good"}', values: 0+1x120}
       - {series: 'ward_collector_alarms_total{severity="high",instance="bad"}', values: 0+1x120}
@@ -219,6 +221,7 @@ tests:
           - {labels: '{alertname="WardCollectorRefusedRequests",instance="bad"}', value: 1}
           - {labels: '{alertname="WardCollectorRefusedConnections",instance="bad"}', value: 1}
           - {labels: '{alertname="WardKnownExploitedFinding",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardLifeSupportCutOff",instance="bad"}', value: 1}
           - {labels: '{alertname="WardHighAlarm",instance="bad"}', value: 1}
           - {labels: '{alertname="WardAcceptancesEnding",instance="bad"}', value: 1}
           - {labels: '{alertname="WardFindingsNotEvaluated",instance="bad"}', value: 1}

@@ -147,7 +147,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} edge gateways have {{ $labels.address }}, not one; check keepalived on their hosts."
+          summary: "{{ $value }} edge gateways have {{ $labels.address }}, not one; check keepalived and the cables at their hosts."
       - alert: WardDevicesWithFault
         expr: ward_devices_with_fault > 0
         for: 2m
@@ -405,6 +405,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Devices have a known exploited vulnerability without a decision: `ward finding list`."
+      - alert: WardLifeSupportCutOff
+        expr: ward_collector_devices_cut_off > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Firewalls filter a device that may be life support: `ward finding list --rule cut-off`."
       - alert: WardHighAlarm
         expr: |
           increase(ward_collector_alarms_total{severity="high"}[10m]) > 0

@@ -20,6 +20,10 @@ pub(crate) struct CriticalArguments {
 }
 
 impl CriticalArguments {
+    pub(crate) fn named(&self) -> &[String] {
+        &self.include
+    }
+
     /// Those of the `critical` devices that were not included, each once and by id. Fails for a
     /// wrong number, and for a named device that is not among them.
     pub(crate) fn left_out<'a>(&self, critical: &[&'a str]) -> Result<Vec<&'a str>, Failure> {

@@ -16,3 +16,10 @@ pub(crate) fn print_notices(notices: &[Notice], format: Format) {
 pub(crate) fn print_plain(line: impl AsRef<str>) {
     print_note(sys::terminal::visible_value(line.as_ref()));
 }
+
+/// Prints what the guard for care says of a change.
+pub(crate) fn print_warnings(warnings: segments::care::Warnings) {
+    for warning in warnings.0 {
+        print_plain(format!("warning: {warning}"));
+    }
+}

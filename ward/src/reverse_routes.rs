@@ -12,6 +12,7 @@ use segments::load_segments;
 
 use crate::backup_wait;
 use crate::error::Failure;
+use crate::notices::print_warnings;
 use crate::output::{Output, print_note};
 use crate::rollout::WaitArgument;
 
@@ -21,7 +22,8 @@ pub(crate) async fn roll_out(
     change: &ReverseChange<'_>,
     wait: WaitArgument,
 ) -> Result<Rollout, Failure> {
-    let stored = change.store(client).await?;
+    let (stored, warnings) = Box::pin(change.store(client)).await?;
+    print_warnings(warnings);
     if stored.is_some_and(|it| it.enrolled > 0) {
         backup_wait::warn_if_failing(client).await;
     }

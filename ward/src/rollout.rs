@@ -14,6 +14,7 @@ use sys::terminal::visible_value;
 
 use crate::backup_wait;
 use crate::error::{Failure, Reason};
+use crate::notices::print_warnings;
 use crate::output::{Output, print_note};
 
 /// How long to wait for the gateways, and what they do with open connections.
@@ -55,7 +56,8 @@ pub(crate) async fn roll_out(
     mut change: Change<'_>,
     argument: WaitArgument,
 ) -> Result<Rollout, Failure> {
-    let stored = change.store(client).await?;
+    let (stored, warnings) = Box::pin(change.store(client)).await?;
+    print_warnings(warnings);
     if stored.is_some_and(|it| it.enrolled > 0) {
         backup_wait::warn_if_failing(client).await;
     }
@@ -66,6 +68,9 @@ pub(crate) async fn roll_out(
         end_connections: argument.end_connections,
     };
     let rollout = change.roll_out(client, stored, wait).await?;
+    for cause in &rollout.unreachable {
+        print_note(format_args!("warning: devices cannot connect yet: {cause}"));
+    }
     if rollout.has_profiles {
         warn_of_firewalls(client).await;
     }

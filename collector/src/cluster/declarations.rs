@@ -12,7 +12,8 @@ use firmware::Approved;
 use inventory::Declared;
 use inventory::documents::load;
 use kms_client::Client;
-use segments::{Plan, load_segments};
+use segments::limits::ORDER_DECISION_WAIT;
+use segments::load_plan;
 
 use super::view::Routes;
 
@@ -35,7 +36,7 @@ impl Declarations {
     pub(crate) async fn read(client: &Client) -> Result<Self, Error> {
         let read = futures::future::try_join5(
             client.list_devices(),
-            client.list_routes_with_groups(None),
+            client.list_all_routes(None),
             load(client, DocumentKind::Class),
             load(client, DocumentKind::Absence),
             futures::future::try_join(
@@ -46,7 +47,8 @@ impl Declarations {
         let read = Box::pin(read)
             .await
             .map_err(|error| describe(client, &error));
-        let (devices, (routes, _, groups), classes, absences, (decisions, patches)) = read?;
+        let (devices, (routes, reverse_routes, groups), classes, absences, (decisions, patches)) =
+            read?;
         let mut declarations = Self {
             unreadable: classes.1 + decisions.1 + patches.1,
             routes: Arc::new(Routes::with_groups(routes.clone(), groups.clone())),
@@ -54,6 +56,7 @@ impl Declarations {
                 devices,
                 groups,
                 routes: routes.routes,
+                reverse_routes,
                 services: routes.services,
                 classes: classes
                     .0
@@ -76,17 +79,23 @@ impl Declarations {
         Ok(declarations)
     }
 
+    /// Whether an order is so new that the addresses which it spares may not be stored yet.
+    pub(crate) fn has_new_order(&self) -> bool {
+        let now_ms = sys::clock::wall_ms();
+
+        self.declared.devices.iter().any(|device| {
+            let age_ms = now_ms.abs_diff(device.containment.ordered_ms);
+            u128::from(age_ms) < ORDER_DECISION_WAIT.as_millis()
+        })
+    }
+
     async fn read_controls(&mut self, client: &Client) -> Result<(), Error> {
-        let (segments, firmware, secrets, documents) = futures::join!(
-            load_segments(client),
+        let (plan, firmware, secrets, documents) = futures::join!(
+            load_plan(client, &self.declared),
             Approved::load(client),
             client.list_secrets("device/"),
             load(client, DocumentKind::Device)
         );
-        let Declared {
-            devices, routes, ..
-        } = &self.declared;
-        let plan = segments.and_then(|it| Plan::new(&it, devices, routes));
         let documents = self.optional(client, "MDS2 answers", documents)?;
         let services = self.declared.services.iter();
         let upstreams = services.map(|(it, _)| (it.name.clone(), it.upstream.clone()));

@@ -240,7 +240,8 @@ impl Collector {
         let view = self.directory.view();
         let read = Declarations::read(&self.client);
         let (read, ()) = Box::pin(futures::future::join(read, self.cases.read(&self.client))).await;
-        let view_version = view.filter(|_| read.is_ok()).map(|it| it.version);
+        let is_final = read.as_ref().is_ok_and(|read| !read.has_new_order());
+        let view_version = view.filter(|_| is_final).map(|it| it.version);
         *reading = Some(Reading {
             began,
             view_version,
@@ -330,6 +331,7 @@ impl Collector {
         *locked(&self.evaluator.indicator_coverage) = Some(IndicatorCoverage::of(&input));
         if locked(&self.evaluator.read_problem).is_none() {
             set_gauges(&totals);
+            set_cut_off_gauge(&input);
         }
         let is_same_day = stored.time_ms / DAY_MS == now_ms / DAY_MS;
         let counts = v1::FindingTotals {
@@ -357,6 +359,24 @@ fn note(problem: &Mutex<Option<String>>, error: Option<&Error>) {
     let former = std::mem::replace(&mut *locked(problem), error.map(ToString::to_string));
     if let (None, Some(error)) = (former, error) {
         tracing::warn!("findings may be out of date: {error}");
+    }
+}
+
+/// No acceptance of the finding hides a device here.
+fn set_cut_off_gauge(input: &Input<'_>) {
+    let Some(plan) = &input.controls.segments else {
+        return;
+    };
+
+    let mut losses = segments::care::cut_off(plan, input.snapshot);
+    losses.dedup_by(|next, known| next.device == known.device);
+
+    for (criticality, is_life_support) in [("life-support", true), ("unknown", false)] {
+        let devices = losses
+            .iter()
+            .filter(|loss| loss.is_life_support == is_life_support);
+        gauge!("ward_collector_devices_cut_off", "criticality" => criticality)
+            .set(devices.count() as f64);
     }
 }
 

@@ -112,6 +112,7 @@ const CLAUSES: &[(&str, &str)] = &[
     ("changed-identity", "its name or hardware address has changed, so it may have been replaced"),
     ("clear-password", "it sends a password unencrypted, so others on its cable could read it"),
     ("clear-text-service", "it uses a network service that has no encryption"),
+    ("cut-off", "a firewall may block its traffic, and nobody has chosen that"),
     ("default-name", "it still has its factory name, so it can be confused with others"),
     ("duplicate-name", "it shares its name with another device, so their data can be mixed up"),
     ("indicator", "its traffic or software matches what others have seen in attacks"),

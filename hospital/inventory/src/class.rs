@@ -10,6 +10,7 @@ use collector_api::fact;
 use kms_client::documents::Class;
 
 use crate::declared::Stored;
+use crate::field::{criticality_rank, standard_criticality};
 use crate::row::Row;
 
 /// A class that a device may have.
@@ -19,6 +20,31 @@ struct Candidate<'a> {
     stored: &'a Stored<Class>,
     /// When an image gave the device this fingerprint, or 0.
     joined_ms: u64,
+}
+
+impl Row {
+    /// The criticality that it has unless one is declared; empty if that is unknown.
+    #[must_use]
+    pub fn class_criticality(&self) -> &str {
+        let classes = self.class.iter().chain(&self.class_before_images);
+        let all = classes.map(|class| standard_criticality(&class.criticality));
+
+        all.min_by_key(|criticality| criticality_rank(criticality))
+            .unwrap_or_default()
+    }
+
+    /// Whether a class with this fingerprint would decide on its criticality.
+    #[must_use]
+    pub fn may_have_class(&self, fingerprint: &str) -> bool {
+        let mut formers = self
+            .observed
+            .iter()
+            .flat_map(|seen| &seen.former_fingerprints);
+        let is_former = self.class_before_images.is_some()
+            && formers.any(|former| former.fingerprint == fingerprint);
+
+        is_former || self.fingerprint() == fingerprint || self.class_fingerprint == fingerprint
+    }
 }
 
 /// Fills the class of a row that has its observations.

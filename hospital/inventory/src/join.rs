@@ -12,7 +12,7 @@ use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 use crate::current_refusal::current_refusal;
 use crate::declared::Declared;
 use crate::diagnose::{Cause, Diagnoser};
-use crate::field::{Field, criticality_rank};
+use crate::field::Field;
 use crate::gateway_row::GatewayRow;
 use crate::limits::{NEW_MS, PEER_CURRENT_MS};
 use crate::phrases;
@@ -378,10 +378,10 @@ fn observed_name(row: &Row) -> String {
 }
 
 fn criticality(row: &Row) -> (String, Source) {
-    let classes = row.class.iter().chain(&row.class_before_images);
-    let highest = classes.min_by_key(|class| criticality_rank(&class.criticality));
-    let of_class = highest.map_or("", |class| &class.criticality);
-    own_or_of_class(row.declared.get(Field::Criticality), of_class)
+    own_or_of_class(
+        row.declared.get(Field::Criticality),
+        row.class_criticality(),
+    )
 }
 
 fn kind(row: &Row) -> (String, Source) {

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::net::IpAddr;
 
-use kms_client::model::{ContainLevel, RouteChanges};
+use kms_client::model::RouteChanges;
 use kms_client::{Client, Error};
 use routes::EntryName;
 
@@ -91,8 +91,7 @@ async fn read(
     changes: &RouteChanges,
     stage: Stage,
 ) -> Result<Vec<Warning>, Error> {
-    let mut contained = client.list_devices().await?;
-    contained.retain(|device| device.containment.level >= ContainLevel::Restrict);
+    let contained = client.list_contained_devices().await?;
     if contained.is_empty() {
         return Ok(Vec::new());
     }

@@ -8,6 +8,7 @@ use common::error::Error;
 use kms_client::Client;
 use kms_client::model::{RouteList, RoutesChanged, StoredReverseRoute};
 use routes::{ReverseRoute, check};
+use segments::care::{Change, Warnings, guard};
 
 use crate::rollout::{
     GatewayError, IDLE_TIMEOUT, POLL_INTERVAL_MAX, POLL_INTERVAL_MIN, Rollout, during,
@@ -59,18 +60,23 @@ pub struct ReverseChange<'a> {
 
 impl ReverseChange<'_> {
     /// Stores it if the route is still as `before`; `None` if there is nothing to store.
-    pub async fn store(&self, client: &Client) -> Result<Option<RoutesChanged>, Error> {
+    pub async fn store(&self, client: &Client) -> Result<(Option<RoutesChanged>, Warnings), Error> {
         let expected = Some(self.before.map_or(0, |it| it.status.revision));
         if self.is_removal {
-            let name = self.route.name();
-            return client.remove_reverse_route(&name, expected).await.map(Some);
+            let warnings = guard(client, Change::RemoveReverseRoute(self.route)).await?;
+            let stored = client
+                .remove_reverse_route(&self.route.name(), expected)
+                .await?;
+            return Ok((Some(stored), warnings));
         }
         if self.before.is_some_and(|it| it.route == *self.route) {
-            return Ok(None);
+            return Ok(Default::default());
         }
+
         check::reverse_route(self.route)?;
-        let stored = client.put_reverse_route(self.route, expected).await;
-        stored.map(Some)
+        let warnings = guard(client, Change::PutReverseRoute(self.route)).await?;
+        let stored = client.put_reverse_route(self.route, expected).await?;
+        Ok((Some(stored), warnings))
     }
 
     /// Polls until no gateway is pending. With `timeout`, one that still is then is a failure.

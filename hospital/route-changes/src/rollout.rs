@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::reason::Reason;
+use common::released_text::route_errors::RouteFault;
 use common::text::counted;
 use kms_client::Client;
 use kms_client::model::{EdgeGroups, EntryStatus, RouteChanges, RouteList, RoutesChanged};
 use routes::{CHANGE_ENTRIES_MAX, EntryName, Route};
+use segments::care::{self, Warnings};
 use serde::Serialize;
 
 use crate::lookup;
@@ -45,6 +47,10 @@ pub struct Rollout {
     /// Those that have not reported it yet.
     pub pending: BTreeSet<String>,
     pub errors: Vec<GatewayError>,
+    /// Why devices cannot reach routes that are applied. That is no failure of the change: routes
+    /// may be added before keepalived is started.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub unreachable: BTreeSet<String>,
     pub outdated_connections: OutdatedConnections,
     /// See [`has_profiles`].
     #[serde(skip)]
@@ -85,16 +91,21 @@ pub enum RolloutError {
 
 impl Change<'_> {
     /// Stores it if every entry is still as in `before`; `None` if there is nothing to store.
-    pub async fn store(&mut self, client: &Client) -> Result<Option<RoutesChanged>, Error> {
+    pub async fn store(
+        &mut self,
+        client: &Client,
+    ) -> Result<(Option<RoutesChanged>, Warnings), Error> {
         self.expect_revisions();
         if self.changes.expected.is_empty() {
-            return Ok(None);
+            return Ok(Default::default());
         }
+
+        let warnings = care::guard(client, care::Change::Routes(&self.changes)).await?;
         match client.change_routes(&self.changes).await {
             Err(error) if error.reason() == Reason::Conflict => {
                 Err(during("nothing was stored", &error))
             }
-            stored => stored.map(Some),
+            stored => Ok((Some(stored?), warnings)),
         }
     }
 
@@ -223,12 +234,7 @@ impl Change<'_> {
         let statuses = statuses(list);
         for (name, status) in statuses.iter().filter(|(name, _)| names.contains(name)) {
             rollout.pending.extend(status.pending.iter().cloned());
-            let errors = status.errors.iter().map(|(gateway, message)| GatewayError {
-                gateway: gateway.clone(),
-                entry: name.clone(),
-                message: message.clone(),
-            });
-            rollout.errors.extend(errors);
+            rollout.add_errors(name, status);
         }
         // No entry's status has the gateways that must let go of it.
         let replaced = self.changes.expected.iter().map(|(name, _)| name.clone());
@@ -255,6 +261,20 @@ impl Change<'_> {
 }
 
 impl Rollout {
+    fn add_errors(&mut self, entry: &EntryName, status: &EntryStatus) {
+        for (gateway, message) in status.errors.iter().cloned() {
+            if RouteFault::from_message(&message) == Some(RouteFault::AddressUnassigned) {
+                self.unreachable.insert(message);
+            } else {
+                self.errors.push(GatewayError {
+                    gateway,
+                    entry: entry.clone(),
+                    message,
+                });
+            }
+        }
+    }
+
     /// Fails if a gateway cannot apply the change, or has not within the time that was given.
     pub fn check(&self) -> Result<(), RolloutError> {
         if let Some(first) = self.errors.first() {

@@ -10,7 +10,8 @@ use common::time::DAY_MS;
 use ipnet::IpNet;
 use serde::Serialize;
 
-use crate::crossing::{Crossing, addresses_of, unnamed_addresses};
+use crate::care::{Loss, cut_off};
+use crate::crossing::{Crossing, addresses_of};
 use crate::entry::{Direction, Transport};
 use crate::firewall::{firewalls_of, is_lacking};
 use crate::limits::{SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
@@ -42,6 +43,9 @@ pub struct Check {
     pub errors: Vec<String>,
     /// Why `blocked` may be incomplete, or has routes; sentences for people.
     pub warnings: Vec<String>,
+    /// Those of them that speak against enforcing.
+    #[serde(skip)]
+    pub doubts: Vec<String>,
     /// `holds`, `open` or `unknown`, by the traffic since it is enforced; empty in audit mode.
     pub firewall: &'static str,
     /// The evidence for that, and which firewalls have loaded it; sentences for people.
@@ -105,10 +109,12 @@ impl Check {
             blocked: site.blocked(&crossings),
             errors: site.gateway_errors(),
             warnings: Vec::new(),
+            doubts: Vec::new(),
             firewall: "",
             evidence: firewalls_of(rules, &snapshot.firewalls),
         };
-        check.warnings = site.warnings(&check);
+        check.doubts = site.warnings(&check);
+        check.warnings = [site.losses(), check.doubts.clone()].concat();
         if rules.is_enforced() {
             let mut crossings = crossings;
             crossings.retain(|it| site.is_current(it.last_seen_ms));
@@ -127,8 +133,9 @@ impl Check {
 
 /// Devices and hosts by their addresses.
 struct Index<'a> {
-    plan: &'a Plan,
     snapshot: &'a Snapshot,
+    /// What critical devices lack now.
+    losses: Vec<Loss>,
     devices: BTreeMap<IpAddr, Vec<&'a Row>>,
     hosts: BTreeMap<IpAddr, &'a HostTraffic>,
     /// Where gateways listen.
@@ -141,8 +148,8 @@ impl<'a> Index<'a> {
             .iter()
             .filter_map(|it| Some((it.address.parse().ok()?, it)));
         let mut index = Self {
-            plan,
             snapshot,
+            losses: cut_off(plan, snapshot),
             devices: BTreeMap::new(),
             hosts: hosts.collect(),
             gateways: BTreeSet::new(),
@@ -209,14 +216,16 @@ impl<'a> Site<'a> {
         let mut crossings: Vec<_> = seen.flat_map(|it| Crossing::all(self.rules, it)).collect();
         for (row, own) in &self.members {
             for Conversation {
+                id,
                 listen,
                 last_seen_ms,
                 ..
             } in conversations(self.snapshot, row)
             {
+                let protocol = id.as_ref().map_or("", |id| &id.protocol);
                 let connection = specific(listen).map(|listen| Connection {
                     direction: Direction::Out,
-                    transport: Transport::Tcp,
+                    transport: Transport::of_protocol(protocol),
                     member: own[0],
                     peer: listen.ip(),
                     port: listen.port(),
@@ -313,12 +322,47 @@ impl<'a> Site<'a> {
             let devices = first_of(&unknown, NAMES_SHOWN);
             format!("The address of the gateway of {devices} is not known. {advice} ADDRESS`.")
         });
-        let reverse = super::reverse::errors(rules, self.snapshot);
-        errors.chain(unknown).chain(reverse).collect()
+        let boxes = self
+            .undeclared_boxes()
+            .filter(|_| !may_permit_tunnels(rules));
+        let errors = errors.chain(unknown).chain(boxes);
+        errors.chain(reverse_errors(rules)).collect()
+    }
+
+    /// A box is a host beside its device. The cluster does not know its address, so they are counted.
+    fn undeclared_boxes(&self) -> Option<String> {
+        let rules = self.rules;
+        let members = BTreeSet::from_iter(self.members.iter().map(|(row, _)| &row.id));
+        let reporters = self
+            .snapshot
+            .gateways
+            .iter()
+            .filter_map(|it| it.reporter.as_ref());
+        let boxes = reporters.filter(|reporter| {
+            let mut devices = reporter.port.iter().flat_map(|port| &port.devices);
+            devices.any(|id| members.contains(id))
+        });
+        let boxes = Vec::from_iter(boxes.map(|reporter| &reporter.gateway));
+
+        let declared = rules.gateways.difference(&self.index.gateways);
+        let declared_count = declared.filter(|address| rules.contains(**address)).count();
+
+        (declared_count < boxes.len()).then(|| {
+            format!(
+                "A router filters boxes too ({}), and their devices then lose all routes. Declare \
+                 each with `ward segment edit {} --gateway ADDRESS`, or permit the nodes, cores \
+                 and collector to all members.",
+                first_of(&boxes, NAMES_SHOWN),
+                rules.name
+            )
+        })
     }
 
     fn warnings(&self, check: &Check) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.unnamed());
+        let boxes = self
+            .undeclared_boxes()
+            .filter(|_| may_permit_tunnels(self.rules));
+        let mut warnings = Vec::from_iter(boxes);
         let unobserved = self.unobserved();
         if !unobserved.is_empty() {
             warnings.push(format!(
@@ -357,23 +401,17 @@ impl<'a> Site<'a> {
         warnings
     }
 
-    /// The warning of critical devices that are filtered although nobody has included them.
-    fn unnamed(&self) -> Option<String> {
-        let plan = self.index.plan;
-        let rules = self.rules;
-        let now_ms = self.snapshot.now_ms;
-        let rows = self.members.iter().map(|(row, _)| *row);
-        let rows = rows.filter(|row| row.needs_naming());
-        let rows = rows.filter(|row| !unnamed_addresses(plan, rules, row, now_ms).is_empty());
-        let mut ids: Vec<_> = rows.map(|row| &row.id).collect();
-        ids.retain(|id| !rules.document.value.included.contains(*id));
-        (rules.is_enforced() && !ids.is_empty()).then(|| {
-            format!(
-                "Meant to be left out, but filtered at a further address that no route names: \
-                 {}. Name it with `ward route edit DEVICE --from ADDRESS`.",
-                first_of(&ids, NAMES_SHOWN)
-            )
-        })
+    /// What critical devices lack although nobody has chosen that.
+    fn losses(&self) -> Vec<String> {
+        let losses = self.index.losses.iter();
+        let own = Vec::from_iter(losses.filter(|loss| loss.segment == self.rules.name));
+
+        let shown = own.iter().take(NAMES_SHOWN);
+        let mut sentences = Vec::from_iter(shown.map(|loss| format!("{loss}. {}", loss.remedy())));
+        if own.len() > NAMES_SHOWN {
+            sentences.push("`ward finding list --rule cut-off` has more such devices.".to_owned());
+        }
+        sentences
     }
 
     fn observed_days(&self) -> u64 {
@@ -409,6 +447,35 @@ impl<'a> Site<'a> {
     fn is_current(&self, time_ms: u64) -> bool {
         time_ms != 0 && self.snapshot.now_ms.saturating_sub(time_ms) < PEER_CURRENT_MS
     }
+}
+
+fn may_permit_tunnels(rules: &Rules) -> bool {
+    rules.permits.iter().any(|permit| {
+        (permit.direction, permit.transport) == (Direction::Out, Transport::Tcp)
+            && permit.members.is_none()
+            && permit.until_ms == 0
+    })
+}
+
+/// The reverse routes that enforcing would cut off, also if no sensor has seen them yet.
+fn reverse_errors(rules: &Rules) -> Vec<String> {
+    let routes = rules.unpermitted_routes.iter().filter(|route| {
+        route.direction == Direction::In && rules.left_out_for(route.member).is_none()
+    });
+
+    let sentences = routes.map(|route| {
+        format!(
+            "{} connects to {} for the reverse route {} → {}, and would be cut off. Declare the \
+             address that it connects from, in a group each host's own: `ward segment edit {} \
+             --gateway ADDRESS`.",
+            route.edge,
+            SocketAddr::new(route.member, route.port),
+            route.device,
+            route.service,
+            rules.name
+        )
+    });
+    sentences.collect()
 }
 
 /// An attempt without an answer shows a firewall only if nothing else explains it: the same

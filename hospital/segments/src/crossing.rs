@@ -183,13 +183,3 @@ pub fn addresses_to_stop(snapshot: &Snapshot) -> HashMap<String, Vec<IpAddr>> {
     });
     all.collect()
 }
-
-/// The addresses that a member uses in a segment, at which a firewall cannot leave it out.
-#[must_use]
-pub fn unnamed_addresses(plan: &Plan, rules: &Rules, row: &Row, now_ms: u64) -> Vec<IpAddr> {
-    let mut used = current_addresses(row, now_ms);
-    used.retain(|it| rules.contains(*it) && !rules.gateways.contains(it));
-    used.retain(|it| !rules.left_out.contains_key(it));
-    used.retain(|it| !plan.addresses(&row.id).any(|own| own == *it));
-    used
-}

@@ -2,8 +2,10 @@
 
 use common::time::rfc3339;
 
+use crate::entry::Permit;
 use crate::plan::Plan;
 use crate::rules::Rules;
+use crate::sources::network_name;
 
 #[must_use]
 pub fn table(plan: &Plan, now_ms: u64) -> String {
@@ -29,10 +31,10 @@ fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     let mut add =
         |rule: String, reason: &str| rows.push(row(&format!("{name},{mode},{rule}"), reason));
-    for member in rules.unfiltered() {
+    for network in rules.unfiltered() {
+        let member = network_name(network);
         let reason = rules
-            .left_out
-            .get(&member)
+            .left_out_for(network.addr())
             .map(|id| format!("{id} is left out"));
         add(
             format!("permit,both,any,{member},any,,"),
@@ -42,26 +44,23 @@ fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
     for gateway in rules.gateways.iter().filter(|it| !rules.contains(**it)) {
         add(format!("permit,both,any,{all},{gateway},,"), "gateway");
     }
-    for listener in &rules.listeners {
+    for (transport, listener) in &rules.listeners {
         let peer = listener.ip();
         let port = listener.port();
-        add(format!("permit,out,tcp,{all},{peer},{port},"), "route");
+        add(
+            format!("permit,out,{transport},{all},{peer},{port},"),
+            "route",
+        );
+    }
+    for permit in &rules.route_permits {
+        add(
+            permit_cells(permit, &all, &network_name(permit.peer)),
+            "route",
+        );
     }
     let entries = rules.permits.iter().zip(&rules.document.value.entries);
     for (permit, entry) in entries.filter(|(it, _)| it.is_exported(now_ms)) {
-        let members = permit.members.as_deref().map_or(all.clone(), joined);
-        let until = Some(permit.until_ms)
-            .filter(|it| *it != 0)
-            .and_then(rfc3339);
-        let ports = permit.port_names().join(" ");
-        let until = until.unwrap_or_default();
-        let direction = permit.direction;
-        let transport = permit.transport;
-        let peer = &entry.peer;
-        add(
-            format!("permit,{direction},{transport},{members},{peer},{ports},{until}"),
-            &entry.reason,
-        );
+        add(permit_cells(permit, &all, &entry.peer), &entry.reason);
     }
     for member in &rules.restricted {
         add(format!("deny,both,any,{member},any,,"), "restricted");
@@ -76,6 +75,20 @@ fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
         "all other traffic",
     );
     rows
+}
+
+/// `all` stands for all members.
+fn permit_cells(permit: &Permit, all: &str, peer: &str) -> String {
+    let direction = permit.direction;
+    let transport = permit.transport;
+    let members = permit.members.as_deref().map_or(all.to_owned(), joined);
+    let ports = permit.port_names().join(" ");
+    let until = Some(permit.until_ms)
+        .filter(|it| *it != 0)
+        .and_then(rfc3339);
+    let until = until.unwrap_or_default();
+
+    format!("permit,{direction},{transport},{members},{peer},{ports},{until}")
 }
 
 /// `cells` are separated by commas: only the reason is text that nobody has parsed.

@@ -1,13 +1,71 @@
-//! Reads and writes the documents of segments.
+//! Reads and writes the documents of segments, and reads what else a plan is made of.
+
+use std::collections::BTreeMap;
 
 use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
 use common::error::Error;
 use common::reason::Reason;
+use inventory::{Declared, Stored};
 use kms_client::Client;
+use kms_client::model::{Device, EdgeGroups, RouteList, StoredReverseRoute};
+use serde::de::DeserializeOwned;
 
 use crate::limits::{SEGMENT_ENTRIES_MAX, SEGMENT_ENTRY_RETENTION_MS};
-use crate::plan::{Plan, Segments, unreadable};
-use inventory::Stored;
+use crate::plan::{OrderDocuments, Plan, Segments, is_contained, unreadable};
+
+/// Reads the devices and their routes, and nothing else of what was declared.
+pub async fn load_declared(client: &Client) -> Result<Declared, Error> {
+    let read = futures::future::try_join(client.list_devices(), client.list_all_routes(None));
+    let (devices, routes) = Box::pin(read).await?;
+
+    Ok(declared_of(devices, routes))
+}
+
+pub(crate) fn declared_of(
+    devices: Vec<Device>,
+    (list, reverse_routes, groups): (RouteList, Vec<StoredReverseRoute>, EdgeGroups),
+) -> Declared {
+    Declared {
+        devices,
+        routes: list.routes,
+        reverse_routes,
+        services: list.services,
+        groups,
+        ..Declared::default()
+    }
+}
+
+/// Reads the documents after `declared`, since the guard writes them before a change of routes.
+pub async fn load_plan(client: &Client, declared: &Declared) -> Result<Plan, Error> {
+    let read = futures::future::try_join(load_segments(client), load_orders(client, declared));
+    let (segments, orders) = Box::pin(read).await?;
+
+    Plan::new(&segments, &orders, declared)
+}
+
+/// Each reading is an audit record, so there is none while no device is contained.
+pub async fn load_orders(client: &Client, declared: &Declared) -> Result<OrderDocuments, Error> {
+    if !declared.devices.iter().any(is_contained) {
+        return Ok(OrderDocuments::new());
+    }
+    load_named(client, DocumentKind::Order).await
+}
+
+/// The readable documents of a kind, by name.
+pub(crate) async fn load_named<T: DeserializeOwned>(
+    client: &Client,
+    kind: DocumentKind,
+) -> Result<BTreeMap<String, Stored<T>>, Error> {
+    match inventory::documents::load(client, kind).await {
+        Ok((all, _)) => Ok(all
+            .into_iter()
+            .map(|named| (named.name, named.stored))
+            .collect()),
+        // An older cluster does not know the kind.
+        Err(error) if error.reason() == Reason::InvalidArgument => Ok(BTreeMap::new()),
+        Err(error) => Err(error),
+    }
+}
 
 /// Reads all of them or none: without one, its firewall would be open.
 pub async fn load_segments(client: &Client) -> Result<Segments, Error> {
@@ -32,7 +90,7 @@ pub async fn store_segment(
     name: &str,
     now_ms: u64,
 ) -> Result<(), Error> {
-    Plan::new(segments, &[], &[])?;
+    Plan::of_segments(segments)?;
     let entries = segments.values().flat_map(|it| &it.value.entries);
     let in_force = entries.filter(|it| it.until_ms == 0 || it.until_ms > now_ms);
     if in_force.map(|it| it.ports.len().max(1)).sum::<usize>() > SEGMENT_ENTRIES_MAX {

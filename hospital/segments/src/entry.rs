@@ -28,6 +28,17 @@ pub enum Transport {
     Icmp,
 }
 
+impl Transport {
+    /// That of a route's protocol, such as `hl7`.
+    pub(crate) fn of_protocol(protocol: &str) -> Self {
+        if protocol == "udp" {
+            Self::Udp
+        } else {
+            Self::Tcp
+        }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Permit {
     pub number: u32,
@@ -82,6 +93,22 @@ impl Permit {
     #[must_use]
     pub fn is_for(&self, member: IpAddr) -> bool {
         self.members.as_ref().is_none_or(|it| it.contains(&member))
+    }
+
+    /// Whether it permits all that `other` does, for at least as long. Members are not compared.
+    pub(crate) fn includes(&self, other: &Self) -> bool {
+        let has_range = |range: &RangeInclusive<u16>| {
+            let mut own = self.ports.iter();
+            own.any(|own| own.contains(range.start()) && own.contains(range.end()))
+        };
+        let has_ports =
+            self.ports.is_empty() || (!other.ports.is_empty() && other.ports.iter().all(has_range));
+        let lasts = self.until_ms == 0 || (other.until_ms != 0 && other.until_ms <= self.until_ms);
+
+        (self.direction, self.transport) == (other.direction, other.transport)
+            && self.peer.contains(&other.peer)
+            && has_ports
+            && lasts
     }
 
     /// Whether a firewall needs a rule for it now.

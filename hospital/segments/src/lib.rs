@@ -6,7 +6,10 @@
 //! # Where to change what
 //!
 //! * The decision on a connection: `rules.rs`
-//! * What containment orders cut off: `plan.rs`
+//! * What containment orders cut off: `plan/orders.rs`
+//! * Which devices a segment leaves out: `plan/left_out.rs`
+//! * What it permits for routes: `plan/routes.rs`
+//! * The guard that keeps changes and orders from cutting off life support: `care/`
 //! * What enforcing a segment would block: `check.rs`
 //! * Whether observed traffic shows that the firewall holds: `crossing.rs`, `check.rs`
 //! * The export for nftables: `nft.rs`
@@ -15,6 +18,7 @@
 //! * What a box lets pass on its device's port: `port.rs`; its table for nftables: `port_nft.rs`
 
 pub mod aerleon;
+pub mod care;
 mod check;
 mod crossing;
 pub mod csv;
@@ -26,16 +30,16 @@ pub mod nft;
 mod plan;
 pub mod port;
 pub mod port_nft;
-mod reverse;
 mod rules;
+mod sources;
 #[cfg(test)]
 mod tests;
 
 pub use check::{Blocked, Check, NOT_SEEN, Subnet, subnets_without_segment};
-pub use crossing::{Crossing, addresses_of, addresses_to_stop, load_traffic, unnamed_addresses};
-pub use document::{load_segments, store_segment};
+pub use crossing::{Crossing, addresses_of, addresses_to_stop, load_traffic};
+pub use document::{load_declared, load_orders, load_plan, load_segments, store_segment};
 pub use entry::{Direction, Permit, Transport, describe_entry};
 pub use firewall::{FirewallEffect, FirewallState, containment_effect, firewall_warning};
 pub use kms_client::documents::{Segment, SegmentEntry};
-pub use plan::{Plan, Segments};
-pub use rules::{Connection, Rules};
+pub use plan::{OrderDocuments, Plan, Segments};
+pub use rules::{Connection, RouteEnd, Rules};

@@ -1,5 +1,7 @@
 //! Limits and periods of segments, and of the ports of boxes.
 
+use std::time::Duration;
+
 use common::time::DAY_MS;
 
 /// The entries of all segments, each port counted singly: nft must load them within seconds.
@@ -22,3 +24,23 @@ pub const PORT_FLOWS_MAX: usize = 500;
 
 /// nft lists the ages of a packet and of its answer in whole seconds.
 pub(crate) const ANSWER_TIME_ERROR_MS: u64 = 2_000;
+
+/// A router waits so long between reading a new order and reading what the order spares. The
+/// cluster answers an order within one second, and that is stored next.
+pub const ORDER_DECISION_WAIT: Duration = Duration::from_secs(2);
+
+/// For how long the guard reads what an order spares. The order is given meanwhile.
+pub(crate) const GUARD_ORDER_WAIT: Duration = Duration::from_secs(10);
+
+/// For how long the guard waits for each answer of the collector.
+pub(crate) const GUARD_COLLECTOR_WAIT: Duration = Duration::from_secs(3);
+
+/// The guard reads so many devices one by one. For more, it reads the lists of all.
+pub(crate) const GUARD_DEVICES_MAX: usize = 32;
+
+/// How often the guard decides, while others change the documents that it writes.
+pub(crate) const GUARD_ATTEMPTS_MAX: usize = 5;
+
+/// A device has left an address if another was active there so much later. Connections of the
+/// former device can end after the new one's have begun.
+pub(crate) const ADDRESS_TAKEN_OVER_MS: u64 = 10 * 60_000;

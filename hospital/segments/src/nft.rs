@@ -13,6 +13,7 @@ use ipnet::IpNet;
 use crate::entry::{Direction, Permit, Transport};
 use crate::plan::Plan;
 use crate::rules::Rules;
+use crate::sources::network_name;
 
 pub const TABLE: &str = "inet ward_segments";
 
@@ -26,7 +27,7 @@ pub fn script(plan: &Plan, now_ms: u64) -> String {
         .collect();
     for rules in &filtering {
         for family in FAMILIES.iter().filter(|it| it.has_any(&rules.filtered())) {
-            lines.extend(family.listeners(rules));
+            lines.extend(ROUTED.iter().flat_map(|it| family.listeners(rules, *it)));
             lines.extend(family.chain(rules, Direction::Out, now_ms));
             lines.extend(family.chain(rules, Direction::In, now_ms));
         }
@@ -93,7 +94,7 @@ fn forward(filtering: &[&Rules]) -> Vec<String> {
             continue;
         }
         let unfiltered = filtering.iter().flat_map(|it| it.unfiltered());
-        let unfiltered = family.select(unfiltered.map(IpNet::from));
+        let unfiltered = family.select(unfiltered);
         // Such a packet has no connection by which it could be decided.
         rules.extend(ENDS.map(|end| {
             let except = test(&format!("{ip} {end} !="), &unfiltered);
@@ -125,27 +126,22 @@ struct Family {
 impl Family {
     fn chain(self, rules: &Rules, direction: Direction, now_ms: u64) -> Vec<String> {
         let (member, peer) = self.ends(direction);
-        let gateways = rules.gateways.iter().copied().map(IpNet::from);
-        let inside = IpNet::aggregate(&gateways.chain(rules.networks.clone()).collect());
-        let unfiltered = self.select(rules.unfiltered().map(IpNet::from));
+        let inside = IpNet::aggregate(&rules.open_networks().collect());
+        let unfiltered = self.select(rules.unfiltered());
         let mut lines = vec![format!("{}return", test(&peer, &self.select(inside)))];
         if !unfiltered.is_empty() {
             lines.push(format!("{}return", test(&member, &unfiltered)));
         }
-        let permits = rules.permits.iter();
+        let permits = rules.permits.iter().chain(&rules.route_permits);
         let permits = permits.filter(|it| it.is_exported(now_ms) && self.has_any(&[it.peer]));
-        let has_listeners = !self.listeners(rules).is_empty();
-        let route = |port: &str| {
-            let set = self.listeners_name(rules);
-            has_listeners.then(|| format!("meta l4proto tcp {peer} . {port} @{set} return"))
-        };
+        let routes = |port| self.routes(rules, &peer, port).into_iter();
         let rule = |permit, port| self.permit(permit, (&member, &peer), port);
         let own = permits.clone().filter(|it| it.direction == direction);
-        lines.extend(route(SERVER_PORT).filter(|_| direction == Direction::Out));
+        lines.extend(routes(SERVER_PORT).filter(|_| direction == Direction::Out));
         lines.extend(own.flat_map(|permit| rule(permit, SERVER_PORT)));
         // If a connection is older than the kernel's tracking, its server may count as its client.
         lines.push("tcp flags & (syn | ack) == syn drop".to_owned());
-        lines.extend(route(CLIENT_PORT).filter(|_| direction == Direction::In));
+        lines.extend(routes(CLIENT_PORT).filter(|_| direction == Direction::In));
         let opposite = permits.filter(|it| it.direction != direction && !it.ports.is_empty());
         let opposite = opposite.filter(|it| it.transport == Transport::Tcp);
         lines.extend(opposite.flat_map(|permit| rule(permit, CLIENT_PORT)));
@@ -169,7 +165,10 @@ impl Family {
         if permit.until_ms != 0 {
             tests += &format!("meta time < {} ", permit.until_ms / 1000);
         }
-        let verdict = format!("return comment \"entry {}\"", permit.number);
+        let verdict = match permit.number {
+            0 => "return comment \"route\"".to_owned(),
+            number => format!("return comment \"entry {number}\""),
+        };
         if permit.ports.is_empty() {
             return vec![tests + &verdict];
         }
@@ -179,9 +178,22 @@ impl Family {
             .collect()
     }
 
+    /// A rule for the routes of each transport.
+    fn routes(self, rules: &Rules, peer: &str, port: &str) -> Vec<String> {
+        let used = ROUTED
+            .into_iter()
+            .filter(|it| !self.listeners(rules, *it).is_empty());
+        let rule = |transport| {
+            let set = self.listeners_name(rules, transport);
+            format!("meta l4proto {transport} {peer} . {port} @{set} return")
+        };
+        used.map(rule).collect()
+    }
+
     /// Empty if there are none.
-    fn listeners(self, rules: &Rules) -> Vec<String> {
+    fn listeners(self, rules: &Rules, transport: Transport) -> Vec<String> {
         let own = rules.listeners.iter();
+        let own = own.filter_map(|(known, address)| (*known == transport).then_some(address));
         let own = own.filter(|it| self.has_any(&[it.ip().into()]));
         let own: Vec<_> = own
             .map(|it| format!("{} . {}", it.ip(), it.port()))
@@ -193,7 +205,10 @@ impl Family {
             format!("type ipv{}_addr . inet_service", self.version),
             format!("elements = {{ {} }}", own.join(", ")),
         ];
-        block(&format!("set {}", self.listeners_name(rules)), lines)
+        block(
+            &format!("set {}", self.listeners_name(rules, transport)),
+            lines,
+        )
     }
 
     /// The member's address and the peer's. The source of replies is the server's own address, also
@@ -210,8 +225,13 @@ impl Family {
         format!("{direction}{}_{}", self.version, rules.name)
     }
 
-    fn listeners_name(self, rules: &Rules) -> String {
-        format!("routes{}_{}", self.version, rules.name)
+    fn listeners_name(self, rules: &Rules, transport: Transport) -> String {
+        let prefix = if transport == Transport::Udp {
+            "udp_"
+        } else {
+            ""
+        };
+        format!("{prefix}routes{}_{}", self.version, rules.name)
     }
 
     fn has_any(self, networks: &[IpNet]) -> bool {
@@ -222,13 +242,10 @@ impl Family {
     /// Those of this family, each once.
     fn select(self, networks: impl IntoIterator<Item = IpNet>) -> Vec<String> {
         let own = networks.into_iter().filter(|it| self.has_any(&[*it]));
-        let name = |network: IpNet| {
-            if network.prefix_len() == network.max_prefix_len() {
-                return network.addr().to_string();
-            }
-            network.to_string()
-        };
-        own.collect::<BTreeSet<_>>().into_iter().map(name).collect()
+        own.collect::<BTreeSet<_>>()
+            .into_iter()
+            .map(network_name)
+            .collect()
     }
 }
 
@@ -257,6 +274,7 @@ const FAMILIES: [Family; 2] = [
         version: 6,
     },
 ];
+const ROUTED: [Transport; 2] = [Transport::Tcp, Transport::Udp];
 const HOOK: &str = "type filter hook forward priority filter; policy accept;";
 const ENDS: [&str; 2] = ["saddr", "daddr"];
 const SERVER_PORT: &str = "ct reply proto-src";

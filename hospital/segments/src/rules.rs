@@ -17,15 +17,38 @@ pub struct Rules {
     /// All traffic from and to them is permitted.
     pub gateways: BTreeSet<IpAddr>,
     /// Where its devices' routes listen, beyond its boundary.
-    pub listeners: BTreeSet<SocketAddr>,
+    pub listeners: BTreeSet<(Transport, SocketAddr)>,
+    /// What other routes need, each for one member. They have no number.
+    pub route_permits: Vec<Permit>,
+    /// The routes that no rule permits, since their edge's address is not known.
+    pub unpermitted_routes: Vec<RouteEnd>,
     /// With those that have ended.
     pub permits: Vec<Permit>,
     /// The members that enforcing leaves out, with their devices.
     pub left_out: BTreeMap<IpAddr, String>,
+    /// The networks in which life support may have any address, each with such a device.
+    pub left_out_pools: BTreeMap<IpNet, String>,
+    /// The addresses of the devices that it is enforced for. No pool leaves them out.
+    pub filtered_devices: BTreeSet<IpAddr>,
+    /// The critical devices that a person has named for it.
+    pub included: BTreeSet<String>,
     /// The members that are filtered in any case, by an order.
     pub restricted: BTreeSet<IpAddr>,
     /// The members whose traffic is dropped, each with the time of its order.
     pub isolated: BTreeMap<IpAddr, u64>,
+}
+
+/// A route between a member and its edge.
+#[derive(Clone, Debug)]
+pub struct RouteEnd {
+    pub(crate) device: String,
+    pub(crate) service: String,
+    pub(crate) edge: String,
+    pub(crate) direction: Direction,
+    pub(crate) transport: Transport,
+    pub(crate) member: IpAddr,
+    /// The one that is connected to.
+    pub(crate) port: u16,
 }
 
 /// A connection between a member and a peer.
@@ -43,6 +66,21 @@ impl Rules {
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
         self.networks.iter().any(|it| it.contains(&address))
+    }
+
+    /// Whether all addresses of a network are its members.
+    pub(crate) fn encloses(&self, network: &IpNet) -> bool {
+        self.networks.iter().any(|own| own.contains(network))
+    }
+
+    /// The peers with which all traffic is permitted: its networks and its gateways.
+    pub(crate) fn open_networks(&self) -> impl Iterator<Item = IpNet> {
+        let gateways = self.gateways.iter().copied().map(IpNet::from);
+        self.networks.iter().copied().chain(gateways)
+    }
+
+    pub(crate) fn is_open_to(&self, peer: IpAddr) -> bool {
+        self.contains(peer) || self.gateways.contains(&peer)
     }
 
     #[must_use]
@@ -64,14 +102,37 @@ impl Rules {
     #[must_use]
     pub fn permits(&self, connection: &Connection, time_ms: u64) -> bool {
         let Connection { member, peer, .. } = *connection;
-        let is_route = (connection.direction, connection.transport)
-            == (Direction::Out, Transport::Tcp)
-            && self.listeners.contains(&(peer, connection.port).into());
+        let listener = (connection.transport, SocketAddr::new(peer, connection.port));
+        let is_route = connection.direction == Direction::Out && self.listeners.contains(&listener);
+        let mut permits = self.permits.iter().chain(&self.route_permits);
+
         is_route
-            || self.contains(peer)
+            || self.is_open_to(peer)
             || self.gateways.contains(&member)
-            || self.gateways.contains(&peer)
-            || (self.permits.iter()).any(|it| it.is_in_force(time_ms) && it.covers(connection))
+            || permits.any(|permit| permit.is_in_force(time_ms) && permit.covers(connection))
+    }
+
+    /// The entries in force that are meant for a device, whatever its address.
+    pub(crate) fn permits_of(
+        &self,
+        device_id: &str,
+        time_ms: u64,
+    ) -> impl Iterator<Item = &Permit> {
+        let entries = self.permits.iter().zip(&self.document.value.entries);
+
+        entries.filter_map(move |(permit, entry)| {
+            let is_own = entry.devices.is_empty() || entry.devices.iter().any(|id| id == device_id);
+            (is_own && permit.is_in_force(time_ms)).then_some(permit)
+        })
+    }
+
+    pub(crate) fn unpermitted_routes_of(
+        &self,
+        device_id: &str,
+        member: IpAddr,
+    ) -> impl Iterator<Item = &RouteEnd> {
+        let routes = self.unpermitted_routes.iter();
+        routes.filter(move |route| route.member == member && route.device == device_id)
     }
 
     /// Whether its peer is one whose traffic may pass no router, so that no sensor sees it.
@@ -87,8 +148,21 @@ impl Rules {
     /// Whether a firewall drops the connections of this member that are not permitted.
     #[must_use]
     pub fn filters(&self, member: IpAddr) -> bool {
-        self.restricted.contains(&member)
-            || (self.is_enforced() && !self.left_out.contains_key(&member))
+        self.restricted.contains(&member) || self.is_enforced_for(member)
+    }
+
+    /// Whether it filters a member also without an order.
+    pub(crate) fn is_enforced_for(&self, member: IpAddr) -> bool {
+        self.is_enforced() && self.left_out_for(member).is_none()
+    }
+
+    /// The device for which enforcing leaves a member out.
+    pub(crate) fn left_out_for(&self, member: IpAddr) -> Option<&String> {
+        let mut pools = self.left_out_pools.iter();
+        let of_pool = pools.find_map(|(pool, id)| pool.contains(&member).then_some(id));
+
+        let of_pool = of_pool.filter(|_| !self.filtered_devices.contains(&member));
+        self.left_out.get(&member).or(of_pool)
     }
 
     /// What a firewall filters, without overlaps; [`Self::unfiltered`] are its exceptions.
@@ -99,12 +173,40 @@ impl Rules {
         self.restricted.iter().copied().map(IpNet::from).collect()
     }
 
-    pub(super) fn unfiltered(&self) -> impl Iterator<Item = IpAddr> {
+    pub(super) fn unfiltered(&self) -> impl Iterator<Item = IpNet> {
         let left_out = self.left_out.keys();
         let left_out = left_out.filter(|address| !self.restricted.contains(address));
         let gateways = self.gateways.iter().filter(|it| self.contains(**it));
-        left_out.chain(gateways).copied()
+        let addresses = Vec::from_iter(left_out.chain(gateways).copied());
+
+        // nft refuses a set whose elements overlap.
+        let mut holes = &self.filtered_devices | &self.restricted;
+        holes.extend(&addresses);
+        let pools = IpNet::aggregate(&self.left_out_pools.keys().copied().collect());
+        let parts = pools
+            .into_iter()
+            .flat_map(move |pool| without(pool, &holes));
+
+        addresses.into_iter().map(IpNet::from).chain(parts)
     }
+}
+
+/// The largest networks that have all addresses of `network` except for `holes`.
+pub(crate) fn without(network: IpNet, holes: &BTreeSet<IpAddr>) -> Vec<IpNet> {
+    if holes
+        .range(network.network()..=network.broadcast())
+        .next()
+        .is_none()
+    {
+        return vec![network];
+    }
+
+    // A single address has no halves.
+    let halves = network
+        .subnets(network.prefix_len() + 1)
+        .into_iter()
+        .flatten();
+    halves.flat_map(|half| without(half, holes)).collect()
 }
 
 impl Permit {

@@ -20,7 +20,7 @@ fn plan(devices: &[(&str, ContainLevel, &str)]) -> Plan {
         ..Segment::default()
     });
     let segments = [("icu".to_owned(), segment)].into();
-    Plan::new(&segments, &site.declared.devices, &site.declared.routes).unwrap()
+    Plan::new(&segments, &[].into(), &site.declared).unwrap()
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn check(networks: &[&str], day: u64, add: impl FnOnce(&mut Snapshot)) -> Check 
         enforced_ms: 19 * DAY_MS,
         ..Segment::default()
     });
-    let plan = Plan::new(&[("icu".to_owned(), segment)].into(), &[], &[]).unwrap();
+    let plan = Plan::of_segments(&[("icu".to_owned(), segment)].into()).unwrap();
     let stopped = HostConnection {
         transport: "tcp".to_owned(),
         peer: "10.8.0.1".to_owned(),
@@ -185,7 +185,7 @@ fn life_support_that_is_filtered_for_lack_of_a_route_is_a_warning() {
     };
     let warnings = check(&["10.3.0.0/24"], 20, |it| it.rows.push(row)).warnings;
     assert!(
-        warnings[0].contains("no route names: vent."),
+        warnings[0].starts_with("vent is at 10.3.0.7, which the segment icu filters"),
         "{warnings:?}"
     );
 }
@@ -217,7 +217,7 @@ fn a_device_that_may_be_life_support_is_filtered_only_if_it_is_named() {
         };
         change(&mut segment);
         let segments = [("icu".to_owned(), stored(segment))].into();
-        let plan = Plan::new(&segments, &site.declared.devices, &site.declared.routes);
+        let plan = Plan::new(&segments, &[].into(), &site.declared);
         plan.unwrap().segments[0].filters([10, 3, 0, 7].into())
     };
     for criticality in ["life-support", "", "High"] {

@@ -127,11 +127,12 @@ function outcome(result) {
  * @param {Proposal} proposal
  * @param {Record<string, string>} unticked
  */
-function remarks({ is_drill: isDrill, unnamed, left_out: leftOut, notices }, unticked) {
+function remarks({ is_drill: isDrill, unnamed, left_out: leftOut, notices, warnings }, unticked) {
   const drill = [note("info", DRILL), ...listed("info", "An incident would leave out", unnamed)];
   return [
     ...(isDrill ? drill : []),
     ...listed("warn", "Left out", isDrill ? leftOut : { ...unticked, ...leftOut }),
+    ...warnings.map((it) => note("bad", withCode(`Warning: ${it}`))),
     ...notices.map((it) => note("warn", withCode(sentence(it)))),
   ];
 }

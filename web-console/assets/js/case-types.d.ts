@@ -34,7 +34,7 @@ interface TimelineData extends Record<"omitted" | "read_ms", number> {
   times: [string, string][];
 }
 
-type Proposal = Record<"devices" | "notices" | "services", string[]> &
+type Proposal = Record<"devices" | "notices" | "services" | "warnings", string[]> &
   Record<"unnamed" | "left_out", Record<string, string>> & {
     is_drill: boolean;
     level: string;

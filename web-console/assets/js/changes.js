@@ -4,7 +4,7 @@ import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice, setShown, textField } from "./fields.js";
 import { count } from "./format.js";
-import { FIELDS, entries, icon, note } from "./labels.js";
+import { FIELDS, entries, icon, note, withCode } from "./labels.js";
 
 /** @typedef {(message: string) => Promise<void>} Done */
 
@@ -50,7 +50,9 @@ export function contain(row, mayRevoke, done) {
     title: `Contain ${id}`,
     verb: "Isolate",
     change: (values) => ({ contain: order(values) }),
-    done: () => done(`The order for ${id} is recorded.`),
+    async done(warnings) {
+      await report(dialog, done, `The order for ${id} is recorded.`, warnings);
+    },
   });
   async function showImpact() {
     const chosen = order(dialog.values());
@@ -119,7 +121,9 @@ export async function edit(id, done) {
     title: `Edit ${id}`,
     verb: "Save",
     change,
-    done: () => done(`${id} is saved.`),
+    async done(warnings) {
+      await report(dialog, done, `${id} is saved.`, warnings);
+    },
   });
   row = (await dialog.preview(change(dialog.values())))?.row;
   if (!row) return;
@@ -146,7 +150,9 @@ export function nameModel({ row, siblings }, done) {
     title: "Name this model",
     verb: "Save",
     change,
-    done: () => done("It is named."),
+    async done(warnings) {
+      await report(dialog, done, "It is named.", warnings);
+    },
   });
   const scope = `${count(siblings, "device")} with this fingerprint, and for later ones`;
   dialog.fields.append(
@@ -166,4 +172,20 @@ export function nameModel({ row, siblings }, done) {
  */
 function withoutBreaks(text) {
   return text.replace(/[\r\n]/g, "");
+}
+
+/**
+ * The dialog stays open if the guard for life support has something to say.
+ * @param {ChangeDialog} dialog
+ * @param {Done} done
+ * @param {string} message
+ * @param {string[]} warnings
+ * @returns {Promise<void>}
+ */
+async function report(dialog, done, message, warnings) {
+  await done(message);
+  if (warnings.length === 0) return;
+
+  const notes = warnings.map((text) => note("bad", withCode(`Warning: ${text}`)));
+  dialog.finish(note("info", message), ...notes);
 }

@@ -176,6 +176,7 @@ async fn contain(state: &State, actor: &Actor, id: &str, requested: Order) -> Re
         proposal.notices.extend(notices);
     }
     if requested.is_dry_run {
+        proposal.preview(client).await;
         let routes = declared.routes.iter().map(|(route, _)| route);
         let routes = routes.filter(|route| case.devices.contains_key(&route.device));
         let mut answer = json!(proposal);

@@ -7,6 +7,7 @@ use inventory::edit::{self, Changes};
 use inventory::{Class, Declared, Impact, Revisions, Row, Snapshot};
 use kms_client::Client;
 use kms_client::model::{Absence, ContainLevel, ContainOrder};
+use segments::care::{self, OrderGuard, Warnings};
 use serde::{Deserialize, Serialize};
 
 use crate::exchange::{self, Request, Response};
@@ -94,38 +95,49 @@ pub(super) async fn apply(
 ) -> Result<Response, Error> {
     let ChangeRequest { id, change } = request.json()?;
     let actor = state.actor(session)?;
-    let applied = Box::pin(change.apply(&actor.client, &id)).await;
+    let applied = Box::pin(change.apply(state, &actor.client, &id)).await;
     state.cache.read_after_change(applied.is_ok()).await;
     exchange::json(&applied?)
 }
 
 impl Change {
-    async fn apply(&self, client: &Client, id: &str) -> Result<(), Error> {
+    async fn apply(&self, state: &State, client: &Client, id: &str) -> Result<Warnings, Error> {
         match self {
             Self::Contain { confirmation, .. } => match self.order()? {
                 Some(order) if order.level != ContainLevel::Revoke || confirmation == id => {
-                    client.contain_device(id, &order).await.map(drop)
+                    let ids = [id.to_owned()];
+                    let guard = OrderGuard::new(client, &ids, order.level, &[]);
+                    guard
+                        .order(Box::pin(client.contain_device(id, &order)), |report| {
+                            &report.device
+                        })
+                        .await?;
+                    Ok(guard.finish())
                 }
                 Some(_) | None => {
                     let message = "nothing was revoked: the ids do not match";
                     Err(Error::new(Reason::InvalidArgument, message))
                 }
             },
-            Self::Release {} => client.release_device(id).await.map(drop),
+            Self::Release {} => client.release_device(id).await.map(no_warnings),
             Self::Edit { fields, revisions } => {
-                let updated = edit::update_device(client, id, fields, Some(*revisions));
-                updated.await.map(drop)
+                let updated = care::edit_device(client, id, fields, Some(*revisions));
+                Ok(updated.await?.1)
             }
             Self::Name {
                 fingerprint,
                 class,
                 revision,
             } => {
-                let named = edit::set_class(client, fingerprint, class, *revision);
-                named.await.map(drop)
+                let current = state.cache.get()?;
+                let snapshot = Snapshot::join(&current.declared, &current.observed);
+                let named = care::set_class(client, &snapshot, fingerprint, class, *revision);
+                Ok(named.await?.1)
             }
-            Self::PlanAbsence(absence) => edit::add_absence(client, id, absence).await.map(drop),
-            Self::EndAbsences {} => edit::end_absences(client, id).await.map(drop),
+            Self::PlanAbsence(absence) => edit::add_absence(client, id, absence)
+                .await
+                .map(no_warnings),
+            Self::EndAbsences {} => edit::end_absences(client, id).await.map(no_warnings),
         }
     }
 
@@ -156,6 +168,10 @@ impl Change {
             Self::Name { .. } | Self::PlanAbsence(_) | Self::EndAbsences {} => None,
         }
     }
+}
+
+fn no_warnings<T>(_: T) -> Warnings {
+    Warnings::default()
 }
 
 /// As on the command line: a slow cluster must not hold up an order.

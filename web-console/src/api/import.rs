@@ -6,9 +6,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use common::error::Error;
 use common::reason::Reason;
-use inventory::import::{self, MappedFile, Overwrite, Plan, StoredMappings, implied_field};
+use inventory::import::{
+    self, ListedValue, MappedFile, Overwrite, Plan, StoredMappings, implied_field,
+};
 use inventory::{Declared, Snapshot};
 use kms_client::Client;
+use segments::care;
 use serde::{Deserialize, Serialize};
 use spreadsheet::{Charset, Options};
 use tokio::sync::Mutex;
@@ -29,6 +32,9 @@ struct Import {
     enroll: bool,
     any_version: bool,
     overwrite: bool,
+    /// The devices of life support for which the person takes a lower criticality.
+    #[serde(default)]
+    lower: Vec<String>,
     /// That of the preview which the person confirms; `None` to get a preview.
     digest: Option<String>,
 }
@@ -41,11 +47,16 @@ struct File {
     sheet: String,
     /// The columns to which the person gave another field.
     corrections: Vec<(String, String)>,
+    /// The column, the value and the meaning that the person gave it.
+    #[serde(default)]
+    answers: Vec<(String, String, String)>,
 }
 
 #[derive(Default, Serialize)]
 struct Answer {
     columns: Vec<Column>,
+    /// Those that are unknown, or whose meaning a person has given.
+    values: Vec<ListedValue>,
     #[serde(flatten)]
     plan: Plan,
     /// How the file was read, the rows that `plan` lacks, and the sum of all rows.
@@ -100,6 +111,8 @@ impl Import {
         answer: &mut Answer,
     ) -> Result<(), Error> {
         let list = file.list()?;
+        answer.values = list.questions().cloned().collect();
+
         let declared = Box::pin(Declared::load(client)).await?;
         file.check_readable(&declared)?;
         let snapshot = Snapshot::join(&declared, &state.cache.get()?.observed);
@@ -108,6 +121,7 @@ impl Import {
         let overwrite = Overwrite {
             version: self.any_version,
             identity: self.overwrite,
+            lower: &self.lower,
         };
         let mut plan = Plan::new(&snapshot, &list.records, overwrite);
         answer.digest = self.digest_of(&plan)?;
@@ -120,6 +134,9 @@ impl Import {
                 let warning = format!("the columns are not stored for the next import: {error}");
                 answer.warnings.push(warning);
             }
+            answer
+                .warnings
+                .extend(care::guard_import(client, &plan).await?.0);
             let written = Box::pin(import::apply(client, &declared, &mut plan, self.enroll)).await;
             let incomplete = |it| format!("the import is incomplete, and can be repeated: {it}");
             answer.failure = written.err().map(incomplete);
@@ -170,7 +187,13 @@ impl File {
         for (column, target) in &self.corrections {
             corrections.push((column.clone(), target.parse()?));
         }
-        MappedFile::read(&bytes, &options, stored, &corrections)
+
+        let mut file = MappedFile::read(&bytes, &options, stored, &corrections)?;
+        for (column, value, meaning) in &self.answers {
+            file.mapping.answer(column, value, meaning.parse()?)?;
+        }
+
+        Ok(file)
     }
 }
 

@@ -128,9 +128,13 @@ impl Change {
         let list = lookup::list(client, Some(&device)).await?;
         let edits = self.edits(&list, &device)?;
         let mut change = change(&list, Some(&device), &edits)?;
-        let stored = change.store(client).await?;
+        let (stored, of_care) = Box::pin(change.store(client)).await?;
         let warnings = contained::warnings(client, &change.changes, Stage::Stored).await;
-        let mut warnings: Vec<_> = warnings.iter().map(Warning::message).collect();
+        let mut warnings: Vec<_> = warnings
+            .iter()
+            .map(Warning::message)
+            .chain(of_care.0)
+            .collect();
         match self.declare_mac(client, &device).await {
             Ok(()) => {}
             Err(error) if stored.is_none() => return Err(error),
@@ -144,7 +148,10 @@ impl Change {
         if rollout.has_profiles {
             warnings.extend(firewall_warnings(client).await);
         }
-        let is_settled = rollout.pending.is_empty() && rollout.errors.is_empty();
+        warnings.extend(rollout.unreachable.iter().cloned());
+        let is_settled = rollout.pending.is_empty()
+            && rollout.errors.is_empty()
+            && rollout.unreachable.is_empty();
         Ok(Answer {
             is_in_force: is_settled && !rollout.applied.is_empty(),
             rollout,

@@ -7,7 +7,7 @@ use common::error::Error;
 use common::reason::Reason;
 use firmware::Approved;
 use inventory::{Declared, Snapshot};
-use segments::{Check, Plan, Segments, load_traffic};
+use segments::{Check, Plan, load_traffic};
 
 /// Each is missing by itself, as with nodes of an earlier version.
 pub(crate) struct Controls {
@@ -18,14 +18,14 @@ pub(crate) struct Controls {
 impl Controls {
     pub(super) fn new(
         declared: &Declared,
-        segments: Result<Segments, Error>,
+        plan: Result<Plan, Error>,
         firmware: Option<Approved>,
     ) -> Self {
         let plan = if declared.lacks_routes {
             let message = "what they permit depends on the routes, which were not read";
             Err(Error::new(Reason::Unavailable, message))
         } else {
-            segments.and_then(|it| Plan::new(&it, &declared.devices, &declared.routes))
+            plan
         };
         Self { plan, firmware }
     }
@@ -33,8 +33,8 @@ impl Controls {
 
 impl Default for Controls {
     fn default() -> Self {
-        let segments = Err(Error::new(Reason::Unavailable, "they were not read yet"));
-        Self::new(&Declared::default(), segments, None)
+        let plan = Err(Error::new(Reason::Unavailable, "they were not read yet"));
+        Self::new(&Declared::default(), plan, None)
     }
 }
 

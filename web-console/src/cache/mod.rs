@@ -22,7 +22,7 @@ use inventory::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT};
 use inventory::{Declared, Notice, Observed, Snapshot};
 use kms_client::Client;
 use kms_client::model::WatchEventKind;
-use segments::load_segments;
+use segments::load_plan;
 use sys::clock::{boottime, wall_ms};
 use tokio::sync::{Mutex, Notify, OnceCell, watch};
 use tokio::time::{sleep, timeout};
@@ -124,14 +124,14 @@ impl Cache {
     /// Reads the cluster's half now.
     pub(crate) async fn read_declared(&self) -> Result<(), Error> {
         let _reading = self.reading.lock().await;
-        let (declared, segments, firmware) = tokio::join!(
+        let (declared, firmware) = tokio::join!(
             Box::pin(Declared::load(&self.client)),
-            Box::pin(load_segments(&self.client)),
             Box::pin(Approved::load(&self.client)),
         );
         match declared {
             Ok(declared) => {
-                let controls = Arc::new(Controls::new(&declared, segments, firmware.ok()));
+                let plan = Box::pin(load_plan(&self.client, &declared)).await;
+                let controls = Arc::new(Controls::new(&declared, plan, firmware.ok()));
                 let change = |current: &mut Current| {
                     current.set_declared(&self.client, declared);
                     current.controls = controls;

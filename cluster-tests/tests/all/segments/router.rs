@@ -65,6 +65,7 @@ fn a_ward_is_observed_enforced_and_a_device_isolated_while_its_neighbour_goes_on
         server.read_exact(&mut [0]).unwrap();
         ward.isolate();
         ward.isolate_in_part();
+        ward.change_addresses();
         ward.stack.stop();
         network.shell("router", "nft flush ruleset");
         until("the rules are back without the cluster", || {
@@ -273,6 +274,41 @@ impl Ward<'_> {
             (firewall["state"] == "not_applied").then_some(firewall)
         });
         assert!(firewall.to_string().contains("fd00::12"), "{firewall}");
+    }
+
+    /// The ventilator has the address of a device that is then isolated, and later that of pump-2.
+    fn change_addresses(&self) {
+        self.json("route add ecg-1 --service lab --listen 10.20.0.1:2577 --from 10.20.0.13");
+        self.json("route edit vent-1 --listen 10.20.0.1:2578 --from 10.20.0.0/28 --wait=60");
+        assert!(self.reaches("vent-1", "10.20.0.1:2578"));
+        until("the ventilator is observed", || {
+            let devices = self.json("device list --search vent-1");
+            (devices[0]["observed"]["address"] == "10.20.0.13").then_some(())
+        });
+
+        until("the firewall spares the address", || {
+            let firewall = self.json("device contain ecg-1 --level isolate")["firewall"].take();
+            firewall
+                .to_string()
+                .contains("also the address of vent-1")
+                .then_some(())
+        });
+        assert!(self.reaches("vent-1", SHARE));
+
+        self.json("route edit vent-1 --from 10.20.0.12");
+        until("the later overlap is a finding", || {
+            let findings = self.json("finding list --rule cut-off --with-devices");
+            findings
+                .to_string()
+                .contains("vent-1 is at 10.20.0.12")
+                .then_some(())
+        });
+
+        self.order("device contain ecg-1 --level isolate --include vent-1");
+        until("the named ventilator is cut off", || {
+            self.is_blocked("vent-1", SHARE).then_some(())
+        });
+        assert!(self.is_blocked("pump-2", LIBRARY));
     }
 
     /// Repeats it, if this machine is too slow for the time that the command waits.

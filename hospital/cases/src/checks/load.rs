@@ -16,7 +16,7 @@ use inventory::containment::at_once;
 use inventory::{Declared, Observed, Snapshot, collector_client};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainmentDetail, Device, Secret};
-use segments::{Plan, addresses_to_stop, load_segments};
+use segments::{addresses_to_stop, load_plan};
 use tokio::time::{Instant, timeout_at};
 
 use super::facts::{
@@ -45,10 +45,7 @@ async fn sources(client: &Client, case: &Case) -> Known<Sources> {
     let snapshot = Snapshot::join(&declared, &observed);
     let collector = connect(client, &declared, &observed);
     let end = deadline();
-    let segments = async {
-        let segments = load_segments(client).await?;
-        Plan::new(&segments, &declared.devices, &declared.routes)
-    };
+    let segments = load_plan(client, &declared);
     let (orders, traffic, segments, approved, secrets, findings, feeds, alarms) = futures::join!(
         Box::pin(orders(client, case, &declared.devices, end)),
         Box::pin(traffic(&collector, case, &snapshot, end)),

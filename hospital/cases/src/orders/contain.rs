@@ -7,11 +7,14 @@ use common::error::Error;
 use common::reason::Reason;
 use common::text::first_of;
 use futures::{StreamExt, stream};
-use inventory::containment::{at_once, completion, statement};
+use inventory::containment::{completion, statement};
+use inventory::limits::AT_ONCE_MAX;
 use kms_client::Client;
 use kms_client::documents::CaseEntry;
 use kms_client::model::{ContainLevel, ContainmentReport, PendingGateway};
+use segments::care::OrderGuard;
 use serde::Serialize;
+use tokio::sync::Semaphore;
 
 use super::guard::{require_unchanged, restore_replaced};
 use super::proposal::Proposal;
@@ -60,14 +63,25 @@ pub enum Progress {
 
 /// Gives every order before it waits for any. It does not write to the case: see
 /// [`Contained::record`].
-pub async fn contain(client: &Client, proposal: Proposal, wait: Duration) -> Contained {
+pub async fn contain(client: &Client, mut proposal: Proposal, wait: Duration) -> Contained {
     let start = sys::clock::monotonic();
+    let ids = Vec::from_iter(proposal.devices.iter().cloned());
+    let guard = OrderGuard::new(client, &ids, proposal.order.level, &[]);
+
+    // Only the orders take turns, so that none waits for the guard of an earlier one.
+    let turns = Semaphore::new(AT_ONCE_MAX);
     let mut calls = Vec::new();
-    let mut waits = Vec::new();
-    for id in &proposal.devices {
-        calls.push(Box::pin(send_order(client, &proposal, id)));
+    for id in &ids {
+        let order = Box::pin(async {
+            let _turn = turns.acquire().await;
+            Box::pin(send_order(client, &proposal, id)).await
+        });
+        calls.push(guard.order(order, |(report, _)| &report.device));
     }
-    let answers = at_once(calls).await;
+    let answers = futures::future::join_all(calls).await;
+    proposal.warnings = guard.finish().0;
+
+    let mut waits = Vec::new();
     for (id, answer) in proposal.devices.iter().zip(answers) {
         waits.push(Box::pin(follow(client, id.clone(), answer, start + wait)));
     }

@@ -7,6 +7,7 @@ use inventory::containment::action;
 use inventory::{MOST_CRITICAL, Notice, Row, Snapshot, State};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment};
+use segments::care::OrderGuard;
 use serde::Serialize;
 
 use crate::case::Case;
@@ -31,6 +32,8 @@ pub struct Proposal {
     pub left_out: BTreeMap<String, String>,
     /// What could not be read; sentences for people.
     pub notices: Vec<Notice>,
+    /// How the orders concern critical devices that get none; sentences for people.
+    pub warnings: Vec<String>,
     /// The orders in force, on which this was decided.
     #[serde(skip)]
     pub(super) seen: BTreeMap<String, Containment>,
@@ -57,6 +60,15 @@ impl Proposal {
         named.iter().for_each(|id| proposal.include(id));
         proposal.named.extend(named.iter().cloned());
         Ok(proposal)
+    }
+
+    /// Fills `warnings` without giving an order.
+    pub async fn preview(&mut self, client: &Client) {
+        let ids = Vec::from_iter(self.devices.iter().cloned());
+        self.warnings = OrderGuard::new(client, &ids, self.order.level, &[])
+            .preview()
+            .await
+            .0;
     }
 
     /// Differs between two proposals for which other devices get the order.
@@ -95,6 +107,7 @@ impl Proposal {
             unnamed: BTreeMap::new(),
             left_out: BTreeMap::new(),
             notices: snapshot.notices.clone(),
+            warnings: Vec::new(),
             seen: BTreeMap::new(),
             named: BTreeSet::new(),
         };

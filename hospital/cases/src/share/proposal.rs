@@ -9,6 +9,7 @@ use findings::{Choice, Outcome, Scope};
 use inventory::phrases::make;
 use inventory::{Class, MOST_CRITICAL, Row};
 use kms_client::Client;
+use segments::care::{self, Warnings};
 use serde::Serialize;
 
 use super::digest::sha256;
@@ -134,7 +135,12 @@ impl Proposal<'_> {
     /// # Errors
     ///
     /// `INVALID_ARGUMENT` if the hospital has decided; `CONFLICT` if it names the class meanwhile.
-    pub async fn accept(&self, client: &Client, file: &[u8]) -> Result<(), Error> {
+    pub async fn accept(
+        &self,
+        client: &Client,
+        site: &Site,
+        file: &[u8],
+    ) -> Result<Warnings, Error> {
         if !self.own.is_empty() {
             return Err(Error::invalid(
                 "an import never replaces what this hospital has decided",
@@ -149,7 +155,9 @@ impl Proposal<'_> {
                     criticality: shared.criticality.clone(),
                     ..Class::default()
                 };
-                inventory::edit::set_class(client, &shared.fingerprint, &class, 0).await?;
+                let stored =
+                    care::set_class(client, &site.snapshot, &shared.fingerprint, &class, 0);
+                return Ok(stored.await?.1);
             }
             Change::Answer(outcome, devices) => {
                 let reason = format!("imported from the file with the SHA-256 {}", sha256(file));
@@ -166,6 +174,6 @@ impl Proposal<'_> {
                 }
             }
         }
-        Ok(())
+        Ok(Warnings::default())
     }
 }

@@ -14,6 +14,7 @@ pub enum Rule {
     ChangedIdentity,
     ClearPassword,
     ClearTextService,
+    CutOff,
     DefaultName,
     DuplicateName,
     Indicator,
@@ -41,7 +42,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Self; 31] = [
+    pub(super) const ALL: [Self; 32] = [
         Self::Advisory,
         Self::Question,
         Self::ArchiveGap,
@@ -49,6 +50,7 @@ impl Rule {
         Self::ChangedIdentity,
         Self::ClearPassword,
         Self::ClearTextService,
+        Self::CutOff,
         Self::DefaultName,
         Self::DuplicateName,
         Self::Indicator,
@@ -98,6 +100,7 @@ impl Rule {
             Self::ChangedIdentity => "changed-identity",
             Self::ClearPassword => "clear-password",
             Self::ClearTextService => "clear-text-service",
+            Self::CutOff => "cut-off",
             Self::DefaultName => "default-name",
             Self::DuplicateName => "duplicate-name",
             Self::Indicator => "indicator",

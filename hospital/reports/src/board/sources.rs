@@ -13,7 +13,7 @@ use inventory::documents::{Named, load};
 use jiff::tz::TimeZone;
 use kms_client::Client;
 use kms_client::model::{EntryStatus, Route};
-use segments::{Check, Plan, load_segments, load_traffic};
+use segments::{Check, load_declared, load_plan, load_traffic};
 
 use super::month::Month;
 use crate::events::read_events;
@@ -108,10 +108,9 @@ impl SafeguardSources {
         month: Month,
     ) -> Self {
         let mut all = Self::default();
-        let listed = all.or_note("routes", client.list_routes(None).await);
-        all.routes = listed.map(|it| it.routes);
-        if let Some(routes) = &all.routes {
-            let checks = check_segments(client, collector, snapshot, routes).await;
+        if let Some(declared) = all.or_note("routes", load_declared(client).await) {
+            let checks = check_segments(client, collector, snapshot, &declared).await;
+            all.routes = Some(declared.routes);
             all.segments = all.or_note("segments", checks);
         }
         let approved = all.or_note("firmware", Approved::load(client).await);
@@ -137,10 +136,9 @@ async fn check_segments(
     client: &Client,
     collector: &CollectorClient,
     snapshot: &Snapshot,
-    routes: &[(Route, EntryStatus)],
+    declared: &inventory::Declared,
 ) -> Result<Vec<Check>, Error> {
-    let segments = load_segments(client).await?;
-    let plan = Plan::new(&segments, &client.list_devices().await?, routes)?;
+    let plan = load_plan(client, declared).await?;
     let hosts = load_traffic(collector, &Vec::from_iter(&plan.segments)).await?;
     Ok(Check::all(&plan, snapshot, &hosts))
 }

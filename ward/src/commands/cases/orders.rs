@@ -10,6 +10,7 @@ use common::text::{counted, first_of, grouped};
 use inventory::containment::at_once;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
+use segments::care::Warnings;
 use sys::terminal::visible_value;
 
 use crate::arguments::GlobalOptions;
@@ -20,7 +21,7 @@ use crate::containment::order::Level;
 use crate::containment::route_checks;
 use crate::critical_devices::CriticalArguments;
 use crate::error::{Failure, Reason};
-use crate::notices::{print_notices, print_plain};
+use crate::notices::{print_notices, print_plain, print_warnings};
 use crate::output::{Output, print};
 use crate::time::with_shown_times;
 
@@ -85,7 +86,7 @@ pub(super) async fn contain(
     }
     let client = &client(global)?;
     let format = global.format();
-    let proposal = Box::pin(propose(client, &arguments)).await?;
+    let mut proposal = Box::pin(propose(client, &arguments)).await?;
     print_notices(&proposal.notices, format);
     let ids = Vec::from_iter(proposal.devices.iter().cloned());
     let level = proposal.order.level;
@@ -93,6 +94,8 @@ pub(super) async fn contain(
         route_checks::services(global, client, &ids, &proposal.order).await?;
     }
     if arguments.dry_run {
+        proposal.preview(client).await;
+        print_warnings(Warnings(proposal.warnings.clone()));
         route_checks::addresses(client, &ids, level).await;
         return print(format, &proposal);
     }
@@ -102,6 +105,7 @@ pub(super) async fn contain(
     let wait = Duration::from_secs(arguments.wait.into());
     let contained = Box::pin(orders::contain(client, proposal, wait)).await;
     let printed = print(format, &contained);
+    print_warnings(Warnings(contained.proposal.warnings.clone()));
     match contained.record(client).await {
         Ok(restarted) if restarted.is_empty() => {}
         Ok(restarted) => print_plain(format!(

@@ -13,7 +13,7 @@ use sys::terminal::visible_value;
 
 use crate::allowed_texts::AllowArguments;
 use crate::error::{Failure, Reason};
-use crate::notices::print_plain;
+use crate::notices::{print_plain, print_warnings};
 use crate::out_file::OutArguments;
 use crate::output::{Format, Output, print, print_note};
 use crate::text::Table;
@@ -95,8 +95,11 @@ pub(super) async fn import(
             continue;
         }
         // Each is tried, so that a second operator can approve all at once.
-        match Box::pin(proposal.accept(client, &bytes)).await {
-            Ok(()) => accepted.push(number),
+        match Box::pin(proposal.accept(client, &site, &bytes)).await {
+            Ok(warnings) => {
+                print_warnings(warnings);
+                accepted.push(number);
+            }
             Err(error) => result = Err(Failure::from(error).of(format!("proposal {number}"))),
         }
     }

@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 use common::text::{counted, first_of, nearest};
-use inventory::{Class, Declared, Row, Snapshot, criticality_rank, edit};
+use inventory::{Class, Declared, Row, Snapshot, criticality_rank};
 use kms_client::Client;
+use segments::care;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -15,7 +16,7 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
-use crate::notices::print_notices;
+use crate::notices::{print_notices, print_warnings};
 use crate::output::{Format, Output, print, print_note};
 use crate::text::Table;
 
@@ -79,7 +80,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: ClassVerb) -> Result<(), F
             let (declared, snapshot) = load(client, format).await?;
             let mut classes = classes(&declared, &snapshot);
             let class = find(&mut classes, &snapshot, &arguments.class.class)?;
-            let view = set(client, class, arguments).await?;
+            let view = set(client, &snapshot, class, arguments).await?;
             print(format, &view)
         }
         ClassVerb::Remove(name) => {
@@ -88,7 +89,9 @@ pub(super) async fn run(global: &GlobalOptions, verb: ClassVerb) -> Result<(), F
             let typed = member.map_or(&name.class, |row| &row.class_fingerprint);
             let mut view = find(&mut classes(&declared, &snapshot), &snapshot, typed)?;
             if view.revision > 0 {
-                edit::delete_class(client, view.fingerprint, view.revision).await?;
+                let deleted =
+                    care::delete_class(client, &snapshot, view.fingerprint, view.revision);
+                print_warnings(deleted.await?);
             }
             (view.class, view.revision) = (Class::default(), 0);
             print(format, &view)
@@ -107,6 +110,7 @@ async fn load(client: &Client, format: Format) -> Result<(Declared, Snapshot), F
 
 async fn set<'a>(
     client: &Client,
+    snapshot: &Snapshot,
     mut view: ClassView<'a>,
     arguments: SetArguments,
 ) -> Result<ClassView<'a>, Failure> {
@@ -135,8 +139,16 @@ async fn set<'a>(
         ..before.clone()
     };
     if view.class != before || view.revision == 0 || view.has_unconfirmed {
-        view.revision =
-            edit::set_class(client, view.fingerprint, &view.class, view.revision).await?;
+        let (revision, warnings) = care::set_class(
+            client,
+            snapshot,
+            view.fingerprint,
+            &view.class,
+            view.revision,
+        )
+        .await?;
+        view.revision = revision;
+        print_warnings(warnings);
     }
     if !view.warning.is_empty() {
         print_note(format_args!(

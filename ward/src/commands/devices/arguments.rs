@@ -85,6 +85,9 @@ pub(crate) struct OrderArguments {
         value_parser = OsStringValueParser::new().map(comment)
     )]
     pub(crate) case: String,
+    /// Let firewalls filter its address although this device has it too; may be repeated.
+    #[arg(long, value_name = "DEVICE")]
+    pub(crate) include: Vec<String>,
     /// Wait at most this many seconds until every gateway has enforced it or can no longer forward
     /// [default without a value: 10]; exits with 1 on timeout.
     #[arg(

@@ -7,6 +7,7 @@ use inventory::containment::{BYPASS_REMEDY, bypass_notes};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, ContainmentReport, Device};
 use segments::FirewallState;
+use segments::care::{self, OrderGuard};
 use serde::Serialize;
 
 use super::arguments::{ContainArguments, OrderArguments, RetireArguments, RevokeArguments};
@@ -19,6 +20,7 @@ use crate::containment::firewalls::Firewalls;
 use crate::containment::order::Level;
 use crate::containment::route_checks::{self, note_bypasses};
 use crate::error::{Failure, Reason};
+use crate::notices::print_warnings;
 use crate::output::print_note;
 
 /// Contains devices, and waits as long as was asked.
@@ -37,7 +39,9 @@ pub(super) async fn contain(
     if !arguments.yes {
         check_services().await?;
     }
+    let guard = OrderGuard::new(client, ids, order.level, &arguments.order.include);
     if arguments.dry_run {
+        print_warnings(guard.preview().await);
         route_checks::addresses(client, ids, order.level).await;
         return impact::show(global, client, ids, &order).await;
     }
@@ -51,9 +55,8 @@ pub(super) async fn contain(
     }
     let wait = Wait::of(arguments.order.wait);
     let order_one = async |id: &str| {
-        Ok(client
-            .contain_device_with_statements(id, &order, FIRST_WAIT)
-            .await?)
+        let given = Box::pin(client.contain_device_with_statements(id, &order, FIRST_WAIT));
+        Ok(guard.order(given, |(report, _)| &report.device).await?)
     };
     let query =
         async |id: String, left| client.describe_containment_with_statements(&id, left).await;
@@ -65,6 +68,7 @@ pub(super) async fn contain(
         outcome.with_firewall(firewalls.effect(&device).await)
     };
     let ordered = each::run(global, client, ids, order_one, follow).await;
+    print_warnings(guard.finish());
     if arguments.yes {
         // The order has not waited for the check, which only warns now.
         drop(check_services().await);
@@ -105,10 +109,10 @@ pub(super) async fn revoke(
     }
     let case = case(&arguments.order);
     let wait = Wait::of(arguments.order.wait);
+    let guard = OrderGuard::new(client, ids, ContainLevel::Revoke, &arguments.order.include);
     let order_one = async |id: &str| {
-        Ok(client
-            .revoke_device_with_statements(id, case.as_deref())
-            .await?)
+        let given = Box::pin(client.revoke_device_with_statements(id, case.as_deref()));
+        Ok(guard.order(given, |(report, _)| &report.device).await?)
     };
     let query =
         async |id: String, left| client.describe_containment_with_statements(&id, left).await;
@@ -120,6 +124,7 @@ pub(super) async fn revoke(
         outcome.with_firewall(firewalls.effect(&device).await)
     };
     let ordered = each::run(global, client, ids, order_one, follow).await;
+    print_warnings(guard.finish());
     note_addresses(client, ids, ContainLevel::Revoke, &firewalls, ordered).await
 }
 
@@ -134,8 +139,21 @@ pub(super) async fn retire(
         impact::announce(client, ids, &ContainOrder::of(ContainLevel::Revoke)).await;
         confirm::confirm_retirement(global, client, ids).await?;
     }
+    print_warnings(care::guard(client, care::Change::Retire(ids)).await?);
+
     let wait = Wait::of(arguments.wait);
-    let order_one = async |id: &str| Ok(client.retire_device(id).await?);
+    let order_one = async |id: &str| {
+        let device = client.retire_device(id).await?;
+        if !device.is_retired() {
+            match Box::pin(care::forget_revoked(client, id)).await {
+                Ok(warnings) => print_warnings(warnings),
+                Err(error) => print_note(format_args!(
+                    "warning: firewalls may still filter a former address of {id}: {error}"
+                )),
+            }
+        }
+        Ok(device)
+    };
     let query =
         async |id: String, left| client.describe_containment_with_statements(&id, left).await;
     let follow = async |device: Device| match query(device.id.clone(), FIRST_WAIT).await {

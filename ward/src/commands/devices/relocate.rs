@@ -6,16 +6,18 @@ use clap::Args;
 use common::error::Error;
 use common::networks::parse_network;
 use kms_client::Client;
-use kms_client::model::{GatewayRole, RouteChanges, RouteList};
+use kms_client::model::{Device, GatewayRole, RouteChanges, RouteList};
 use route_changes::rollout::{Change, Rollout};
 use route_changes::{boxes, lookup, precheck};
 use routes::{Route, values};
+use segments::care;
 use serde::Serialize;
 
 use super::arguments::DeviceArguments;
 use super::view::DeviceView;
 use crate::error::{Failure, Reason};
 use crate::known_device::known;
+use crate::notices::print_warnings;
 use crate::output::{Format, Output, print};
 use crate::reverse_routes;
 use crate::rollout::{WaitArgument, all_sources, roll_out, sources};
@@ -112,8 +114,16 @@ async fn move_device(
         Ok(_) | Err(_) => {}
     }
     let gateway = Some(arguments.gateway.as_str()).filter(|gateway| !gateway.is_empty());
-    let device = known(client, id, client.move_device(id, gateway)).await?;
+    let device = known(client, id, assign(client, id, gateway)).await?;
     print(format, &DeviceView::from(device))
+}
+
+/// Moves the device and its reverse routes.
+async fn assign(client: &Client, device: &str, edge: Option<&str>) -> kms_client::Result<Device> {
+    if let Some(edge) = edge {
+        print_warnings(care::guard(client, care::Change::Move { device, edge }).await?);
+    }
+    client.move_device(device, edge).await
 }
 
 async fn with_routes(
@@ -128,7 +138,7 @@ async fn with_routes(
     let (unchanged, changed): (Vec<_>, Vec<_>) = routes.iter().cloned().partition(is_stored);
     if changed.is_empty() {
         // The routes are there already, but the device may be assigned to any edge, or another.
-        client.move_device(id, Some(&arguments.gateway)).await?;
+        assign(client, id, Some(&arguments.gateway)).await?;
     }
     let change = Change {
         before,

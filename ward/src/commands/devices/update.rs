@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use clap::{Arg, ArgGroup, ArgMatches, Args, Command, FromArgMatches};
-use inventory::edit::{self, Changes, Edited};
+use inventory::edit::{Changes, Edited};
 use inventory::{FIELDS, Field, FieldSpec, Fields, is_sensitive};
 use kms_client::Client;
+use segments::care;
 
 use super::arguments::DeviceArguments;
 use super::view::DeviceView;
 use crate::duration::written;
 use crate::error::Failure;
+use crate::notices::print_warnings;
 use crate::output::print_note;
 use crate::route::DeviceName;
 
@@ -142,7 +144,9 @@ pub(super) async fn run(
             after: Fields::default(),
         }
     } else {
-        edit::edit_device(client, id, &changes, None).await?
+        let (edited, warnings) = care::edit_device(client, id, &changes, None).await?;
+        print_warnings(warnings);
+        edited
     };
     arguments.inventory.warn_of_unknown_values();
     let of_field =

@@ -7,6 +7,7 @@ use common::text::nearest;
 use inventory::{Fields, Row, edit};
 use kms_client::Client;
 use kms_client::model::{Inventory, NewDevice};
+use segments::care;
 
 use super::absence::{self, AbsenceArguments};
 use super::arguments::{
@@ -29,6 +30,7 @@ use crate::client::client;
 use crate::duration::written;
 use crate::error::Failure;
 use crate::known_device::known;
+use crate::notices::print_warnings;
 use crate::output::{print, print_change, print_note};
 
 /// What to do with devices.
@@ -69,8 +71,8 @@ pub(crate) enum DeviceVerb {
     ///
     /// The columns may have any names: a mapping is proposed, confirmed once, and kept. Rows are
     /// matched by id, asset number, serial and MAC address; those that match no device are
-    /// enrolled. An empty cell erases nothing. Unreadable rows are left out, and the exit status is
-    /// then 1.
+    /// enrolled. An empty cell erases nothing. Unreadable rows and cells are left out, and the exit
+    /// status is then 1.
     ///
     /// Lines that begin with `# ` are comments.
     Import(ImportArguments),
@@ -192,6 +194,11 @@ async fn enroll(client: &Client, arguments: EnrollArguments) -> Result<DeviceVie
     arguments.inventory.warn_of_unknown_values();
     let device = new_device(arguments, fields.inventory());
     let device = if replace_revoked {
+        let change = care::Change::EnrollAgain {
+            device: &device.id,
+            criticality: &device.inventory.criticality,
+        };
+        print_warnings(care::guard(client, change).await?);
         client.reenroll_device(&device).await?
     } else {
         client.enroll_device(&device).await?

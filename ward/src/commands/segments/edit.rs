@@ -15,7 +15,7 @@ use kms_client::Client;
 use segments::{Check, Plan, Segment, load_segments};
 
 use super::port;
-use super::site::{Change, Site, find, invalid, rules, save};
+use super::site::{Change, Site, accept_losses, find, invalid, rules};
 use crate::duration;
 use crate::error::Failure;
 use crate::notices::print_plain;
@@ -48,6 +48,9 @@ pub(crate) struct EditArguments {
     /// Name no model.
     #[arg(long, conflicts_with = "model")]
     no_model: bool,
+    /// Change it although that blocks traffic of life support or unknown criticality.
+    #[arg(long)]
+    anyway: bool,
 }
 
 #[derive(Args, Debug)]
@@ -106,12 +109,13 @@ pub(super) async fn add(
         .settings
         .apply(&arguments.network, &mut stored.value);
     site.segments.insert(name.to_owned(), stored);
-    let devices = review(&site, name)?;
+    let devices = describe(&site, name)?;
     let message = format!(
         "{name} has {devices}. It is in audit mode, and blocks only by containment orders.\n\
          `ward segment check {name}` shows what enforcing it would block."
     );
-    save(client, format, &mut site.segments, (name, message)).await
+    let review = site.review(client, name).await?;
+    site.save(client, format, review, (name, message)).await
 }
 
 pub(super) async fn edit(
@@ -147,12 +151,14 @@ pub(super) async fn edit(
              unchecked. Name its present gateways too, or run `ward segment audit {name}` first"
         )));
     }
-    let message = format!("{name} is changed, and has {}.", review(&site, name)?);
-    save(client, format, &mut site.segments, (name, message)).await
+    let message = format!("{name} is changed, and has {}.", describe(&site, name)?);
+    let mut review = site.review(client, name).await?;
+    accept_losses(&mut review, arguments.anyway)?;
+    site.save(client, format, review, (name, message)).await
 }
 
 /// Warns of what is probably not meant, and counts the devices.
-fn review(site: &Site, name: &str) -> Result<String, Failure> {
+fn describe(site: &Site, name: &str) -> Result<String, Failure> {
     let plan = site.plan()?;
     let rules = rules(&plan, name)?;
     let check = Check::of(&plan, rules, &site.snapshot, &[]);
@@ -187,7 +193,7 @@ pub(super) async fn remove(client: &Client, format: Format, name: &str) -> Resul
             value,
             ..Stored::default()
         };
-        is_enforced && Plan::new(&[(name.to_owned(), stored)].into(), &[], &[]).is_ok()
+        is_enforced && Plan::of_segments(&[(name.to_owned(), stored)].into()).is_ok()
     };
     if document.json().is_ok_and(is_enforced) {
         return Err(invalid(format!(

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use common::text::{counted_ungrouped, first_of};
-use inventory::{Field, Row};
+use inventory::{Field, MOST_CRITICAL, Row, Snapshot};
 use kms_client::Client;
-use segments::{Check, Plan, Rules, Segment, load_segments, unnamed_addresses};
+use segments::care::{Cause, refusal};
+use segments::{Check, Plan, Segment, load_segments, store_segment};
 
 use super::check::CheckView;
 use super::port;
-use super::site::{Site, TO_BE_LOADED, find, invalid, rules, save, sentences};
+use super::site::{Site, TO_BE_LOADED, find, invalid, print_change, sentences};
 use crate::confirm::is_at_terminal;
 use crate::critical_devices::CriticalArguments;
 use crate::error::{Failure, Reason};
@@ -51,12 +52,33 @@ pub(super) async fn enforce(
         now_ms: site.snapshot.now_ms,
     };
     print_note(view.text().trim_end());
-    arguments.accept(&check.errors, &check.warnings)?;
+    arguments.accept(&check.errors, &check.doubts)?;
     let ids: BTreeSet<_> = check.devices.iter().collect();
     let rows = &site.snapshot.rows;
     let members: Vec<_> = rows.iter().filter(|it| ids.contains(&it.id)).collect();
-    let segment = (&plan, rules(&plan, name)?, site.snapshot.now_ms);
-    let (included, left_out) = divide(segment, &check, &members, &arguments.critical)?;
+
+    let segment = find(&mut site.segments, name)?;
+    let former = segment.clone();
+    let named = named_devices(&former, &check, &site.snapshot, &arguments.critical)?;
+    note_exceptions(segment, &plan, &members, &named);
+    // Without observations, the guard cannot decide on these again.
+    if site.snapshot.is_observed {
+        segment.postponed.clear();
+    }
+
+    // Traffic before this time is no evidence, so a mere repetition must not move it.
+    if segment.enforced_ms == 0 || *segment != former {
+        segment.enforced_ms = sys::clock::wall_ms();
+    }
+    let left_out = segment.left_out.clone();
+
+    // Who names a device chooses that it is filtered, and not that it loses its routes.
+    let mut review = site.review(client, name).await?;
+    review
+        .losses
+        .retain(|loss| !named.contains(&loss.device) || matches!(loss.cause, Cause::Route { .. }));
+    refusal(&review.losses)?;
+
     print_note(sentences(contacts(&check, rows, &left_out)).trim_end());
     let count = members.len() - left_out.len();
     arguments.confirm(&format!("{count} of {} devices", members.len()))?;
@@ -72,15 +94,7 @@ pub(super) async fn enforce(
         );
     }
     message += &format!("{TO_BE_LOADED}\n`ward segment audit {name}` undoes it.");
-    let segment = find(&mut site.segments, name)?;
-    let former = segment.clone();
-    (segment.included, segment.left_out) = (included, left_out);
-    note_exceptions(segment, &plan, &check, &members);
-    // Traffic before this time is no evidence, so a mere repetition must not move it.
-    if segment.enforced_ms == 0 || *segment != former {
-        segment.enforced_ms = sys::clock::wall_ms();
-    }
-    save(client, format, &mut site.segments, (name, message)).await
+    site.save(client, format, review, (name, message)).await
 }
 
 async fn enforce_at_box(
@@ -131,70 +145,58 @@ impl EnforceArguments {
     }
 }
 
-fn note_exceptions(segment: &mut Segment, plan: &Plan, check: &Check, members: &[&Row]) {
-    let by_class = members
-        .iter()
-        .filter(|row| row.declared.needs_naming() && !row.needs_naming());
-    segment.less_critical = by_class.map(|row| row.id.clone()).collect();
-    let is_left_out = |id: &String| segment.left_out.binary_search(id).is_ok();
-    segment.left_out_addresses.retain(|_, id| is_left_out(id));
-    for id in check.life_support.iter().filter(|id| is_left_out(id)) {
-        let addresses = plan.addresses(id).map(|it| (it.to_string(), id.clone()));
+/// What is included stays so while the segment is enforced.
+fn note_exceptions(segment: &mut Segment, plan: &Plan, members: &[&Row], named: &BTreeSet<String>) {
+    let ids = |is_listed: &dyn Fn(&Row) -> bool| {
+        let listed = members.iter().filter(|row| is_listed(row));
+        Vec::from_iter(listed.map(|row| row.id.clone()))
+    };
+
+    let included = named | &segment.included.iter().cloned().collect();
+    segment.included = ids(&|row| row.needs_naming() && included.contains(&row.id));
+    segment.left_out = ids(&|row| row.needs_naming() && !included.contains(&row.id));
+    segment.less_critical = ids(&|row| row.declared.needs_naming() && !row.needs_naming());
+
+    // Routers of release 0.3.0 leave out each of these addresses, also that of an included device.
+    let filtered = ids(&|row| !row.needs_naming() || named.contains(&row.id));
+    segment
+        .left_out_addresses
+        .retain(|_, id| filtered.binary_search(id).is_err());
+
+    // They then also outlast a change of routes that has not passed the guard.
+    for id in ids(&|row| row.criticality == MOST_CRITICAL && !included.contains(&row.id)) {
+        let addresses = plan
+            .addresses(&id)
+            .map(|address| (address.to_string(), id.clone()));
         segment.left_out_addresses.extend(addresses);
     }
 }
 
-/// The members that must be named as included, and those that are left out. What is included stays
-/// so while the segment is enforced.
-fn divide(
-    (plan, rules, now_ms): (&Plan, &Rules, u64),
+/// The critical members and peers that this command includes.
+fn named_devices(
+    segment: &Segment,
     check: &Check,
-    members: &[&Row],
+    snapshot: &Snapshot,
     arguments: &CriticalArguments,
-) -> Result<(Vec<String>, Vec<String>), Failure> {
-    let named: BTreeSet<_> = rules.document.value.included.iter().collect();
-    let peers = vital_peers(check);
+) -> Result<BTreeSet<String>, Failure> {
+    let is_critical = |id: &&String| snapshot.row(id).is_some_and(Row::needs_naming);
+    let included = BTreeSet::from_iter(&segment.included);
+    let members = check.devices.iter().filter(|id| !included.contains(id));
+
+    // Any other critical device may be a peer. It is included by name only, and not counted.
+    let named_peers = arguments.named();
+
     let critical = members
-        .iter()
-        .filter(|row| row.needs_naming() && !named.contains(&row.id));
-    let critical: Vec<_> = critical
-        .map(|row| &*row.id)
-        .chain(peers.iter().copied())
-        .collect();
-    let left_out = arguments.left_out(&critical)?.into_iter();
-    let (unnamed, left_out): (Vec<&str>, Vec<&str>) = left_out.partition(|id| peers.contains(id));
-    let is_left_out = |id: &str| left_out.binary_search(&id).is_ok();
-    let cut = cut_off(check, is_left_out);
-    let unnamed: Vec<_> = unnamed.into_iter().filter(|id| cut.contains(id)).collect();
-    if !unnamed.is_empty() {
-        return Err(invalid(format!(
-            "nothing was enforced: it would cut traffic of life support outside of the segment \
-             ({}). Permit that traffic with `ward segment allow`, or name them with --include",
-            first_of(&unnamed, 10)
-        )));
-    }
-    let unknown = members.iter().filter(|row| is_left_out(&row.id));
-    let unknown = unknown.filter_map(|row| {
-        let has_address = plan.addresses(&row.id).any(|own| rules.contains(own));
-        match unnamed_addresses(plan, rules, row, now_ms).first() {
-            Some(address) => Some(format!("{} at {address}", row.id)),
-            None => (!has_address).then(|| row.id.clone()),
-        }
-    });
-    let unknown: Vec<_> = unknown.collect();
-    if !unknown.is_empty() {
-        return Err(invalid(format!(
-            "nothing was enforced: a firewall cannot leave out {}, since they use an address \
-             that no route names singly. They are life support or of unknown criticality: set \
-             `ward route edit DEVICE --from ADDRESS`, declare another --criticality, or \
-             include them",
-            first_of(&unknown, 10)
-        )));
-    }
-    let included = members.iter().filter(|row| row.needs_naming());
-    let included = included.filter(|row| !is_left_out(&row.id));
-    let included = included.map(|row| row.id.clone()).collect();
-    Ok((included, left_out.into_iter().map(str::to_owned).collect()))
+        .chain(named_peers)
+        .filter(is_critical)
+        .map(String::as_str);
+    let critical = Vec::from_iter(critical.chain(vital_peers(check)));
+    let left_out = arguments.left_out(&critical)?;
+
+    let named = critical
+        .into_iter()
+        .filter(|id| left_out.binary_search(id).is_err());
+    Ok(named.map(str::to_owned).collect())
 }
 
 /// Life support outside of the segment that has forbidden traffic with it.
@@ -251,9 +253,11 @@ pub(super) async fn audit(client: &Client, format: Format, name: &str) -> Result
     segment.enforced_ms = 0;
     (segment.included, segment.left_out) = Default::default();
     (segment.less_critical, segment.left_out_addresses) = Default::default();
+    segment.postponed.clear();
     let message =
         format!("{name} is in audit mode; containment orders still apply.\n{TO_BE_LOADED}");
-    save(client, format, &mut segments, (name, message)).await?;
+    store_segment(client, &mut segments, name, sys::clock::wall_ms()).await?;
+    print_change(format, &segments, (name, message))?;
     if let Some(sentence) = port::enforcing(client, name)
         .await
         .ok()
@@ -290,9 +294,8 @@ mod tests {
             blocked: vec![blocked],
             ..Check::default()
         };
-        let segment = (&Plan::default(), &Rules::default(), 0);
-        let refused = divide(segment, &check, &[], &CriticalArguments::default());
-        assert!(refused.unwrap_err().sentence().contains("(vent)"));
+        assert_eq!(vital_peers(&check), ["vent"].into());
+        assert!(cut_off(&check, |_| false).contains("vent"));
         assert!(cut_off(&check, |id| id == "station").is_empty());
     }
 }

@@ -12,7 +12,7 @@ use kms_client::Client;
 use segments::{Check, Direction, Permit, Plan, Rules, SegmentEntry, Transport, describe_entry};
 
 use super::port;
-use super::site::{Site, TO_BE_LOADED, find, invalid, rules, save};
+use super::site::{Site, TO_BE_LOADED, accept_losses, find, invalid, rules};
 use crate::duration;
 use crate::error::Failure;
 use crate::notices::print_plain;
@@ -52,7 +52,7 @@ pub(crate) struct DisallowArguments {
     name: String,
     /// The entry's number, as `ward segment show` has it.
     entry: u32,
-    /// End it although that blocks traffic of life support.
+    /// End it although that blocks traffic of life support or unknown criticality.
     #[arg(long)]
     anyway: bool,
 }
@@ -111,7 +111,8 @@ pub(super) async fn allow(
     }
     message += ".\n";
     message.extend((segment.enforced_ms != 0).then_some(TO_BE_LOADED));
-    save(client, format, &mut site.segments, (name, message)).await
+    let review = site.review(client, name).await?;
+    site.save(client, format, review, (name, message)).await
 }
 
 impl AllowArguments {
@@ -198,15 +199,6 @@ fn check_entry(
             )));
         }
     }
-    let mut vital = Check::of(plan, rules, &site.snapshot, &[]).life_support;
-    vital.retain(|id| entry.devices.is_empty() || entry.devices.contains(id));
-    if entry.until_ms != 0 && permit.direction == Direction::Out && !vital.is_empty() {
-        return Err(invalid(format!(
-            "--for would later cut a connection of life support ({}) with nobody present; leave it \
-             out, or name other devices with --device",
-            first_of(&vital, NAMES_SHOWN)
-        )));
-    }
     let is_tcp = permit.transport == Transport::Tcp;
     if !permit.ports.is_empty() && permit.has_port(if is_tcp { 21 } else { 69 }) {
         print_plain(
@@ -246,42 +238,25 @@ pub(super) async fn disallow(
         ))
     })?;
     entry.until_ms = now_ms;
-    if !arguments.anyway {
-        let boxes = Box::pin(port::enforcing(client, name)).await?;
-        boxes.check_disallow(entry)?;
-    }
     let mut message = format!(
         "Entry {} of {name} is ended: {}.\n",
         entry.number,
         describe_entry(entry)
     );
     if segment.enforced_ms != 0 {
-        let (cut, vital) = newly_blocked(&before, &site.check(client, name).await?);
-        let is_unknown = !site.snapshot.is_observed && !before.life_support.is_empty();
-        if (is_unknown || !vital.is_empty()) && !arguments.anyway {
-            let vital = first_of(
-                if is_unknown {
-                    &before.life_support
-                } else {
-                    &vital
-                },
-                NAMES_SHOWN,
-            );
-            return Err(invalid(format!(
-                "this may block traffic of life support ({vital}); to end the entry all the same, \
-                 add --anyway"
-            )));
-        }
+        let cut = newly_blocked(&before, &site.check(client, name).await?);
         if !cut.is_empty() {
             message += &format!("It was used by {}.\n", first_of(&cut, NAMES_SHOWN));
         }
         message += TO_BE_LOADED;
     }
-    save(client, format, &mut site.segments, (name, message)).await
+    let mut review = site.review(client, name).await?;
+    accept_losses(&mut review, arguments.anyway)?;
+    site.save(client, format, review, (name, message)).await
 }
 
-/// The devices with traffic that is blocked only afterwards, and those of them for life support.
-fn newly_blocked(before: &Check, after: &Check) -> (Vec<String>, Vec<String>) {
+/// The devices with traffic that is blocked only afterwards.
+fn newly_blocked(before: &Check, after: &Check) -> Vec<String> {
     let connections = |check: &Check| {
         let each = check.blocked.iter().flat_map(|group| {
             let peer = (group.direction, group.transport, group.peer, group.port);
@@ -294,9 +269,7 @@ fn newly_blocked(before: &Check, after: &Check) -> (Vec<String>, Vec<String>) {
     let mut cut: Vec<_> = all.difference(&known).map(|(id, _)| id.clone()).collect();
     cut.dedup();
     cut.retain(|id| !after.left_out.contains(id));
-    let is_vital = |id: &&String| after.blocked.iter().any(|it| it.life_support.contains(*id));
-    let vital = cut.iter().filter(is_vital).cloned().collect();
-    (cut, vital)
+    cut
 }
 
 fn direction(text: &str) -> Result<Direction, &'static str> {

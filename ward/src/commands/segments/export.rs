@@ -1,13 +1,12 @@
 //! `ward segment export`.
 
-use std::path::Path;
-
 use clap::{Args, ValueEnum};
 use common::networks::parse_network;
 use common::text::first_of;
 use ipnet::IpNet;
 use kms_client::Client;
-use segments::{Plan, aerleon, csv, load_segments, nft};
+use segments::aerleon::AuditTraffic;
+use segments::{Plan, aerleon, csv, load_declared, load_plan, nft};
 
 use super::site::invalid;
 use crate::error::Failure;
@@ -23,6 +22,10 @@ pub(crate) struct ExportArguments {
     /// Only the segments and addresses within this network; may be repeated [default: all].
     #[arg(long, value_name = "NETWORK", value_parser = parse_network)]
     network: Vec<IpNet>,
+    /// With aerleon, for an SRX or Palo Alto without policies of its own: permit all traffic of
+    /// segments in audit mode.
+    #[arg(long)]
+    permit_in_audit: bool,
     #[command(flatten)]
     out: OutArguments,
 }
@@ -38,13 +41,8 @@ enum ExportFormat {
 }
 
 pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<(), Failure> {
-    let read = futures::future::try_join3(
-        load_segments(client),
-        client.list_devices(),
-        client.list_routes(None),
-    );
-    let (segments, devices, routes) = Box::pin(read).await?;
-    let mut plan = Plan::new(&segments, &devices, &routes.routes)?;
+    let mut plan = load_plan(client, &load_declared(client).await?).await?;
+    let names = Vec::from_iter(plan.segments.iter().map(|rules| rules.name.clone()));
     if !arguments.network.is_empty() {
         plan = plan.within(&arguments.network);
     }
@@ -52,9 +50,9 @@ pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<
     match arguments.format {
         ExportFormat::Nft => arguments.out.write(&nft::script(&plan, now_ms))?,
         ExportFormat::Csv => arguments.out.write(&csv::table(&plan, now_ms))?,
-        ExportFormat::Aerleon => for_aerleon(&plan, arguments.out.path(), now_ms)?,
+        ExportFormat::Aerleon => for_aerleon(&plan, arguments, now_ms)?,
     }
-    for name in segments.keys() {
+    for name in &names {
         match plan.segment(name) {
             None => print_plain(format!("{name} is left out: it is not within --network")),
             Some(rules) if !rules.is_enforced() => {
@@ -75,7 +73,8 @@ pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<
     Ok(())
 }
 
-fn for_aerleon(plan: &Plan, folder: Option<&Path>, now_ms: u64) -> Result<(), Failure> {
+fn for_aerleon(plan: &Plan, arguments: &ExportArguments, now_ms: u64) -> Result<(), Failure> {
+    let folder = arguments.out.path();
     let folder =
         folder.ok_or_else(|| invalid("Aerleon reads two files: name a folder with --out"))?;
     if plan.segments.is_empty() {
@@ -83,7 +82,13 @@ fn for_aerleon(plan: &Plan, folder: Option<&Path>, now_ms: u64) -> Result<(), Fa
             "there is no segment to export; see `ward segment add`",
         ));
     }
-    for (name, content) in aerleon::files(plan) {
+
+    let audit = if arguments.permit_in_audit {
+        AuditTraffic::Permitted
+    } else {
+        AuditTraffic::Unchanged
+    };
+    for (name, content) in aerleon::files(plan, audit) {
         let path = folder.join(name);
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
         created.map_err(|it| Failure::io(format!("cannot write {}", path.display()), &it))?;
@@ -91,6 +96,24 @@ fn for_aerleon(plan: &Plan, folder: Option<&Path>, now_ms: u64) -> Result<(), Fa
         file.append(&json(&content)?)?;
         file.finish()?;
     }
+
+    print_omissions(plan, audit, now_ms);
+    print_plain(format!("wrote {}; run `aclgen` there", folder.display()));
+    Ok(())
+}
+
+/// Names what the files for Aerleon lack.
+fn print_omissions(plan: &Plan, audit: AuditTraffic, now_ms: u64) {
+    let audited = plan.segments.iter().filter(|it| !it.is_enforced());
+    let audited: Vec<_> = audited.map(|it| it.name.clone()).collect();
+    if audit == AuditTraffic::Unchanged && !audited.is_empty() {
+        print_plain(format!(
+            "on SRX and Palo Alto, your own policies decide for {}: keep them, and remove those of \
+             earlier exports. Without any, that traffic stops; then add --permit-in-audit",
+            first_of(&audited, 10)
+        ));
+    }
+
     for rules in &plan.segments {
         for permit in rules.permits.iter().filter(|it| it.until_ms > now_ms) {
             let number = permit.number;
@@ -111,6 +134,4 @@ fn for_aerleon(plan: &Plan, folder: Option<&Path>, now_ms: u64) -> Result<(), Fa
             first_of(&outside, 10)
         ));
     }
-    print_plain(format!("wrote {}; run `aclgen` there", folder.display()));
-    Ok(())
 }

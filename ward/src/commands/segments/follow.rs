@@ -3,6 +3,7 @@
 //! Each reading of the cluster is an audit record, so orders are watched. Only the segments are
 //! read often, since a return to audit mode may be urgent.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -12,11 +13,13 @@ use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::ids::is_id;
 use common::networks::parse_network;
+use inventory::Declared;
 use ipnet::IpNet;
 use kms_client::Client;
-use kms_client::model::{Device, RouteList, WatchEventKind};
+use kms_client::model::{ContainLevel, WatchEventKind};
 use net::identity::SpiffeId;
-use segments::{Plan, Segments, load_segments, nft};
+use segments::limits::ORDER_DECISION_WAIT;
+use segments::{OrderDocuments, Plan, Segments, load_declared, load_orders, load_segments, nft};
 use serde::Serialize;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
@@ -45,6 +48,7 @@ pub(super) async fn run(client: &Client, arguments: &FollowArguments) -> Result<
         bounds: &arguments.network,
         table: SegmentTable::open(arguments.out.clone())?,
         devices: None,
+        orders: OrderDocuments::new(),
         segments: None,
         partial: Vec::new(),
         report: v1::Firewall {
@@ -68,7 +72,9 @@ struct Follower<'a> {
     bounds: &'a [IpNet],
     table: SegmentTable,
     /// With their routes, and when they were read.
-    devices: Option<(Vec<Device>, RouteList, Instant)>,
+    devices: Option<(Declared, Instant)>,
+    /// The last that were read.
+    orders: OrderDocuments,
     /// The last that were valid.
     segments: Option<Segments>,
     /// The segments that are only in part within the bounds.
@@ -104,29 +110,74 @@ impl Follower<'_> {
         }
     }
 
-    /// Containment waits for no document: without valid segments it is added to the former rules.
+    async fn read_devices(&mut self) -> Result<(), Error> {
+        let declared = load_declared(self.client).await?;
+
+        // Whoever gives an order stores next which addresses it spares.
+        let known = self
+            .devices
+            .as_ref()
+            .map(|(former, _)| cutting_orders(former));
+        if !cutting_orders(&declared).is_subset(&known.unwrap_or_default()) {
+            sleep(ORDER_DECISION_WAIT).await;
+        }
+
+        self.devices = Some((declared, sys::clock::monotonic()));
+        Ok(())
+    }
+
+    /// Without valid segments, containment is added to the former rules.
     async fn update(&mut self, has_new_order: &mut bool) -> Result<(), Error> {
-        let is_current = |(.., at): &(_, _, Instant)| at.elapsed() < ROUTES_INTERVAL;
-        if *has_new_order || !self.devices.as_ref().is_some_and(is_current) {
-            let read = futures::future::try_join(
-                self.client.list_devices(),
-                self.client.list_routes(None),
-            );
-            let (devices, list) = Box::pin(read).await?;
-            self.devices = Some((devices, list, sys::clock::monotonic()));
+        let is_current = |(_, at): &(_, Instant)| at.elapsed() < ROUTES_INTERVAL;
+        let must_read = *has_new_order || !self.devices.as_ref().is_some_and(is_current);
+        if must_read {
+            self.read_devices().await?;
             *has_new_order = false;
         }
-        let read = load_segments(self.client).await;
-        let read = read.and_then(|segments| Plan::new(&segments, &[], &[]).map(|_| segments));
-        let read = read.map(|segments| self.segments = Some(segments));
-        let Some((devices, list, _)) = &self.devices else {
-            return read;
+        let Some((declared, _)) = &self.devices else {
+            return Ok(());
         };
+
+        let (segments, orders) = futures::join!(
+            Box::pin(load_segments(self.client)),
+            Box::pin(load_orders(self.client, declared)),
+        );
+
+        // New routes with former documents could cut off what the documents now spare.
+        let mut errors = segments
+            .as_ref()
+            .err()
+            .into_iter()
+            .chain(orders.as_ref().err());
+        if let Some(error) = errors.find(|error| error.reason().may_pass()) {
+            return Err(Error::new(error.reason(), error.message()));
+        }
+
+        // Nor may new documents meet former routes.
+        let has_changed = segments
+            .as_ref()
+            .is_ok_and(|read| Some(read) != self.segments.as_ref())
+            || orders.as_ref().is_ok_and(|read| *read != self.orders);
+        if has_changed && !must_read {
+            *has_new_order = true;
+            return Box::pin(self.update(has_new_order)).await;
+        }
+
+        let read = segments.and_then(|segments| Plan::of_segments(&segments).map(|_| segments));
+        let read = read.map(|segments| self.segments = Some(segments));
+        let read = read.and(orders.map(|orders| self.orders = orders));
+
+        let none = Segments::new();
         let plan = Plan::new(
-            self.segments.as_ref().unwrap_or(&Segments::new()),
-            devices,
-            &list.routes,
+            self.segments.as_ref().unwrap_or(&none),
+            &self.orders,
+            declared,
         )?;
+        self.set_rules(plan);
+        read
+    }
+
+    fn set_rules(&mut self, plan: Plan) {
         let is_near = |own: &IpNet| {
             self.bounds
                 .iter()
@@ -155,8 +206,17 @@ impl Follower<'_> {
             .map(|it| (it.name.clone(), it.document.revision));
         self.report.segments = revisions.collect();
         self.report.orders = plan.orders;
-        read
     }
+}
+
+/// The orders that block traffic, each by its device and time.
+fn cutting_orders(declared: &Declared) -> BTreeSet<(&str, u64)> {
+    let devices = declared.devices.iter();
+    let contained = devices.filter(|device| device.containment.level >= ContainLevel::Restrict);
+
+    contained
+        .map(|device| (device.id.as_str(), device.containment.ordered_ms))
+        .collect()
 }
 
 async fn watch_orders(client: &Client, orders: &Notify) -> Infallible {

@@ -14,7 +14,7 @@ use kms_client::documents::{Port, PortRules};
 use kms_client::model::Device;
 use segments::limits::{SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
 use segments::port::{Boxes, PortFilter};
-use segments::{Plan, Rules, SegmentEntry};
+use segments::{Plan, Rules};
 use serde::Serialize;
 
 use super::site::{Site, invalid, rules, sentences};
@@ -84,6 +84,7 @@ impl PortCheck {
                 enrolled_ms: device.enrolled_ms,
                 criticality: device.inventory.clone().unwrap_or_default().criticality,
                 is_included: row.needs_naming(),
+                is_left_out: false,
             },
             errors: Vec::from_iter(boxes.problem().map(|it| format!("{it}."))),
             now_ms: site.snapshot.now_ms,
@@ -144,7 +145,7 @@ impl PortCheck {
         let peers: BTreeSet<IpAddr> = peers.collect();
         let is_peer = |row: &Row| {
             let mut addresses = plan.addresses(&row.id).chain(row.address.parse().ok());
-            row.criticality == inventory::MOST_CRITICAL && addresses.any(|it| peers.contains(&it))
+            row.needs_naming() && addresses.any(|it| peers.contains(&it))
         };
         for row in site.snapshot.rows.iter().filter(|it| it.is_in_service()) {
             if is_peer(row) || (row.id == self.port.device && row.needs_naming()) {
@@ -291,21 +292,6 @@ impl Enforcing {
             "{name} is enforced at {}; `ward segment audit {name} --box EDGE` ends that.",
             first_of(&edges, 10)
         ))
-    }
-
-    /// No sensor shows whether an entry is in use at a box.
-    pub(super) fn check_disallow(&self, entry: &SegmentEntry) -> Result<(), Failure> {
-        let named = self.0.values().filter(|port| port.is_included);
-        let mut ids: Vec<_> = named.map(|port| &port.device).collect();
-        ids.retain(|id| entry.devices.is_empty() || entry.devices.contains(*id));
-        if ids.is_empty() {
-            return Ok(());
-        }
-        Err(invalid(format!(
-            "this may block traffic of life support at its box ({}); to end the entry all the \
-             same, add --anyway",
-            first_of(&ids, 10)
-        )))
     }
 }
 

@@ -1,19 +1,24 @@
 //! What the commands for segments read, and how they store and show a change.
 
 use common::text::nearest;
-use inventory::{Declared, Snapshot, Stored};
+use inventory::{Declared, Snapshot};
 use kms_client::Client;
-use segments::{Check, Plan, Rules, Segment, Segments, load_segments, store_segment};
+use segments::care::{Review, Warnings, refusal, review_segment};
+use segments::{Check, OrderDocuments, Plan, Rules, Segment, Segments, load_orders, load_segments};
 use serde::Serialize;
 use sys::terminal::visible_value;
 
 use crate::error::{Failure, Reason};
-use crate::notices::print_notices;
+use crate::notices::{print_notices, print_warnings};
 use crate::output::{Format, Output, print};
 
 /// The segments, with the devices and what was observed of them.
 pub(super) struct Site {
+    /// With the change that is being made.
     pub(super) segments: Segments,
+    /// As they were read.
+    stored: Segments,
+    orders: OrderDocuments,
     pub(super) declared: Declared,
     pub(super) snapshot: Snapshot,
 }
@@ -29,6 +34,8 @@ impl Site {
             return Err(Failure::new(Reason::UNAVAILABLE, sentence));
         }
         Ok(Self {
+            stored: segments.clone(),
+            orders: load_orders(client, &declared).await?,
             segments,
             declared,
             snapshot,
@@ -36,11 +43,38 @@ impl Site {
     }
 
     pub(super) fn plan(&self) -> Result<Plan, Failure> {
-        Ok(Plan::new(
-            &self.segments,
-            &self.declared.devices,
-            &self.declared.routes,
-        )?)
+        Ok(Plan::new(&self.segments, &self.orders, &self.declared)?)
+    }
+
+    /// Asks the guard about a segment as it is in `segments`.
+    pub(super) async fn review(&self, client: &Client, name: &str) -> Result<Review, Failure> {
+        let plan = Plan::of_segments(&self.segments)?;
+        let rules = rules(&plan, name)?;
+
+        let declarations = (&self.stored, &self.orders, &self.declared);
+        let observations = (&self.snapshot, self.traffic(client, &[rules]).await?);
+        let review = review_segment(
+            client,
+            declarations,
+            observations,
+            name,
+            &rules.document.value,
+        );
+        Ok(Box::pin(review).await?)
+    }
+
+    /// Stores the segment of a review that has no losses, and prints `message`.
+    pub(super) async fn save(
+        &self,
+        client: &Client,
+        format: Format,
+        review: Review,
+        (name, message): (&str, String),
+    ) -> Result<(), Failure> {
+        refusal(&review.losses)?;
+        print_warnings(Box::pin(review.store(client)).await?);
+
+        print_change(format, &self.segments, (name, message))
     }
 
     /// Checks a segment as it is in `segments`. Without a collector nothing was observed.
@@ -84,15 +118,30 @@ fn missing<'a>(name: &str, names: impl Iterator<Item = &'a str>) -> Failure {
     Failure::new(Reason::INVALID_ARGUMENT, sentence)
 }
 
-/// Stores a segment as it is in `segments`, and prints `message`.
-pub(super) async fn save(
-    client: &Client,
+/// Accepts what a change cuts off if a person has said `--anyway`, and fails otherwise.
+pub(super) fn accept_losses(review: &mut Review, anyway: bool) -> Result<(), Failure> {
+    let losses = std::mem::take(&mut review.losses);
+    if anyway {
+        print_warnings(Warnings::first_of(
+            losses.iter().map(ToString::to_string).collect(),
+        ));
+        return Ok(());
+    }
+
+    refusal(&losses).map_err(|error| {
+        invalid(format!(
+            "{} To do it all the same, add --anyway",
+            error.message()
+        ))
+    })
+}
+
+pub(super) fn print_change(
     format: Format,
-    segments: &mut Segments,
+    segments: &Segments,
     (name, message): (&str, String),
 ) -> Result<(), Failure> {
-    store_segment(client, segments, name, sys::clock::wall_ms()).await?;
-    let segment = segments.get(name).map(|Stored { value, .. }| value);
+    let segment = segments.get(name).map(|stored| &stored.value);
     print(
         format,
         &Change {

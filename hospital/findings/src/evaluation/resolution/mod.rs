@@ -36,6 +36,7 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::ChangedIdentity => alarms::has_ended(case, row),
         Rule::ClearPassword => gateways::clear_password(case, row),
         Rule::ClearTextService => hosts::clear_text_service(case),
+        Rule::CutOff => segments::cut_off(case),
         Rule::DefaultName => gateways::default_name(case, row),
         Rule::DuplicateName => gateways::duplicate_name(case, row),
         Rule::Indicator => of_indicator(case),

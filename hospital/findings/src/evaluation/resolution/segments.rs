@@ -86,6 +86,13 @@ pub(super) fn unused_entry(case: &Case<'_>, row: &Row) -> Status {
     })
 }
 
+pub(super) fn cut_off(case: &Case<'_>) -> Status {
+    if case.input.controls.segments.is_none() {
+        return Status::unknown("the collector cannot read the segments");
+    }
+    Status::observed_now("The rules filter it only as a person has chosen.".to_owned())
+}
+
 pub(super) fn wrong_segment(case: &Case<'_>, row: &Row) -> Status {
     with_segment(case, |plan, rules| {
         let own = wrong_segment::meant_for(plan, row);

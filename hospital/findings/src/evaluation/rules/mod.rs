@@ -7,6 +7,7 @@ mod archive_gap;
 mod certificate;
 mod clear_password;
 mod clear_text_service;
+mod cut_off;
 mod default_name;
 mod duplicate_name;
 pub(super) mod evidence;
@@ -50,6 +51,7 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::ChangedIdentity => alarms::detect(input, AlarmRule::ChangedIdentity),
         Rule::ClearPassword => clear_password::detect(input),
         Rule::ClearTextService => clear_text_service::detect(input),
+        Rule::CutOff => cut_off::detect(input),
         Rule::DefaultName => default_name::detect(input),
         Rule::DuplicateName => duplicate_name::detect(input),
         Rule::Indicator => indicator::detect(input),

@@ -81,7 +81,7 @@ impl Ward {
             value: self.segment.clone(),
             ..Stored::default()
         };
-        let mut plan = Plan::new(&[("icu".to_owned(), stored)].into(), &[], &[]).unwrap();
+        let mut plan = Plan::of_segments(&[("icu".to_owned(), stored)].into()).unwrap();
         plan.segments[0]
             .isolated
             .extend(self.isolated_ms.map(|it| (ADDRESS, it)));

@@ -1,0 +1,356 @@
+//! The calls that come before each change of routes, devices, classes and segments.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use collector_api::v1::HostTraffic;
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use inventory::edit::{self, Changes, Edited};
+use inventory::import::{self, Outcome};
+use inventory::{
+    Class, Declared, Field, Revisions, Row, Snapshot, Stored, needs_naming, standard_criticality,
+};
+use kms_client::Client;
+use kms_client::documents::Segment;
+use serde::Serialize;
+
+use super::change::{Change, Declarations, Documents};
+use super::loss::{NAMES_SHOWN, refusal};
+use super::read::Site;
+use super::review::{Review, review};
+use super::sightings::Sightings;
+use crate::document::{load_named, store_segment};
+use crate::limits::GUARD_ATTEMPTS_MAX;
+use crate::plan::{OrderDocuments, Segments};
+
+/// Sentences for whoever makes a change.
+#[must_use = "show them"]
+#[derive(Debug, Default, Serialize)]
+pub struct Warnings(pub Vec<String>);
+
+/// Stores what makes a change harmless. The caller then makes the change; if that fails, no rule
+/// has become stricter.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` if the change would still cut off traffic; those of reading and writing.
+pub async fn guard(client: &Client, change: Change<'_>) -> Result<Warnings, Error> {
+    let mut attempts = 1;
+
+    loop {
+        let review = match Box::pin(read_and_review(client, change)).await {
+            Ok(Some(review)) => review,
+            Ok(None) => return Ok(Warnings::default()),
+            Err(error) if LASTING.contains(&error.reason()) => return Ok(unchecked(&error)),
+            Err(error) => return Err(error),
+        };
+        refusal(&review.losses)?;
+        if let Some(id) = &review.opened_port {
+            return Err(Error::invalid(format!(
+                "nothing was changed: with a second device, the box of {id} would no longer apply \
+                 that device's order to its port; move, release or retire {id} first"
+            )));
+        }
+
+        match Box::pin(review.store(client)).await {
+            Err(error) if error.reason() == Reason::Conflict && attempts < GUARD_ATTEMPTS_MAX => {
+                attempts += 1;
+            }
+            stored => return stored,
+        }
+    }
+}
+
+/// An application that may only change routes can do so, as can anybody with older nodes.
+const LASTING: [Reason; 3] = [
+    Reason::Denied,
+    Reason::InvalidArgument,
+    Reason::VersionNewer,
+];
+
+/// `None` where nothing is filtered.
+async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<Review>, Error> {
+    let named = change.devices();
+    if named.is_empty() {
+        return Ok(None);
+    }
+
+    let read = futures::future::try_join(Documents::load(client), client.list_contained_devices());
+    let (documents, mut contained) = read.await?;
+    contained.retain(|device| !device.is_retired());
+    if contained.is_empty() && !documents.is_any_enforced() {
+        return Ok(None);
+    }
+
+    let mut ids = named.clone();
+    ids.extend(contained.iter().map(|device| device.id.as_str()));
+    let mut site = Site::load(client, documents, ids).await?;
+
+    let networks = site.declarations.networks_at_stake(change)?;
+    Box::pin(site.observe(client, &networks)).await?;
+
+    let mut decided = review(&site.declarations, change, &site.sightings)?;
+    if decided.depends_on_others && !site.is_complete {
+        site.complete(client).await?;
+        decided = review(&site.declarations, change, &site.sightings)?;
+    }
+
+    decided
+        .warnings
+        .extend(site.collector_error.as_ref().map(unobserved));
+    Ok(Some(decided))
+}
+
+/// Comes after the retirement of a revoked device, which the cluster goes on listing as revoked.
+/// Frees the addresses that were kept for it.
+pub async fn forget_revoked(client: &Client, id: &str) -> Result<Warnings, Error> {
+    let former = Documents::load(client).await?;
+    let mut documents = former.clone();
+
+    if let Some(stored) = documents.orders.get_mut(id) {
+        stored.value.blocked.clear();
+    }
+    for stored in documents.segments.values_mut() {
+        stored
+            .value
+            .left_out_addresses
+            .retain(|_, device| device != id);
+        stored.value.postponed.retain(|_, device| device != id);
+    }
+
+    Box::pin(
+        Review {
+            former,
+            documents,
+            ..Review::default()
+        }
+        .store(client),
+    )
+    .await
+}
+
+/// As [`edit::edit_device`], with the guard.
+pub async fn edit_device(
+    client: &Client,
+    id: &str,
+    changes: &Changes,
+    expected: Option<Revisions>,
+) -> Result<(Edited, Warnings), Error> {
+    edit::check(changes)?;
+
+    let criticality = changes.get(&Field::Criticality);
+    let values = BTreeMap::from_iter(criticality.map(|value| (id, value.as_str())));
+    let warnings = guard(client, Change::Criticality(&values)).await?;
+
+    Ok((
+        edit::edit_device(client, id, changes, expected).await?,
+        warnings,
+    ))
+}
+
+/// Comes before [`import::apply`].
+pub async fn guard_import(client: &Client, plan: &import::Plan) -> Result<Warnings, Error> {
+    let mut values = BTreeMap::new();
+
+    for row in plan.with(Outcome::Differs) {
+        for change in row
+            .changes
+            .iter()
+            .filter(|change| change.field == Field::Criticality)
+        {
+            values.insert(row.device.as_str(), change.after.as_str());
+        }
+    }
+    guard(client, Change::Criticality(&values)).await
+}
+
+/// As [`edit::set_class`], with the guard.
+pub async fn set_class(
+    client: &Client,
+    snapshot: &Snapshot,
+    fingerprint: &str,
+    class: &Class,
+    revision: u64,
+) -> Result<(u64, Warnings), Error> {
+    let warnings = guard_class(client, snapshot, fingerprint, &class.criticality).await?;
+
+    Ok((
+        edit::set_class(client, fingerprint, class, revision).await?,
+        warnings,
+    ))
+}
+
+/// As [`edit::delete_class`], with the guard.
+pub async fn delete_class(
+    client: &Client,
+    snapshot: &Snapshot,
+    fingerprint: &str,
+    revision: u64,
+) -> Result<Warnings, Error> {
+    let warnings = guard_class(client, snapshot, fingerprint, "").await?;
+
+    edit::delete_class(client, fingerprint, revision).await?;
+    Ok(warnings)
+}
+
+/// A class that becomes less critical changes no rule until a segment is enforced again.
+async fn guard_class(
+    client: &Client,
+    snapshot: &Snapshot,
+    fingerprint: &str,
+    criticality: &str,
+) -> Result<Warnings, Error> {
+    let criticality = standard_criticality(criticality);
+    if !needs_naming(criticality) {
+        return Ok(Warnings::default());
+    }
+
+    if !snapshot.is_observed && !is_less_critical(client, fingerprint).await? {
+        return Ok(Warnings::default());
+    }
+
+    // Without the collector, each device may have this class.
+    let may_be_member = |row: &&Row| !snapshot.is_observed || row.may_have_class(fingerprint);
+    let rows = snapshot.rows.iter().filter(|row| row.is_in_service());
+    let devices = Vec::from_iter(rows.filter(may_be_member).map(|row| row.id.as_str()));
+
+    let change = Change::CriticalClass {
+        devices: &devices,
+        criticality,
+    };
+    let mut warnings = guard(client, change).await?;
+    if !snapshot.is_observed {
+        let sentence = "without the collector, this class's devices are not known, so segments and \
+                        boxes filter no device by its class until you enforce them again";
+        warnings.0.push(sentence.to_owned());
+    }
+    Ok(warnings)
+}
+
+async fn is_less_critical(client: &Client, fingerprint: &str) -> Result<bool, Error> {
+    let document = client.document(DocumentKind::Class, fingerprint).await?;
+    let class = document.and_then(|document| document.json::<Class>().ok());
+
+    Ok(class.is_some_and(|class| !needs_naming(standard_criticality(&class.criticality))))
+}
+
+/// Reviews a change of a segment with what the caller has read. `traffic` is that of its hosts.
+/// [`Review::store`] then stores the segment.
+pub async fn review_segment(
+    client: &Client,
+    (segments, orders, declared): (&Segments, &OrderDocuments, &Declared),
+    (snapshot, traffic): (&Snapshot, Vec<HostTraffic>),
+    name: &str,
+    segment: &Segment,
+) -> Result<Review, Error> {
+    let before = Declarations {
+        declared: Cow::Borrowed(declared),
+        documents: Documents {
+            segments: segments.clone(),
+            orders: orders.clone(),
+            ports: load_named(client, DocumentKind::Port).await?,
+        },
+    };
+
+    review(
+        &before,
+        Change::Segment { name, segment },
+        &Sightings::of(snapshot, traffic),
+    )
+}
+
+impl Review {
+    /// Stores the documents that have changed, whatever [`Review::losses`] has.
+    ///
+    /// # Errors
+    ///
+    /// `CONFLICT` if somebody has changed one since it was read.
+    pub async fn store(mut self, client: &Client) -> Result<Warnings, Error> {
+        let Documents {
+            segments,
+            orders,
+            ports,
+        } = &mut self.documents;
+
+        for name in changed(&self.former.orders, orders) {
+            let stored = &orders[&name];
+            match put(client, DocumentKind::Order, &name, stored).await {
+                // Older nodes do not know the kind. Only life support is worth a refusal then.
+                Err(error)
+                    if error.reason() == Reason::InvalidArgument
+                        && stored.value.spared.is_empty() =>
+                {
+                    self.warnings = vec![format!(
+                        "this frees an address from the order for {name}, since nodes before 0.4.0 \
+                         cannot keep it"
+                    )];
+                }
+                written => drop(written?),
+            }
+        }
+        for name in changed(&self.former.ports, ports) {
+            put(client, DocumentKind::Port, &name, &ports[&name]).await?;
+        }
+        for name in changed(&self.former.segments, segments) {
+            store_segment(client, segments, &name, sys::clock::wall_ms()).await?;
+        }
+
+        Ok(Warnings::first_of(self.warnings))
+    }
+}
+
+impl Warnings {
+    /// Leaves out what nobody would read.
+    pub fn first_of(mut sentences: Vec<String>) -> Self {
+        if sentences.len() > NAMES_SHOWN + 1 {
+            let more = sentences.split_off(NAMES_SHOWN).len();
+            sentences.push(format!(
+                "{more} more such warnings; see `ward segment check` and `ward device show`"
+            ));
+        }
+        Self(sentences)
+    }
+}
+
+fn changed<T: PartialEq>(
+    former: &BTreeMap<String, T>,
+    present: &BTreeMap<String, T>,
+) -> BTreeSet<String> {
+    let documents = present
+        .iter()
+        .filter(|(name, document)| former.get(*name) != Some(document));
+    documents.map(|(name, _)| name.clone()).collect()
+}
+
+async fn put<T: Serialize + Sync>(
+    client: &Client,
+    kind: DocumentKind,
+    name: &str,
+    stored: &Stored<T>,
+) -> Result<u64, Error> {
+    let written = edit::put(client, kind, name, &stored.value, stored.revision).await;
+
+    written.map_err(|error| {
+        let message = format!(
+            "nothing was changed, since the firewalls' rules for {name} could not be kept: {}",
+            error.message()
+        );
+        Error::new(error.reason(), message)
+    })
+}
+
+pub(super) fn unchecked(error: &Error) -> Warnings {
+    Warnings(vec![format!(
+        "what this does at firewalls to life support and to orders is not known: {}",
+        error.message()
+    )])
+}
+
+pub(super) fn unobserved(error: &Error) -> String {
+    format!(
+        "whether life support has taken over an address that this concerns is not known: {}",
+        error.message()
+    )
+}

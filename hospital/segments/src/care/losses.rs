@@ -1,0 +1,322 @@
+//! Compares two plans: which traffic do devices of life support or unknown criticality lose,
+//! although nobody has chosen that for them? No I/O and no clock. This file looks at the devices,
+//! and `peers.rs` at the other ends of their connections.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use common::time::DAY_MS;
+use inventory::{MOST_CRITICAL, Snapshot, needs_naming};
+use ipnet::IpNet;
+use kms_client::documents::Port;
+use kms_client::model::{ContainLevel, Containment};
+
+use super::loss::{Cause, Loss};
+use super::sightings::Sightings;
+use crate::crossing::Crossing;
+use crate::entry::{Direction, Permit, Transport};
+use crate::limits::{SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
+use crate::plan::Plan;
+use crate::rules::Rules;
+
+/// What such devices lack now, compared with a network without Ward's rules.
+#[must_use]
+pub fn cut_off(plan: &Plan, snapshot: &Snapshot) -> Vec<Loss> {
+    if !plan.filters_anything() {
+        return Vec::new();
+    }
+
+    let sightings = Sightings::of(snapshot, Vec::new());
+    let no_order = Containment::default();
+    let rows = snapshot.rows.iter().filter(|row| row.is_in_service());
+    let devices = rows.filter_map(|row| {
+        let order = row.containment.as_ref().unwrap_or(&no_order);
+        Protected::new(&row.id, &row.criticality, order, plan, &sightings)
+    });
+
+    present_losses(plan, &Vec::from_iter(devices), &sightings)
+}
+
+/// As [`cut_off`].
+pub(super) fn present_losses(
+    plan: &Plan,
+    devices: &[Protected<'_>],
+    sightings: &Sightings,
+) -> Vec<Loss> {
+    let comparison = Comparison {
+        before: &Plan::default(),
+        after: plan,
+        sightings,
+    };
+    devices
+        .iter()
+        .flat_map(|device| comparison.at_routers(device))
+        .collect()
+}
+
+/// A device of life support or unknown criticality that nobody has isolated.
+pub(super) struct Protected<'a> {
+    pub(super) id: &'a str,
+    is_life_support: bool,
+    order: &'a Containment,
+    /// Where it may be.
+    pub(super) addresses: BTreeSet<IpAddr>,
+}
+
+impl<'a> Protected<'a> {
+    pub(super) fn new(
+        id: &'a str,
+        criticality: &str,
+        order: &'a Containment,
+        plan: &Plan,
+        sightings: &Sightings,
+    ) -> Option<Self> {
+        if !needs_naming(criticality) || order.level >= ContainLevel::Isolate {
+            return None;
+        }
+
+        let seen = sightings.addresses.get(id).into_iter().flatten().copied();
+        let mut addresses: BTreeSet<_> = plan.addresses(id).chain(seen).collect();
+        if addresses.is_empty() {
+            addresses.extend(plan.former_addresses(id));
+        }
+
+        Some(Self {
+            id,
+            is_life_support: criticality == MOST_CRITICAL,
+            order,
+            addresses,
+        })
+    }
+
+    fn is_restricted(&self) -> bool {
+        self.order.level == ContainLevel::Restrict
+    }
+
+    /// Whether a person has chosen that it has only what the segment permits.
+    fn is_filtered_by_name(&self, rules: &Rules) -> bool {
+        self.is_restricted() || rules.included.contains(self.id)
+    }
+
+    pub(super) fn may_use(&self, service: &String) -> bool {
+        !self.is_restricted() || self.order.services.contains(service)
+    }
+
+    pub(super) fn loses(&self, rules: Option<&Rules>, cause: Cause) -> Loss {
+        Loss {
+            device: self.id.to_owned(),
+            is_life_support: self.is_life_support,
+            segment: rules.map(|rules| rules.name.clone()).unwrap_or_default(),
+            cause,
+        }
+    }
+}
+
+pub(super) struct Comparison<'a> {
+    pub(super) before: &'a Plan,
+    pub(super) after: &'a Plan,
+    pub(super) sightings: &'a Sightings,
+}
+
+impl Comparison<'_> {
+    /// `ports` are those of the boxes that filter, by device.
+    pub(super) fn at_devices(
+        &self,
+        devices: &[Protected<'_>],
+        ports: &BTreeMap<&str, &Port>,
+    ) -> BTreeSet<Loss> {
+        let mut losses = BTreeSet::new();
+
+        for device in devices {
+            losses.extend(self.at_routers(device));
+            losses.extend(self.by_expiry(device));
+            if let Some(port) = ports.get(device.id) {
+                losses.extend(self.at_port(device, port));
+            }
+        }
+        losses
+    }
+
+    fn at_routers(&self, device: &Protected<'_>) -> Vec<Loss> {
+        let mut losses = Vec::new();
+
+        for &address in &device.addresses {
+            let rules = self.after.segment_of(address);
+            let causes = self.at_address(device, address).into_iter();
+            losses.extend(causes.map(|cause| device.loses(rules, cause)));
+        }
+        losses
+    }
+
+    fn at_address(&self, device: &Protected<'_>, address: IpAddr) -> Vec<Cause> {
+        if self.before.isolated.contains(&address) || self.after.is_included_at(address, device.id)
+        {
+            return Vec::new();
+        }
+
+        let filtered = || match self.after.ordered_for(address) {
+            Some(other) if other != device.id => Cause::Order {
+                address,
+                device: other.to_owned(),
+            },
+            Some(_) | None => Cause::Filtered { address },
+        };
+        if self.after.isolated.contains(&address) {
+            return vec![filtered()];
+        }
+
+        let Some(rules) = self.after.filtering(address) else {
+            return Vec::new();
+        };
+        let former = self.before.filtering(address);
+
+        let mut causes = match former {
+            Some(former) => self.lost_permissions(former, rules, address),
+            None if device.is_filtered_by_name(rules)
+                && self.has_entries(device, rules, address) =>
+            {
+                Vec::new()
+            }
+            None => return vec![filtered()],
+        };
+        causes.extend(lost_routes(device, address, former, rules));
+        causes
+    }
+
+    /// Whether the entries that name a device apply at this address.
+    fn has_entries(&self, device: &Protected<'_>, rules: &Rules, address: IpAddr) -> bool {
+        rules
+            .permits_of(device.id, self.sightings.now_ms)
+            .filter(|permit| permit.peer.addr().is_ipv4() == address.is_ipv4())
+            .all(|permit| permit.is_for(address) || rules.is_only_for_boxes(permit))
+    }
+
+    fn lost_permissions(&self, former: &Rules, rules: &Rules, address: IpAddr) -> Vec<Cause> {
+        let now_ms = self.sightings.now_ms;
+        let applies = |permit: &&Permit| permit.is_in_force(now_ms) && permit.is_for(address);
+        let remaining = Vec::from_iter(rules.permits.iter().filter(applies));
+
+        let entries = former.permits.iter().filter(applies).filter(|permit| {
+            !is_replaced(permit, &remaining, rules)
+                && !former.is_only_for_boxes(permit)
+                && self.may_be_needed(permit, address)
+        });
+        let networks = former
+            .open_networks()
+            .filter(|network| !rules.open_networks().any(|open| open.contains(network)));
+
+        let entries = entries.map(|permit| Cause::Entry {
+            number: permit.number,
+        });
+        entries
+            .chain(networks.map(|network| Cause::Network { network }))
+            .collect()
+    }
+
+    /// An entry is needless only by evidence, or if it is a visitor's access that was to end anyway.
+    fn may_be_needed(&self, permit: &Permit, address: IpAddr) -> bool {
+        let is_visit = permit.until_ms != 0 && permit.direction == Direction::In;
+        let Some(host) = self.sightings.traffic.get(&address) else {
+            return !is_visit;
+        };
+
+        let crossings = Crossing::of_host(host);
+        let is_used = crossings
+            .iter()
+            .any(|crossing| permit.covers(&crossing.connection));
+
+        let observed_ms = host
+            .observed_until_ms
+            .saturating_sub(host.observed_since_ms);
+        let pause_ms = self.sightings.now_ms.saturating_sub(host.observed_until_ms);
+        let is_observed = observed_ms >= SEGMENT_OBSERVED_DAYS_MIN * DAY_MS
+            && pause_ms <= SENSOR_PAUSE_MAX_MS
+            && host.dropped_ms == 0
+            && permit.transport != Transport::Icmp;
+
+        is_used || !(is_visit || is_observed)
+    }
+
+    /// No sensor shows whether an entry is in use at a box.
+    fn at_port(&self, device: &Protected<'_>, port: &Port) -> Vec<Loss> {
+        let is_filtered = port.is_included || device.is_restricted();
+        let segments = self
+            .before
+            .segment(&port.segment)
+            .zip(self.after.segment(&port.segment));
+        let Some((former, rules)) = segments.filter(|_| is_filtered) else {
+            return Vec::new();
+        };
+
+        let now_ms = self.sightings.now_ms;
+        let remaining = Vec::from_iter(rules.permits_of(device.id, now_ms));
+        let entries = former
+            .permits_of(device.id, now_ms)
+            .filter(|permit| !is_replaced(permit, &remaining, rules))
+            .map(|permit| Cause::Entry {
+                number: permit.number,
+            });
+
+        let gateways = former.gateways.difference(&rules.gateways);
+        let gateways = gateways.map(|address| Cause::Network {
+            network: IpNet::from(*address),
+        });
+
+        entries
+            .chain(gateways)
+            .map(|cause| device.loses(Some(rules), cause))
+            .collect()
+    }
+
+    /// Also while it is not filtered, since that can change before the entry ends.
+    fn by_expiry(&self, device: &Protected<'_>) -> Option<Loss> {
+        let addresses = device.addresses.iter().filter(|_| device.is_life_support);
+        let mut segments = addresses.filter_map(|address| self.after.segment_of(*address));
+
+        let rules = segments.find(|rules| {
+            let former = self.before.segment(&rules.name);
+            let is_new = |permit: &Permit| {
+                let mut known = former.iter().flat_map(|former| &former.permits);
+                !known
+                    .any(|known| known.number == permit.number && known.until_ms == permit.until_ms)
+            };
+
+            rules
+                .permits_of(device.id, self.sightings.now_ms)
+                .any(|permit| {
+                    permit.until_ms != 0 && permit.direction == Direction::Out && is_new(permit)
+                })
+        })?;
+        Some(device.loses(Some(rules), Cause::Expiry))
+    }
+}
+
+pub(super) fn is_replaced(permit: &Permit, remaining: &[&Permit], rules: &Rules) -> bool {
+    let is_gateway = |address: &IpAddr| permit.peer == IpNet::from(*address);
+
+    remaining.iter().any(|other| other.includes(permit)) || rules.gateways.iter().any(is_gateway)
+}
+
+fn lost_routes(
+    device: &Protected<'_>,
+    address: IpAddr,
+    former: Option<&Rules>,
+    rules: &Rules,
+) -> Vec<Cause> {
+    let mut causes = Vec::new();
+
+    for route in rules.unpermitted_routes_of(device.id, address) {
+        let was_dropped = former.is_some_and(|former| {
+            let mut dropped = former.unpermitted_routes_of(device.id, address);
+            dropped.any(|known| known.service == route.service)
+        });
+
+        if device.may_use(&route.service) && !was_dropped {
+            causes.push(Cause::Route {
+                service: route.service.clone(),
+                edge: route.edge.clone(),
+            });
+        }
+    }
+    causes
+}

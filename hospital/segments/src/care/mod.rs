@@ -1,0 +1,31 @@
+//! The guard for care: a device of life support or unknown criticality loses traffic only if a
+//! person has chosen that for it (ADR 0087).
+//!
+//! * What a device loses between two plans: `losses.rs`, `peers.rs`; its sentences: `loss.rs`
+//! * The kinds of change, and what each makes of the declarations: `change.rs`
+//! * What is stored to make a change harmless: `review.rs`
+//! * What is read for a change: `read.rs`; what counts of the observations: `sightings.rs`
+//! * The calls with which the tool and the console change something: `guard.rs`
+//! * The addresses that a new order spares: `orders.rs`
+
+mod change;
+mod guard;
+mod loss;
+mod losses;
+mod orders;
+mod peers;
+mod read;
+mod review;
+mod sightings;
+#[cfg(test)]
+mod tests;
+
+pub use change::Change;
+pub use guard::{
+    Warnings, delete_class, edit_device, forget_revoked, guard, guard_import, review_segment,
+    set_class,
+};
+pub use loss::{Cause, Loss, refusal};
+pub use losses::cut_off;
+pub use orders::OrderGuard;
+pub use review::Review;

@@ -1,0 +1,357 @@
+//! Decides which addresses a new containment order spares at firewalls.
+//!
+//! The order itself waits for nothing: gateways know a device by its route. The decision is stored
+//! right after it, and a router waits [`ORDER_DECISION_WAIT`] before it reads that.
+//!
+//! [`ORDER_DECISION_WAIT`]: crate::limits::ORDER_DECISION_WAIT
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use inventory::edit::put;
+use kms_client::Client;
+use kms_client::documents::OrderAddresses;
+use kms_client::model::{ContainLevel, Containment, Device};
+use tokio::sync::{Mutex, OnceCell};
+
+use super::change::{Declarations, Documents};
+use super::guard::{Warnings, unchecked, unobserved};
+use super::losses::Comparison;
+use super::read::Site;
+use super::review::spared_warning;
+use super::sightings::Sightings;
+use crate::document::{load_named, load_segments};
+use crate::limits::GUARD_ORDER_WAIT;
+use crate::plan::{OrderDocuments, document_of};
+use crate::sources::single;
+
+/// Accompanies the orders of one command.
+pub struct OrderGuard<'a> {
+    client: &'a Client,
+    request: Request<'a>,
+    decision: OnceCell<Result<Decision, Error>>,
+    warnings: Mutex<Vec<String>>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Request<'a> {
+    pub(super) ids: &'a [String],
+    pub(super) level: ContainLevel,
+    /// The other devices that a person has named, so that they are not spared.
+    pub(super) included: &'a [String],
+}
+
+#[derive(Default)]
+pub(super) struct Decision {
+    /// By contained device: the addresses that the routes alone would let its order filter.
+    filtered: BTreeMap<String, BTreeSet<IpAddr>>,
+    /// By contained device: the addresses to filter although routes of included devices name them.
+    forced: BTreeMap<String, BTreeSet<IpAddr>>,
+    /// Where devices of life support or unknown criticality are, other than included ones.
+    protected: BTreeMap<IpAddr, Vec<String>>,
+    documents: OrderDocuments,
+    is_observed: bool,
+    warnings: Vec<String>,
+}
+
+impl<'a> OrderGuard<'a> {
+    #[must_use]
+    pub fn new(
+        client: &'a Client,
+        ids: &'a [String],
+        level: ContainLevel,
+        included: &'a [String],
+    ) -> Self {
+        Self {
+            client,
+            request: Request {
+                ids,
+                level,
+                included,
+            },
+            decision: OnceCell::new(),
+            warnings: Mutex::default(),
+        }
+    }
+
+    /// Gives one order, and stores what it spares. `device` finds the device in the answer.
+    pub async fn order<T>(
+        &self,
+        order: impl Future<Output = Result<T, Error>>,
+        device: fn(&T) -> &Device,
+    ) -> Result<T, Error> {
+        let decision = async { Ok(Box::pin(self.decision()).await) };
+        let (answer, decision) = futures::future::try_join(order, decision).await?;
+
+        if let Ok(decision) = decision {
+            let device = device(&answer).clone();
+            let warnings = Box::pin(self.store(decision, &device)).await;
+            self.warnings.lock().await.extend(warnings);
+        }
+        Ok(answer)
+    }
+
+    /// What the orders would spare, and whom they would affect.
+    pub async fn preview(self) -> Warnings {
+        if let Ok(decision) = Box::pin(self.decision()).await {
+            let mut warnings = self.warnings.lock().await;
+            for (id, addresses) in &decision.filtered {
+                for address in addresses {
+                    let other = decision.protected.get(address).and_then(|ids| ids.first());
+                    warnings.extend(other.map(|other| spared_warning(*address, id, other)));
+                }
+            }
+        }
+        self.finish()
+    }
+
+    pub fn finish(self) -> Warnings {
+        let mut warnings = self.warnings.into_inner();
+
+        match self.decision.into_inner() {
+            Some(Ok(decision)) => warnings.extend(decision.warnings),
+            Some(Err(error)) => return unchecked(&error),
+            None => {}
+        }
+        Warnings::first_of(warnings)
+    }
+
+    async fn decision(&self) -> &Result<Decision, Error> {
+        let read = || async {
+            let decision = tokio::time::timeout(GUARD_ORDER_WAIT, Box::pin(self.read())).await;
+            decision.unwrap_or_else(|_| Err(Error::new(Reason::Deadline, "the cluster is slow")))
+        };
+        self.decision.get_or_init(read).await
+    }
+
+    async fn read(&self) -> Result<Decision, Error> {
+        if self.request.level < ContainLevel::Restrict {
+            return Ok(Decision::default());
+        }
+
+        let client = self.client;
+        let ids = BTreeSet::from_iter(self.request.ids.iter().map(String::as_str));
+        let (site, orders, segments) = futures::join!(
+            Box::pin(Site::load(client, Documents::default(), ids.clone())),
+            Box::pin(load_named(client, DocumentKind::Order)),
+            Box::pin(load_segments(client)),
+        );
+
+        let mut site = site?;
+        let documents = &mut site.declarations.documents;
+        documents.orders = orders?;
+        // A router isolates also while a segment is not valid.
+        documents.segments = segments.unwrap_or_default();
+
+        // Only then does it matter whose routes name an address: the plan spares them by itself.
+        let has_blocked = ids.iter().any(|id| {
+            documents
+                .orders
+                .get(*id)
+                .is_some_and(|stored| !stored.value.blocked.is_empty())
+        });
+        if has_blocked || !self.request.included.is_empty() {
+            site.complete(client).await?;
+        }
+
+        let mut networks = site.declarations.networks_of(&ids);
+        networks.retain(|network| single(*network).is_some_and(|it| !site.is_gateway(it)));
+        if networks.is_empty() {
+            return Ok(Decision::default());
+        }
+        Box::pin(site.observe(client, &networks)).await?;
+
+        let mut decision = decide(&site.declarations, self.request, &site.sightings)?;
+        decision
+            .warnings
+            .extend(site.collector_error.as_ref().map(unobserved));
+        Ok(decision)
+    }
+
+    async fn store(&self, decision: &Decision, device: &Device) -> Vec<String> {
+        let id = &device.id;
+        let stored = decision.documents.get(id);
+        let former = document_of(&decision.documents, device);
+
+        let document = decision.document(device, self.request.included);
+        let is_empty = document.blocked.is_empty()
+            && document.spared.is_empty()
+            && document.included.is_empty();
+        let is_stored = former.map_or(is_empty, |former| *former == document);
+
+        let revision = stored.map_or(0, |stored| stored.revision);
+        if !is_stored
+            && let Err(error) = put(self.client, DocumentKind::Order, id, &document, revision).await
+        {
+            let others = Vec::from_iter(document.spared.into_values());
+            return vec![not_stored_warning(id, &others, &error)];
+        }
+
+        let spared = document.spared.iter();
+        let spared = spared.filter_map(|(text, other)| Some((text.parse().ok()?, other)));
+        spared
+            .map(|(address, other)| spared_warning(address, id, other))
+            .collect()
+    }
+}
+
+/// No I/O and no clock. The declarations may have the new orders already, or not.
+pub(super) fn decide(
+    site: &Declarations<'_>,
+    request: Request<'_>,
+    sightings: &Sightings,
+) -> Result<Decision, Error> {
+    let before = with_orders(site, request.ids, ContainLevel::None).plan()?;
+    let ordered = with_orders(site, request.ids, request.level);
+    let after = ordered.plan()?;
+
+    let named = [request.ids, request.included].concat();
+    let mut others = ordered.protected(&after, sightings);
+    let named_set = BTreeSet::from_iter(named.iter().map(String::as_str));
+    others.retain(|device| !named_set.contains(device.id));
+
+    let mut decision = Decision {
+        documents: site.documents.orders.clone(),
+        is_observed: sightings.is_observed,
+        ..Decision::default()
+    };
+    for device in &others {
+        for address in &device.addresses {
+            decision
+                .protected
+                .entry(*address)
+                .or_default()
+                .push(device.id.to_owned());
+        }
+    }
+
+    // The plan spares a shared address unless all its devices are under such an order.
+    let with_included = with_orders(site, &named, request.level).plan()?;
+    for id in request.ids {
+        for address in after.addresses(id) {
+            if after.is_ordered(address, id) {
+                decision
+                    .filtered
+                    .entry(id.clone())
+                    .or_default()
+                    .insert(address);
+            } else if with_included.is_ordered(address, id) {
+                decision
+                    .forced
+                    .entry(id.clone())
+                    .or_default()
+                    .insert(address);
+            }
+        }
+    }
+
+    // An intruder could evade any order by talking to a ventilator, so its peers are not spared.
+    let comparison = Comparison {
+        before: &before,
+        after: &after,
+        sightings,
+    };
+    let losses = comparison.at_peers(&others, &ordered);
+    decision.warnings = losses
+        .iter()
+        .map(|loss| format!("under this order, {loss}"))
+        .collect();
+    Ok(decision)
+}
+
+impl Decision {
+    /// The document of the order that `device` now has. It continues that of an order that was
+    /// replaced or repeated.
+    pub(super) fn document(&self, device: &Device, included: &[String]) -> OrderAddresses {
+        let former = document_of(&self.documents, device)
+            .cloned()
+            .unwrap_or_default();
+        let included = BTreeSet::from_iter(included.iter().chain(&former.included));
+        let unnamed_at = |address: &IpAddr| {
+            let mut devices = self.protected.get(address).into_iter().flatten();
+            devices.find(|id| !included.contains(id))
+        };
+
+        let mut blocked = self.forced.get(&device.id).cloned().unwrap_or_default();
+        blocked.extend(
+            former
+                .blocked
+                .iter()
+                .filter_map(|text| text.parse::<IpAddr>().ok()),
+        );
+
+        let filtered = self
+            .filtered
+            .get(&device.id)
+            .into_iter()
+            .flatten()
+            .chain(&blocked);
+        let mut spared: BTreeMap<_, _> = filtered
+            .filter_map(|address| Some((address.to_string(), unnamed_at(address)?.clone())))
+            .collect();
+        blocked.retain(|address| unnamed_at(address).is_none());
+
+        // Only an observation shows that a spared device has left.
+        if !self.is_observed {
+            spared.extend(
+                former
+                    .spared
+                    .into_iter()
+                    .filter(|(_, id)| !included.contains(id)),
+            );
+        }
+
+        OrderAddresses {
+            ordered_ms: device.containment.ordered_ms,
+            epoch: device.containment.epoch,
+            blocked: blocked.iter().map(ToString::to_string).collect(),
+            spared,
+            included: included.into_iter().cloned().collect(),
+        }
+    }
+}
+
+/// The declarations with new orders for these devices, and without the documents of former ones.
+fn with_orders(
+    site: &Declarations<'_>,
+    ids: &[String],
+    level: ContainLevel,
+) -> Declarations<'static> {
+    let ids = BTreeSet::from_iter(ids);
+    let mut declared = site.declared.as_ref().clone();
+    let mut documents = site.documents.clone();
+
+    let devices = declared.devices.iter_mut();
+    for device in devices.filter(|device| ids.contains(&device.id) && !device.is_retired()) {
+        device.containment = Containment {
+            level,
+            ..Containment::default()
+        };
+        documents.orders.remove(&device.id);
+    }
+
+    Declarations {
+        declared: Cow::Owned(declared),
+        documents,
+    }
+}
+
+fn not_stored_warning(id: &str, spared: &[String], error: &Error) -> String {
+    let effect = match spared {
+        [] => "may filter other addresses than intended".to_owned(),
+        others => format!(
+            "also cut off {}, which may be life support",
+            others.join(", ")
+        ),
+    };
+
+    format!(
+        "firewalls {effect}: the addresses of the order for {id} could not be stored ({}). \
+         Somebody who may change segments must repeat the order now",
+        error.message()
+    )
+}

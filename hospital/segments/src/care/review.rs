@@ -1,0 +1,439 @@
+//! Decides on a change: what is stored with it to make it harmless, and what it would still cut
+//! off. No I/O and no clock.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use common::error::Error;
+use inventory::{MOST_CRITICAL, needs_naming};
+use kms_client::documents::OrderAddresses;
+use kms_client::model::Device;
+
+use super::change::{Change, Declarations, Documents, criticality};
+use super::loss::{Cause, Loss};
+use super::losses::{Comparison, present_losses};
+use super::sightings::Sightings;
+use crate::plan::{OrderDocuments, Plan, declared_criticality, document_of, is_contained};
+use crate::sources::{network_name, overlap, single};
+
+/// The guard's decision on a change.
+#[derive(Debug, Default)]
+pub struct Review {
+    /// What would be cut off although the documents are stored.
+    pub losses: Vec<Loss>,
+    /// Sentences for whoever makes the change.
+    pub(super) warnings: Vec<String>,
+    /// A contained device whose box would stop filtering its port.
+    pub(super) opened_port: Option<String>,
+    /// The documents as they were read.
+    pub(super) former: Documents,
+    /// The documents as they must be when the change takes effect.
+    pub(super) documents: Documents,
+    /// Whether the decision may be another if more devices are read.
+    pub(super) depends_on_others: bool,
+}
+
+pub(super) fn review(
+    before: &Declarations<'_>,
+    change: Change<'_>,
+    sightings: &Sightings,
+) -> Result<Review, Error> {
+    let mut sightings = Cow::Borrowed(sightings);
+    if let Change::CriticalClass {
+        devices,
+        criticality,
+    } = change
+    {
+        let classes = devices
+            .iter()
+            .map(|id| ((*id).to_owned(), criticality.to_owned()));
+        sightings.to_mut().classes.extend(classes);
+    }
+
+    let after = before.after(change);
+    let mut reviewer = Reviewer {
+        former_plan: before.plan()?,
+        plan: after.plan()?,
+        after,
+        sightings: &sightings,
+        warnings: Vec::new(),
+    };
+
+    let named = change.devices();
+    let has_amended = [
+        reviewer.forget_choices(change, &named),
+        reviewer.keep_addresses(&named),
+        reviewer.keep_orders(),
+    ];
+    if has_amended.contains(&true) {
+        reviewer.plan = reviewer.after.plan()?;
+    }
+
+    // To spare an address from an order can reveal that its segment filters it too.
+    let mut losses = reviewer.losses();
+    let had_losses = !losses.is_empty();
+    while reviewer.withhold_rules(change, &losses) {
+        reviewer.plan = reviewer.after.plan()?;
+        losses = reviewer.losses();
+    }
+    reviewer.accept_peers_of_orders(&mut losses);
+    reviewer.warn(&named);
+    reviewer.warn_of_pools(&named);
+
+    let changes_orders = reviewer.after.documents.orders != before.documents.orders;
+    Ok(Review {
+        losses: Vec::from_iter(losses),
+        opened_port: opened_port(before, &reviewer.after),
+        depends_on_others: !named.is_empty()
+            && (had_losses || changes_orders || reviewer.may_lack_routes()),
+        warnings: reviewer.warnings,
+        former: before.documents.clone(),
+        documents: reviewer.after.documents,
+    })
+}
+
+fn opened_port(before: &Declarations<'_>, after: &Declarations<'_>) -> Option<String> {
+    let afterwards = after.contained_at_boxes();
+    let mut devices = before.contained_at_boxes().into_iter();
+
+    let (id, _) =
+        devices.find(|(id, was_alone)| *was_alone && afterwards.get(id) == Some(&false))?;
+    Some(id.to_owned())
+}
+
+/// Its methods that return `bool` say whether they have changed a document.
+struct Reviewer<'a> {
+    former_plan: Plan,
+    after: Declarations<'a>,
+    plan: Plan,
+    sightings: &'a Sightings,
+    warnings: Vec<String>,
+}
+
+impl Reviewer<'_> {
+    fn losses(&self) -> BTreeSet<Loss> {
+        let mut devices = self.after.protected(&self.plan, self.sightings);
+
+        // A device does not leave its address because a route no longer names it.
+        for device in &mut devices {
+            device
+                .addresses
+                .extend(self.former_plan.addresses(device.id));
+        }
+
+        let comparison = Comparison {
+            before: &self.former_plan,
+            after: &self.plan,
+            sightings: self.sightings,
+        };
+        &comparison.at_devices(&devices, &self.after.ports())
+            | &comparison.at_peers(&devices, &self.after)
+    }
+
+    /// As for a new order, the peers of a contained device are not spared.
+    fn accept_peers_of_orders(&mut self, losses: &mut BTreeSet<Loss>) {
+        losses.retain(|loss| {
+            let (Cause::Peer { address, .. } | Cause::Server { address, .. }) = loss.cause else {
+                return true;
+            };
+
+            let is_by_order = self.plan.isolated.contains(&address)
+                || (self.plan.ordered_for(address).is_some()
+                    && self.former_plan.filtering(address).is_none());
+            if is_by_order {
+                self.warnings.push(format!("under an order, {loss}"));
+            }
+            !is_by_order
+        });
+    }
+
+    /// Routes of devices that were not read can leave out a pool, or show an edge's address.
+    fn may_lack_routes(&self) -> bool {
+        let devices = self.after.protected(&self.plan, self.sightings);
+        let without_rules = Comparison {
+            before: &Plan::default(),
+            after: &self.plan,
+            sightings: self.sightings,
+        };
+
+        let ids = BTreeSet::from_iter(devices.iter().map(|device| device.id));
+        let has_filtered_target = self.after.declared.reverse_routes.iter().any(|stored| {
+            ids.contains(stored.route.device.as_str())
+                && self.plan.filtering(stored.route.target.ip()).is_some()
+        });
+
+        has_filtered_target
+            || !present_losses(&self.plan, &devices, self.sightings).is_empty()
+            || !without_rules.at_peers(&devices, &self.after).is_empty()
+    }
+
+    /// A device is no longer filtered for a class that it has lost, or by its predecessor's name.
+    fn forget_choices(&mut self, change: Change<'_>, named: &BTreeSet<&str>) -> bool {
+        let is_new_device = matches!(change, Change::EnrollAgain { .. });
+        if !is_new_device && !matches!(change, Change::CriticalClass { .. }) {
+            return false;
+        }
+
+        let documents = &mut self.after.documents;
+        for stored in documents.segments.values_mut() {
+            let segment = &mut stored.value;
+            segment
+                .less_critical
+                .retain(|id| !named.contains(id.as_str()));
+            if is_new_device {
+                segment.included.retain(|id| !named.contains(id.as_str()));
+            }
+        }
+
+        for port in documents.ports.values_mut().map(|stored| &mut stored.value) {
+            let is_filtered_by_class = port.criticality.is_empty() && !port.is_included;
+            port.is_left_out |= is_filtered_by_class && named.contains(port.device.as_str());
+        }
+        true
+    }
+
+    /// An enforced segment remembers the addresses that the routes of a critical device give up.
+    fn keep_addresses(&mut self, named: &BTreeSet<&str>) -> bool {
+        let devices = self.after.declared.devices.iter().filter(|device| {
+            named.contains(device.id.as_str())
+                && !device.is_retired()
+                && needs_naming(criticality(device, self.sightings))
+        });
+
+        let mut has_amended = false;
+        for device in devices {
+            let id = &device.id;
+            let present = BTreeSet::from_iter(self.plan.sources.all(id));
+
+            for source in self
+                .former_plan
+                .sources
+                .all(id)
+                .filter(|it| !present.contains(it))
+            {
+                let rules = self.former_plan.segment_of(source.addr()).filter(|rules| {
+                    let is_known = single(source).is_some()
+                        || (declared_criticality(device) == MOST_CRITICAL
+                            && rules.encloses(&source));
+                    let is_filtered_by_class = declared_criticality(device).is_empty()
+                        && rules.document.value.less_critical.contains(id);
+                    rules.is_enforced() && is_known && !is_filtered_by_class
+                });
+
+                let segments = &mut self.after.documents.segments;
+                if let Some(stored) = rules.and_then(|rules| segments.get_mut(&rules.name)) {
+                    stored
+                        .value
+                        .left_out_addresses
+                        .insert(network_name(source), id.clone());
+                    has_amended = true;
+                }
+            }
+        }
+        has_amended
+    }
+
+    /// An order goes on filtering each address that it has filtered.
+    fn keep_orders(&mut self) -> bool {
+        let mut has_amended = false;
+
+        for (address, devices) in &self.former_plan.ordered {
+            for id in devices
+                .keys()
+                .filter(|id| !self.plan.is_ordered(*address, id))
+            {
+                let Some(document) = self.after.order_document(id) else {
+                    continue;
+                };
+
+                document.blocked.push(address.to_string());
+                has_amended = true;
+                self.warnings.push(format!(
+                    "firewalls go on filtering {address}, whoever has it, until {id} is released \
+                     or retired"
+                ));
+            }
+        }
+        has_amended
+    }
+
+    /// Lets the change happen without the new rules that would cause these losses.
+    fn withhold_rules(&mut self, change: Change<'_>, losses: &BTreeSet<Loss>) -> bool {
+        // New rules are the purpose of a segment's change, so it is refused instead.
+        let may_postpone = !matches!(change, Change::Segment { .. });
+        let mut has_amended = false;
+
+        for loss in losses {
+            has_amended |= match &loss.cause {
+                Cause::Order { address, device } => self.spare(*address, device, loss),
+                Cause::Filtered { address }
+                | Cause::Peer { address, .. }
+                | Cause::Server { address, .. } => may_postpone && self.postpone(*address, loss),
+                Cause::Route { .. }
+                | Cause::Entry { .. }
+                | Cause::Network { .. }
+                | Cause::Expiry => false,
+            };
+        }
+        has_amended
+    }
+
+    fn spare(&mut self, address: IpAddr, contained: &str, loss: &Loss) -> bool {
+        let Some(document) = self.after.order_document(contained) else {
+            return false;
+        };
+
+        let is_new = document
+            .spared
+            .insert(address.to_string(), loss.device.clone())
+            .is_none();
+        if is_new {
+            self.warnings
+                .push(spared_warning(address, contained, &loss.device));
+        }
+        is_new
+    }
+
+    fn postpone(&mut self, address: IpAddr, loss: &Loss) -> bool {
+        let stored = self.after.documents.segments.get_mut(&loss.segment);
+        let was_unfiltered = self.former_plan.filtering(address).is_none()
+            && self.plan.ordered_for(address).is_none();
+        let Some(stored) = stored.filter(|it| was_unfiltered && it.value.enforced_ms != 0) else {
+            return false;
+        };
+
+        let postponed = &mut stored.value.postponed;
+        let is_new = postponed
+            .insert(address.to_string(), loss.device.clone())
+            .is_none();
+        if is_new {
+            self.warnings.push(format!(
+                "the segment {} does not filter {address} until it is enforced again, since {} \
+                 would lose traffic. {}",
+                loss.segment,
+                loss.device,
+                loss.remedy()
+            ));
+        }
+        is_new
+    }
+
+    /// Of what the named devices lack after the change, although it is not the cause.
+    fn warn(&mut self, named: &BTreeSet<&str>) {
+        let mut devices = self.after.protected(&self.plan, self.sightings);
+        devices.retain(|device| named.contains(device.id));
+
+        for loss in present_losses(&self.plan, &devices, self.sightings) {
+            self.warnings.push(format!("{loss}. {}", loss.remedy()));
+        }
+    }
+
+    /// A firewall cannot follow a device within a pool of addresses.
+    fn warn_of_pools(&mut self, named: &BTreeSet<&str>) {
+        let devices = self.after.protected(&self.plan, self.sightings);
+
+        for rules in self
+            .plan
+            .segments
+            .iter()
+            .filter(|rules| rules.is_enforced())
+        {
+            let name = &rules.name;
+            let former = self
+                .former_plan
+                .segment(name)
+                .filter(|former| former.is_enforced());
+
+            for (pool, id) in &rules.left_out_pools {
+                if former.is_none_or(|former| !former.left_out_pools.contains_key(pool)) {
+                    self.warnings.push(format!(
+                        "{id} is life support and may have any address of {pool}, so the segment \
+                         {name} filters there only the addresses that other devices' routes name; \
+                         a single --from for {id} ends that"
+                    ));
+                }
+            }
+
+            let ids = devices.iter().map(|device| device.id);
+            let concerned = ids.filter(|id| former.is_none() || named.contains(id));
+            for id in concerned.filter(|id| !rules.included.contains(*id)) {
+                let pool = self.plan.sources.all(id).find(|source| {
+                    single(*source).is_none()
+                        && rules.networks.iter().any(|own| overlap(own, source))
+                        && !rules
+                            .left_out_pools
+                            .keys()
+                            .any(|pool| pool.contains(source))
+                });
+                self.warnings.extend(pool.map(|pool| {
+                    format!(
+                        "the segment {name} filters {id} if it gets a new address of {pool}; give \
+                         it a single --from, or a network within {name} and --criticality \
+                         life-support"
+                    )
+                }));
+            }
+        }
+    }
+}
+
+impl Declarations<'_> {
+    /// The contained devices whose ports are filtered, each with whether it is alone at its box. A box
+    /// with a second device filters nothing.
+    fn contained_at_boxes(&self) -> BTreeMap<&str, bool> {
+        let ports = self.ports();
+        let devices = || {
+            self.declared
+                .devices
+                .iter()
+                .filter(|device| !device.is_retired())
+        };
+        let is_alone = |own: &Device| {
+            devices()
+                .filter(|device| device.gateway == own.gateway)
+                .count()
+                == 1
+        };
+
+        let contained = devices()
+            .filter(|device| is_contained(device) && ports.contains_key(device.id.as_str()));
+        contained
+            .map(|device| (device.id.as_str(), is_alone(device)))
+            .collect()
+    }
+
+    /// The document of a device's order, to be changed; `None` if it is under none.
+    fn order_document(&mut self, id: &str) -> Option<&mut OrderAddresses> {
+        let device = self
+            .declared
+            .devices
+            .iter()
+            .find(|device| device.id == id)?;
+        is_contained(device).then(|| current_document(&mut self.documents.orders, device))
+    }
+}
+
+/// Replaces the document of an earlier order by an empty one.
+fn current_document<'a>(
+    documents: &'a mut OrderDocuments,
+    device: &Device,
+) -> &'a mut OrderAddresses {
+    let is_current = document_of(documents, device).is_some();
+    let document = &mut documents.entry(device.id.clone()).or_default().value;
+
+    if !is_current {
+        *document = OrderAddresses::default();
+    }
+    document.ordered_ms = device.containment.ordered_ms;
+    document.epoch = device.containment.epoch;
+    document
+}
+
+pub(super) fn spared_warning(address: IpAddr, contained: &str, other: &str) -> String {
+    format!(
+        "firewalls do not apply the order for {contained} to {address}: {other}, of life support \
+         or unknown criticality, has that address too. To cut off both, repeat the order with \
+         `ward device contain {contained} --level LEVEL --include {other}`"
+    )
+}
