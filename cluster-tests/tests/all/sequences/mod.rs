@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
+mod care;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;

@@ -190,7 +190,14 @@ impl<'a> Arguments<'a> {
         }
 
         let file = file("Device,Risk Category,Life Support", &rows)?;
-        Some(format!("--yes --no-enroll {file}"))
+        let lowered = self
+            .id(|state| state.criticality.as_deref() == Some(MOST_CRITICAL))
+            .filter(|_| self.one_in(3));
+
+        Some(format!(
+            "--yes --no-enroll{} {file}",
+            repeated("--lower", lowered)
+        ))
     }
 
     fn device_move(&mut self) -> Option<String> {

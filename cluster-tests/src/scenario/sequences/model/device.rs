@@ -66,11 +66,11 @@ impl DeviceState {
         self.routes.get(&traffic).is_some_and(fits)
     }
 
-    /// Whether one of its routes has exactly this address as `--from`.
+    /// Whether one of its routes has exactly this address as `--from` or `--target`.
     pub(crate) fn declares(&self, address: Ipv4Addr) -> bool {
-        let mut routes = self.routes.iter();
-
-        routes.any(|(traffic, from)| !traffic.is_from_server() && *from == address.to_string())
+        self.routes
+            .values()
+            .any(|from| *from == address.to_string())
     }
 
     pub(super) fn add(&mut self, step: &Step) {

@@ -159,10 +159,20 @@ impl Model {
         for row in step.rows() {
             if let [id, category, mark] = row[..]
                 && NEGATIVE_MARKS.contains(&mark)
+                && self.may_lower(step, id)
             {
                 self.update(id, |state| state.declare(&category.to_lowercase()));
             }
         }
+    }
+
+    /// An import lowers life support only if it names the device.
+    fn may_lower(&self, step: &Step, id: &str) -> bool {
+        let state = self.device(id);
+        let is_declared =
+            state.is_some_and(|state| state.criticality.as_deref() == Some(MOST_CRITICAL));
+
+        !is_declared || step.values("--lower").any(|named| named == id)
     }
 
     fn change_class(&mut self, step: &Step) {
