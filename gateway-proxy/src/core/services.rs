@@ -104,6 +104,7 @@ impl ResolvedService {
     ) -> Option<SessionOptions> {
         self.service.protocol.is_udp().then(|| SessionOptions {
             device: device.clone(),
+            service: self.service.name.clone(),
             max_delay_ms: self.service.max_delay_ms,
             ends: vec![drain.clone(), self.sessions.clone()],
             report_unreachable: {

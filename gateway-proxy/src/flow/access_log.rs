@@ -128,9 +128,10 @@ pub(crate) fn log_flow_lasts(info: &FlowInfo, state: &FlowState) {
 /// Whether the opening or the end of a flow is logged. Anybody who can forge the source of a
 /// datagram can open UDP sessions, so their lines are limited.
 pub(super) fn flow_line(info: &FlowInfo) -> Option<Line> {
-    static SESSIONS: Repeats<DeviceId> = Repeats::new(UDP_SESSION_LINES_MAX, REPEATED_LINE_PERIOD);
+    static SESSIONS: Repeats<(DeviceId, ServiceName)> =
+        Repeats::new(UDP_SESSION_LINES_MAX, REPEATED_LINE_PERIOD);
     if info.protocol.is_udp() {
-        SESSIONS.next(info.device.clone())
+        SESSIONS.next((info.device.clone(), info.service.clone()))
     } else {
         Some(Line { left_out: None })
     }

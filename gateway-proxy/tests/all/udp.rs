@@ -4,7 +4,7 @@
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::time::Duration;
 
-use gateway_proxy::limits::MAX_DELAY_MS_MIN;
+use gateway_proxy::limits::{MAX_DELAY_MS_MIN, UDP_SESSION_BURST_MAX};
 use kms_client::model::ContainLevel;
 use rustix::process::Signal;
 
@@ -150,6 +150,46 @@ fn a_server_reaches_a_device() {
     }
     socket(3).send_to(b"forged", listen).unwrap();
     wait_for_drops(site.core_ops, "source_denied", 1);
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_route_with_too_many_sessions_leaves_another_one_alone() {
+    let (site, device, station) = site(8, "");
+    let log_server = socket(8);
+    let log_port = nobody();
+    let log_route = site.route_at(log_port, "from = [\"127.0.17.8\"]\n");
+    let log_route = log_route.replace("tcp", "udp").replace("lab", "log");
+    site.write(
+        "edge",
+        "edge",
+        site.edge_ops,
+        &(route(&site, 8) + &log_route),
+    );
+    let log_service = format!(
+        "max_delay_ms = 0\n[[service]]\nname = \"log\"\nprotocol = \"udp\"\n\
+         upstream = \"{}\"\ndevices = [\"mon-1\"]\n",
+        log_server.local_addr().unwrap()
+    );
+    serve(&site, &station, &log_service);
+    let _both = site.start_both();
+    let session = exchange(&device, &station, b"before");
+
+    until("the log has too many sessions", || {
+        for _ in 0..UDP_SESSION_BURST_MAX {
+            socket(8).send_to(b"line", log_port).unwrap();
+        }
+        (dropped(site.edge_ops, "session_limit") > 0).then_some(())
+    });
+
+    let senders = [(); 20].map(|()| socket(8));
+    for sender in &senders {
+        sender.send_to(b"alarm", site.route).unwrap();
+    }
+    for _ in &senders {
+        assert_eq!(receive(&station).0, b"alarm");
+    }
+    assert_eq!(exchange(&device, &station, b"after"), session);
 }
 
 /// Mutations: the time of a datagram is when it was read, or when it was sent into the tunnel.

@@ -1,6 +1,6 @@
 //! Counts and logs the datagrams that are not forwarded.
 
-use common::ids::DeviceId;
+use common::ids::{DeviceId, ServiceName};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use crate::telemetry;
@@ -14,7 +14,7 @@ pub(super) enum DropReason {
     /// No `from` has its source.
     SourceDenied,
     RateLimit,
-    /// Its device has opened too many sessions in a short time.
+    /// Its route has opened too many sessions in a short time.
     SessionLimit,
     QueueFull,
     /// By the kernel.
@@ -27,18 +27,28 @@ pub(super) enum DropReason {
 }
 
 impl DropReason {
-    /// Counts so many drops. The log has a line a minute for each reason and device.
-    pub(super) fn count(self, device: Option<&DeviceId>, datagrams: u32) {
-        static LINES: Repeats<(DropReason, Option<DeviceId>)> =
+    /// Counts so many drops. The log has a line a minute for each reason and route.
+    pub(super) fn count(self, route: Option<(&DeviceId, &ServiceName)>, datagrams: u32) {
+        static LINES: Repeats<(DropReason, Option<DeviceId>, Option<ServiceName>)> =
             Repeats::new(1, REPEATED_LINE_PERIOD);
         if datagrams == 0 {
             return;
         }
         let reason = self.as_str();
         telemetry::datagrams_dropped(reason, datagrams.into());
-        if let Some(Line { left_out }) = LINES.next((self, device.cloned())) {
+
+        let (device, service) = route.unzip();
+        if let Some(Line { left_out }) = LINES.next((self, device.cloned(), service.cloned())) {
             let device = device.map(tracing::field::display);
-            tracing::warn!(device, reason, datagrams, left_out, "datagrams dropped");
+            let service = service.map(tracing::field::display);
+            tracing::warn!(
+                device,
+                service,
+                reason,
+                datagrams,
+                left_out,
+                "datagrams dropped"
+            );
         }
     }
 

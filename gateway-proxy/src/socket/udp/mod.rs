@@ -6,12 +6,12 @@
 //!  client ◀── port ◀──────────── flow ══ tunnel ══ flow ◀── queue ◀── connected socket
 //! ```
 
-mod device_limits;
 mod drops;
 mod host_name;
 mod port;
 mod queue;
 pub mod record;
+mod route_limits;
 mod session;
 
 use std::io;

@@ -13,9 +13,9 @@ use common::ids::{DeviceId, ServiceName};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use sys::udp::Datagram;
 
-use super::device_limits::DeviceLimits;
 use super::drops::DropReason;
 use super::queue::Queue;
+use super::route_limits::RouteLimits;
 use super::session::Session;
 use super::{now_ms, poll_batch};
 use crate::drain::Drain;
@@ -37,7 +37,7 @@ type Sessions = HashMap<SocketAddr, Entry>;
 struct Entry {
     route: SessionRoute,
     queue: Arc<Queue>,
-    limits: Arc<DeviceLimits>,
+    limits: Arc<RouteLimits>,
     opened_ms: u64,
 }
 
@@ -107,7 +107,7 @@ impl Port {
         let Some(route) = router.route(source.ip()) else {
             return self.deny(router, source);
         };
-        let limits = DeviceLimits::of(&route.device);
+        let limits = RouteLimits::of(&route.device, &route.service, Some(self.address));
         let queue = match limits.open_session(now_ms) {
             Ok(queue) => queue,
             Err(reason) => return limits.count_drops(reason, 1),

@@ -6,14 +6,14 @@ use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use std::{fmt, io};
 
-use common::ids::DeviceId;
+use common::ids::{DeviceId, ServiceName};
 use rustix::net::SendFlags;
 use tokio_util::sync::DropGuard;
 
-use super::device_limits::DeviceLimits;
 use super::drops::DropReason;
 use super::queue::{Backlog, Queue};
 use super::record::Record;
+use super::route_limits::RouteLimits;
 use super::{bind, host_name, now_ms, poll_batch};
 use crate::buffers::Buffer;
 use crate::config::AddressKind;
@@ -24,7 +24,7 @@ pub(crate) struct Session {
     socket: SessionSocket,
     peer: SocketAddr,
     queue: Arc<Queue>,
-    limits: Arc<DeviceLimits>,
+    limits: Arc<RouteLimits>,
     max_delay_ms: u32,
     /// ICMP has reported a loss since the last tick.
     is_unreachable: AtomicBool,
@@ -46,6 +46,7 @@ enum SessionSocket {
 #[derive(Clone)]
 pub(crate) struct SessionOptions {
     pub(crate) device: DeviceId,
+    pub(crate) service: ServiceName,
     pub(crate) max_delay_ms: u32,
     /// The session ends when one of them starts: unlike a connection, it may never end by itself.
     pub(crate) ends: Vec<Drain>,
@@ -58,7 +59,7 @@ impl Session {
         socket: &Arc<UdpSocket>,
         peer: SocketAddr,
         queue: Arc<Queue>,
-        limits: Arc<DeviceLimits>,
+        limits: Arc<RouteLimits>,
         max_delay_ms: u32,
     ) -> Self {
         Self {
@@ -85,7 +86,7 @@ impl Session {
         let own = SocketAddr::new(source.unwrap_or(own), port);
         let socket = bind(own, AddressKind::new(source.is_some(), false))?;
         socket.connect(peer)?;
-        let limits = DeviceLimits::of(&options.device);
+        let limits = RouteLimits::of(&options.device, &options.service, None);
         let max_delay_ms = options.max_delay_ms;
         let (lookups, moved) = host_name::watch(host, peer.ip());
         options.ends.push(moved);

@@ -11,7 +11,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::thread::Thread;
 
-use common::ids::DeviceId;
+use common::ids::{DeviceId, ServiceName};
 use envelope::id::FlowId;
 use tokio::sync::oneshot;
 
@@ -76,7 +76,11 @@ pub(super) struct StreamHandle {
     load: Arc<QueueUsage>,
 }
 
-/// What waits in the queue: of one device, or of all.
+/// A device, with the service for UDP. A datagram that waits becomes late and is dropped, so a UDP
+/// route must not be slowed for the other routes of its device.
+type UsageKey = (DeviceId, Option<ServiceName>);
+
+/// What waits in the queue: of one [`UsageKey`], or of all.
 #[derive(Debug, Default)]
 struct QueueUsage {
     bytes: AtomicUsize,
@@ -112,7 +116,7 @@ struct Shared {
     /// Flows whose end is still to come. Bounded by [`QUEUE_FLOWS_MAX`].
     live: Mutex<HashSet<FlowId>>,
     /// Of each device that has had flows.
-    loads: Mutex<HashMap<DeviceId, Weak<QueueUsage>>>,
+    loads: Mutex<HashMap<UsageKey, Weak<QueueUsage>>>,
     /// One for each device that a flow was missed of.
     missed: Mutex<BTreeMap<DeviceId, SkippedFlows>>,
     stopping: AtomicBool,
@@ -193,8 +197,9 @@ impl QueueSender {
 
     /// A direction of a flow that may record.
     pub(super) fn source(&self, info: &FlowInfo, direction: Direction) -> StreamHandle {
+        let service = info.protocol.is_udp().then(|| info.service.clone());
         let mut loads = lock(&self.shared.loads);
-        let known = loads.entry(info.device.clone()).or_default();
+        let known = loads.entry((info.device.clone(), service)).or_default();
         let load = known.upgrade().unwrap_or_default();
         *known = Arc::downgrade(&load);
         StreamHandle {
@@ -484,6 +489,26 @@ mod tests {
         assert!(queue.shared.abandoned.load(Ordering::Relaxed));
         assert_eq!(queue.shared.budget.all.now(), (0, 0));
         assert_eq!(queue.shared.flows.load(Ordering::Relaxed), 0);
+    }
+
+    #[test]
+    fn a_udp_route_does_not_wait_for_another_route_of_its_device() {
+        let (queue, _receiver) = queue(100_000);
+        let [log, alarms] = ["log", "alarms"].map(|service| {
+            let info = FlowInfo {
+                flow: FlowId::random(),
+                device: "mon-1".parse().unwrap(),
+                protocol: Protocol::Udp,
+                service: service.parse().unwrap(),
+                incarnations: None,
+            };
+            queue.source(&info, Direction::ToService)
+        });
+
+        while queue.record(&log, 0, 1, &[7; 5_000], false) {}
+
+        assert!(queue.is_ahead(&log) && !queue.is_ahead(&alarms));
+        assert!(queue.is_congested(&log) && !queue.is_congested(&alarms));
     }
 
     // Mutation: the first device can use all of it.

@@ -1,22 +1,25 @@
-//! Bounds the datagrams and sessions of each device, over all its routes and all data threads. The
-//! source of a datagram can be forged, so these limits apply before a flow is opened.
+//! Bounds the datagrams, sessions and memory of each route, over all data threads. Routes share
+//! none of these limits, so that a device's log lines do not displace its alarms. The source of a
+//! datagram can be forged, so the limits apply before a flow is opened.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use common::ids::DeviceId;
+use common::ids::{DeviceId, ServiceName};
 
 use super::drops::DropReason;
 use super::queue::Queue;
 use crate::limits::{
-    DATAGRAMS_PER_SECOND_MAX, DEVICES_MAX, UDP_SESSION_BURST_MAX, UDP_SESSIONS_MAX,
+    DATAGRAMS_PER_SECOND_MAX, UDP_ROUTE_LIMITS_MAX, UDP_SESSION_BURST_MAX, UDP_SESSIONS_MAX,
     UDP_SESSIONS_PER_SECOND_MAX,
 };
 use crate::memory::{MemoryReservation, MemoryUsage};
 
-pub(super) struct DeviceLimits {
+pub(super) struct RouteLimits {
     device: DeviceId,
+    service: ServiceName,
     datagrams: Rate,
     openings: Rate,
     /// The sessions at ports. The other gateway bounds those with a connected socket.
@@ -28,16 +31,27 @@ pub(super) struct DeviceLimits {
 #[derive(Default)]
 struct Rate(AtomicU64);
 
-impl DeviceLimits {
-    pub(super) fn of(device: &DeviceId) -> Arc<Self> {
-        static ALL: Mutex<BTreeMap<DeviceId, Arc<DeviceLimits>>> = Mutex::new(BTreeMap::new());
+impl RouteLimits {
+    /// `listener` is `None` at the gateway that connects. So a route and a reverse route of the
+    /// same name have different limits.
+    pub(super) fn of(
+        device: &DeviceId,
+        service: &ServiceName,
+        listener: Option<SocketAddr>,
+    ) -> Arc<Self> {
+        type Key = (DeviceId, ServiceName, Option<SocketAddr>);
+        static ALL: Mutex<BTreeMap<Key, Arc<RouteLimits>>> = Mutex::new(BTreeMap::new());
+
         let mut all = ALL.lock().unwrap_or_else(PoisonError::into_inner);
-        if all.len() >= DEVICES_MAX {
+        if all.len() >= UDP_ROUTE_LIMITS_MAX {
             all.retain(|_, limits| Arc::strong_count(limits) > 1);
         }
-        let limits = all.entry(device.clone()).or_insert_with(|| {
+
+        let key = (device.clone(), service.clone(), listener);
+        let limits = all.entry(key).or_insert_with(|| {
             Arc::new(Self {
                 device: device.clone(),
+                service: service.clone(),
                 datagrams: Rate::default(),
                 openings: Rate::default(),
                 sessions: Mutex::default(),
@@ -51,7 +65,7 @@ impl DeviceLimits {
         Arc::new(Queue::new(MemoryReservation::of(&self.memory), now_ms))
     }
 
-    /// The queue of a new session at a port. Where the device has too many, the one that has been
+    /// The queue of a new session at a port. Where the route has too many, the one that has been
     /// idle longest ends.
     pub(super) fn open_session(&self, now_ms: u64) -> Result<Arc<Queue>, DropReason> {
         let rate = UDP_SESSIONS_PER_SECOND_MAX;
@@ -72,7 +86,7 @@ impl DeviceLimits {
         Ok(queue)
     }
 
-    /// Adds a datagram to one of the device's queues.
+    /// Adds a datagram to one of the route's queues.
     pub(super) fn push(&self, queue: &Queue, bytes: &[u8], at_ms: u64) -> Result<(), DropReason> {
         let rate = DATAGRAMS_PER_SECOND_MAX;
         if !self.datagrams.permits(at_ms, rate, rate) {
@@ -82,7 +96,7 @@ impl DeviceLimits {
     }
 
     pub(super) fn count_drops(&self, reason: DropReason, datagrams: u32) {
-        reason.count(Some(&self.device), datagrams);
+        reason.count(Some((&self.device, &self.service)), datagrams);
     }
 }
 
@@ -104,12 +118,39 @@ impl Rate {
 mod tests {
     use super::*;
 
-    fn limits(device: &str) -> Arc<DeviceLimits> {
-        DeviceLimits::of(&device.parse().unwrap())
+    fn limits(device: &str) -> Arc<RouteLimits> {
+        of_route(device, "log", Some(514))
+    }
+
+    fn of_route(device: &str, service: &str, port: Option<u16>) -> Arc<RouteLimits> {
+        let listener = port.map(|port| SocketAddr::from(([192, 0, 2, 4], port)));
+        RouteLimits::of(
+            &device.parse().unwrap(),
+            &service.parse().unwrap(),
+            listener,
+        )
     }
 
     #[test]
-    fn a_device_has_one_rate_for_all_its_sessions() {
+    fn a_route_at_all_its_limits_takes_nothing_from_the_others_of_its_device() {
+        let others = [("alarms", Some(514)), ("log", Some(162)), ("log", None)];
+        let others = others.map(|(service, port)| of_route("mon-1", service, port));
+        let idle = others.each_ref().map(|it| it.open_session(0).unwrap());
+
+        let log = limits("mon-1");
+        let queues: Vec<_> = std::iter::from_fn(|| log.open_session(1_000).ok()).collect();
+        while log.push(queues.last().unwrap(), b"line", 1_000).is_ok() {}
+
+        assert!(idle.iter().all(|queue| !queue.is_closed()));
+        for other in others {
+            assert_eq!(other.memory.bytes(), 0);
+            let queue = other.open_session(1_000).unwrap();
+            assert_eq!(other.push(&queue, b"alarm", 1_000), Ok(()));
+        }
+    }
+
+    #[test]
+    fn a_route_has_one_rate_for_all_its_sessions() {
         let passed = |device, at_ms| {
             let limits = limits(device);
             let queue = limits.new_queue(at_ms);
