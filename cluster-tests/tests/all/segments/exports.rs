@@ -1,6 +1,7 @@
 //! Random segments and connections: the exports decide as `ward segment check` does.
 
 use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::net::{IpAddr, SocketAddr};
 use std::process::Command;
 
@@ -10,6 +11,7 @@ use fastrand::Rng;
 use inventory::Field;
 use inventory::testing::{Site, stored};
 use kms_client::model::ContainLevel;
+use segments::aerleon::AuditTraffic;
 use segments::{
     Connection, Direction, Plan, Segment, SegmentEntry, Segments, Transport, aerleon, nft,
 };
@@ -70,45 +72,64 @@ fn aerleon_writes_rules_for_each_vendor_that_decide_as_the_check_does() {
         return testkit::skip("Aerleon (pip install aerleon)");
     };
     let mut rng = testkit::random::generator();
+    let mut plan = random_plan(&mut rng, 0);
+    check_with_aerleon(&python, &plan, AuditTraffic::Unchanged, &mut rng);
+
+    // Two segments in audit mode, one without IPv6, and names that are reserved or long.
+    plan.segments[1].document.value.enforced_ms = 0;
+    plan.segments[0].networks.truncate(1);
+    plan.segments[0].name = "all".to_owned();
+    for rules in &mut plan.segments[1..] {
+        rules.name.insert_str(0, "neonatal-critical-");
+    }
+    for audit in [AuditTraffic::Unchanged, AuditTraffic::Permitted] {
+        check_with_aerleon(&python, &plan, audit, &mut rng);
+    }
+}
+
+fn check_with_aerleon(python: impl AsRef<OsStr>, plan: &Plan, audit: AuditTraffic, rng: &mut Rng) {
     let dir = tempfile::tempdir().unwrap();
-    let plan = random_plan(&mut rng, 0);
-    for (name, content) in aerleon::files(&plan) {
+    for (name, content) in aerleon::files(plan, audit) {
         let path = dir.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, content.to_string()).unwrap();
     }
-    let all = (0..200).map(|_| random_connection(&mut rng));
-    let cases = all.flat_map(|it| [it, reversed(&it)]).filter_map(|case| {
-        let rules = plan
-            .segment_of(case.member)
-            .filter(|rules| !rules.contains(case.peer))?;
-        // After the last temporary entry, since the export has none.
-        Some(json!({
-            "segment": rules.name, "direction": case.direction, "transport": case.transport,
-            "member": case.member, "peer": case.peer, "port": case.port,
-            "passes": passes(&plan, &case, u64::MAX),
-        }))
-    });
+
+    let cases = (0..1_500).map(|_| aerleon_case(plan, audit, random_connection(rng)));
     let cases = Value::from_iter(cases);
     std::fs::write(dir.path().join("cases.json"), cases.to_string()).unwrap();
+
     let mut check = Command::new(python);
-    let output = check
-        .arg(script("aerleon_check.py"))
-        .current_dir(&dir)
-        .output()
-        .unwrap();
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    for vendor in ["acl", "eacl", "jcl", "srx", "xml"] {
-        let rules = std::fs::read_to_string(dir.path().join(format!("ward.{vendor}"))).unwrap();
-        assert!(
-            rules.contains("10.20.1.0") && rules.contains("fd00:1::"),
-            "{vendor}"
-        );
-    }
+    check.arg(script("aerleon_check.py")).current_dir(&dir);
+    let output = check.output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{errors}");
+}
+
+/// A connection, with what the segment of each end and a firewall with zones must decide.
+fn aerleon_case(plan: &Plan, audit: AuditTraffic, connection: Connection) -> Value {
+    let ends = [connection, reversed(&connection)];
+    let segments = ends.map(|end| plan.segment_of(end.member));
+    let names = segments.map(|rules| rules.map(|it| &it.name));
+    // After the last temporary entry, since the export has none.
+    let passing =
+        ends.map(|it| plan.segment_of(it.member).is_none() || passes(plan, &it, u64::MAX));
+
+    let is_decided = ends.iter().zip(segments).any(|(end, rules)| {
+        rules.is_some_and(|it| {
+            let is_restricted = it.filters(end.member) && !it.contains(end.peer);
+            it.is_enforced() || is_restricted || audit == AuditTraffic::Permitted
+        })
+    });
+    let verdict = if passing.contains(&false) {
+        Some(false)
+    } else {
+        is_decided.then_some(true)
+    };
+    json!({
+        "client": connection.member, "server": connection.peer, "transport": connection.transport,
+        "port": connection.port, "segments": names, "passes": passing, "verdict": verdict,
+    })
 }
 
 /// What the segment of the member decides.
@@ -146,6 +167,7 @@ fn random_plan(rng: &mut Rng, now_ms: u64) -> Plan {
             let (route, _) = site.declared.routes.last_mut().unwrap();
             route.from = vec![address(is_ipv6, subnet, host).to_string()];
             route.listen = SocketAddr::new(address(is_ipv6, rng.u8(1..=5), 7), port(rng));
+            route.protocol = rng.choice(["hl7", "udp"]).unwrap().to_owned();
         }
     }
     let segments = (1..=3).map(|subnet| {
@@ -165,7 +187,12 @@ fn random_plan(rng: &mut Rng, now_ms: u64) -> Plan {
         (format!("ward-{subnet}"), stored(segment))
     });
     let segments: Segments = segments.collect();
-    Plan::new(&segments, &site.declared.devices, &site.declared.routes).unwrap()
+    let mut plan = Plan::new(&segments, &[].into(), &site.declared).unwrap();
+
+    let pool = "10.20.2.0/28".parse().unwrap();
+    let pools = &mut plan.segments[1].left_out_pools;
+    pools.insert(pool, "vent-1".to_owned());
+    plan
 }
 
 fn random_entry(rng: &mut Rng, own: u8, number: u32, now_ms: u64) -> SegmentEntry {
