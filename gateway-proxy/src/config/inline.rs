@@ -1,7 +1,7 @@
 //! `[inline]`: the edge is a box, a bridge between one device and its wall socket.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +48,13 @@ impl Config {
     pub fn ward_hosts(&self) -> BTreeSet<IpAddr> {
         let addresses = self.own_addresses().into_iter();
         addresses.filter_map(OwnAddress::ip).collect()
+    }
+
+    /// The addresses in `[[core]]` that need no name server.
+    #[must_use]
+    pub fn core_addresses(&self) -> Vec<SocketAddr> {
+        let addresses = self.cluster.cores().map(|core| core.address.to_string());
+        addresses.filter_map(|it| it.parse().ok()).collect()
     }
 }
 

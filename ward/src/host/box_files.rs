@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::box_ports::Uplink;
 use super::firewall::GROUP_FORWARD_MASK;
+use super::interfaces::{Route, SUBNET_ROUTE};
 use super::quoted;
 
 #[derive(Serialize)]
@@ -32,11 +33,11 @@ pub(crate) fn system_files(inline: &Inline, uplink: &Uplink) -> Vec<SystemFile> 
         ),
         (
             "etc/systemd/network/05-ward-bridge.network",
-            format!("[Match]\nName={bridge}\n{}", addressing(uplink)),
+            bridge_network(bridge, uplink),
         ),
         (
             "etc/systemd/network/05-ward-uplink.network",
-            format!("[Match]\nName={name}\n[Network]\nBridge={bridge}\n"),
+            uplink_network(bridge, uplink),
         ),
         (
             "etc/systemd/network/05-ward-device.network",
@@ -54,15 +55,19 @@ pub(crate) fn system_files(inline: &Inline, uplink: &Uplink) -> Vec<SystemFile> 
         (
             "etc/systemd/system/ward-gateway-rules.service.d/box.conf",
             format!(
-                "# When nftables.service stops, as at a shutdown, it removes all rules.\n\
+                "# When nftables.service restarts, its file may remove all rules.\n\
                  [Service]\nExecStop=-ip link set dev {port} nomaster down\n"
             ),
         ),
         (
             "etc/systemd/system/ward-gateway-rules-follow.service.d/box.conf",
-            "# It binds a route's address to see that it is not the box's own.\n\
+            "# It uses sockets to check which addresses are the box's, and that they are valid.\n\
              [Service]\nRestrictAddressFamilies=AF_INET AF_INET6\n"
                 .to_owned(),
+        ),
+        (
+            "etc/systemd/system/nftables.service.d/ward.conf",
+            include_str!("../../../deploy/systemd/nftables.service.d/ward.conf").to_owned(),
         ),
         (
             "etc/ward-gateway-rules.sh",
@@ -98,22 +103,62 @@ pub(crate) fn settings(text: &str, inline: &Inline, cores: &[(String, String)]) 
     text
 }
 
-fn addressing(uplink: &Uplink) -> String {
-    let mut text = "[Network]\nConfigureWithoutCarrier=yes\n".to_owned();
+fn bridge_network(bridge: &str, uplink: &Uplink) -> String {
+    let mtu = uplink.mtu;
+    let mut text = format!(
+        "[Match]\nName={bridge}\n[Link]\nMTUBytes={mtu}\n[Network]\nConfigureWithoutCarrier=yes\n"
+    );
+    if uplink.has_dhcp || uplink.addresses.is_empty() {
+        text += "# The next wall socket may be in another subnet.\nIgnoreCarrierLoss=no\n";
+    }
+
     for address in &uplink.addresses {
         text += &format!("Address={address}\n");
     }
     if uplink.has_dhcp {
         text += "DHCP=ipv4\n[DHCPv4]\nClientIdentifier=mac\n";
     }
-    for (destination, router) in &uplink.routes {
-        text += &format!("[Route]\nGateway={router}\n");
-        if let Some(destination) = destination {
-            text += &format!("Destination={destination}\n");
-        }
+
+    for route in &uplink.routes {
+        text += &route_section(route, uplink.has_dhcp);
     }
     text
 }
+
+fn route_section(route: &Route, has_dhcp: bool) -> String {
+    let mut text = "[Route]\n".to_owned();
+    if let Some(router) = route.gateway {
+        text += &format!("Gateway={router}\n");
+
+        // systemd-networkd adds the route again while it removes a lease. If the kernel refused the
+        // router then, the bridge would get no further lease.
+        if has_dhcp || route.is_on_link() {
+            text += "GatewayOnLink=yes\n";
+        }
+        if has_dhcp && !route.is_on_link() {
+            text += &format!(
+                "# Ward removes such a route outside its router's subnet.\n\
+                 Protocol={SUBNET_ROUTE}\n"
+            );
+        }
+    }
+    if !route.is_default() {
+        text += &format!("Destination={}\n", route.dst);
+    }
+    if let Some(metric) = route.metric {
+        text += &format!("Metric={metric}\n");
+    }
+    text
+}
+
+fn uplink_network(bridge: &str, uplink: &Uplink) -> String {
+    let name = &uplink.name;
+    // A smaller MTU of this host must not drop the device's frames.
+    let mtu = uplink.mtu.max(ETHERNET_MTU);
+    format!("[Match]\nName={name}\n[Link]\nMTUBytes={mtu}\n[Network]\nBridge={bridge}\n")
+}
+
+const ETHERNET_MTU: u32 = 1_500;
 
 #[cfg(test)]
 mod tests {

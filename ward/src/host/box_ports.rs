@@ -1,12 +1,8 @@
 //! Finds the uplink of a host that is to become a box, and checks the port for its device.
 
-use std::net::IpAddr;
-use std::process::Command;
-
 use gateway_proxy::config::Inline;
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
+use super::interfaces::{Address, Link, Route, SUBNET_ROUTE};
 use crate::error::{Failure, Reason};
 
 /// The port to the wall socket, and what the bridge takes over from it.
@@ -14,51 +10,19 @@ use crate::error::{Failure, Reason};
 pub(crate) struct Uplink {
     pub(crate) name: String,
     pub(crate) mac: String,
+    pub(crate) mtu: u32,
     pub(crate) has_dhcp: bool,
     /// The static addresses, with their prefix lengths.
     pub(crate) addresses: Vec<String>,
-    /// The static routes: destination, which is `None` for the default, and router.
-    pub(crate) routes: Vec<(Option<String>, IpAddr)>,
-}
-
-/// An entry of `ip -json -details address`.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Link {
-    ifname: String,
-    link_type: String,
-    address: String,
-    master: Option<String>,
-    linkinfo: serde_json::Value,
-    addr_info: Vec<Address>,
-}
-
-#[derive(Deserialize)]
-struct Address {
-    local: IpAddr,
-    prefixlen: u8,
-    scope: String,
-    #[serde(default)]
-    dynamic: bool,
-}
-
-/// An entry of `ip -json route`.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Route {
-    dst: String,
-    dev: String,
-    gateway: Option<IpAddr>,
-    protocol: String,
+    /// The static routes.
+    pub(super) routes: Vec<Route>,
 }
 
 impl Uplink {
     /// Reads this host's interfaces, and changes nothing.
     pub(crate) fn find(inline: &Inline) -> Result<Self, Failure> {
-        let mut routes: Vec<Route> = ip(&["-4", "route"])?;
-        // A host may have no IPv6.
-        routes.extend(ip::<Route>(&["-6", "route"]).unwrap_or_default());
-        Self::among(inline, &ip::<Link>(&["-details", "address"])?, &routes)
+        let routes = [Route::ipv4()?, Route::ipv6()].concat();
+        Self::among(inline, &Link::all()?, &routes)
     }
 
     fn among(inline: &Inline, links: &[Link], routes: &[Route]) -> Result<Self, Failure> {
@@ -87,44 +51,35 @@ impl Uplink {
                 current.ifname, port.ifname
             )));
         };
-        let has_dhcp = current.global().any(|it| it.dynamic && it.local.is_ipv4());
+
+        let has_dhcp = current.leased().next().is_some();
         let fixed = current.global().filter(|address| !address.dynamic);
-        let routes = routes.iter().filter_map(|route| {
-            let router = route.gateway.filter(|_| route.dev == current.ifname)?;
-            let is_learned = route.protocol == "ra" || (has_dhcp && router.is_ipv4());
-            (!is_learned).then(|| ((route.dst != "default").then(|| route.dst.clone()), router))
-        });
+        let routes = routes.iter().filter(|route| route.dev == current.ifname);
         Ok(Self {
             name: uplink.ifname.clone(),
             mac: current.address.clone(),
+            mtu: current.mtu,
             has_dhcp,
-            addresses: fixed
-                .map(|it| format!("{}/{}", it.local, it.prefixlen))
+            addresses: fixed.map(Address::with_prefix).collect(),
+            routes: routes
+                .filter(|it| is_static(it, has_dhcp))
+                .cloned()
                 .collect(),
-            routes: routes.collect(),
         })
     }
 }
 
-impl Link {
-    fn global(&self) -> impl Iterator<Item = &Address> {
-        self.addr_info.iter().filter(|it| it.scope == "global")
-    }
-
-    fn has_default(&self, routes: &[Route]) -> bool {
-        let mut own = routes.iter().filter(|route| route.dev == self.ifname);
-        own.any(|route| route.dst == "default")
-    }
-
-    fn is_in(&self, bridge: &str) -> bool {
-        self.master.as_deref() == Some(bridge)
-    }
-
-    fn is_wired(&self) -> bool {
-        let kind = self.linkinfo["info_kind"].as_str();
-        self.link_type == "ether"
-            && !self.ifname.starts_with("wl")
-            && matches!(kind, None | Some("veth" | "dsa"))
+fn is_static(route: &Route, has_dhcp: bool) -> bool {
+    let is_ipv4_default = route.is_default() && route.gateway.is_some_and(|it| it.is_ipv4());
+    match route.protocol.as_str() {
+        "kernel" | "ra" => false,
+        // A lease without an end is taken for a static address, which needs its routes.
+        "dhcp" => !has_dhcp,
+        // avahi-autoipd adds such a route while there is no lease.
+        _ if route.is_default() && route.gateway.is_none() => false,
+        "static" | SUBNET_ROUTE => true,
+        // dhclient marks its routes no more than `ip route add` does.
+        _ => !(has_dhcp && is_ipv4_default),
     }
 }
 
@@ -157,14 +112,6 @@ fn device_port<'a>(
     }
 }
 
-fn ip<T: DeserializeOwned>(arguments: &[&str]) -> Result<Vec<T>, Failure> {
-    let output = Command::new("ip").arg("-json").args(arguments).output();
-    let listed = output
-        .ok()
-        .and_then(|it| serde_json::from_slice(&it.stdout).ok());
-    listed.ok_or_else(|| refusal("cannot list this host's ports with `ip`; install iproute2"))
-}
-
 fn refusal(sentence: impl Into<String>) -> Failure {
     Failure::new(Reason::INVALID_ARGUMENT, sentence)
 }
@@ -190,10 +137,31 @@ mod tests {
         let fixed = found(FRESH, "eth1").unwrap();
         assert_eq!((&*fixed.name, &*fixed.mac), ("eth0", "02:00"));
         assert_eq!(fixed.addresses, ["10.1.0.9/24"]);
-        assert_eq!(fixed.routes, [(None, IpAddr::from([10, 1, 0, 1]))]);
+        let routes = fixed.routes.iter().map(|it| (&*it.dst, it.gateway));
+        assert_eq!(
+            Vec::from_iter(routes),
+            [("default", Some([10, 1, 0, 1].into()))]
+        );
         let leased = found(&FRESH.replace("false", "true"), "eth1").unwrap();
         assert!(leased.has_dhcp && !fixed.has_dhcp);
         assert!(leased.addresses.is_empty() && leased.routes.is_empty());
+    }
+
+    #[test]
+    fn a_host_with_dhcp_can_have_static_routes() {
+        for (destination, router, protocol, expected) in [
+            ("10.3.0.0/24", Some("10.1.0.2"), "", true),
+            ("10.3.0.0/24", None, "static", true),
+            ("default", Some("10.1.0.2"), "static", true),
+            ("default", Some("fd00::1"), "", true),
+            ("10.3.0.0/24", Some("10.1.0.2"), "dhcp", false),
+            ("10.1.0.0/24", None, "kernel", false),
+        ] {
+            let listed =
+                serde_json::json!({"dst": destination, "gateway": router, "protocol": protocol});
+            let route = serde_json::from_value(listed).unwrap();
+            assert_eq!(is_static(&route, true), expected, "{route:?}");
+        }
     }
 
     #[test]

@@ -14,6 +14,7 @@ pub(crate) mod discovery_rules;
 pub(crate) mod firewall;
 pub(crate) mod gateway_file;
 mod home;
+mod interfaces;
 pub(crate) mod join_node;
 pub(crate) mod node_file;
 pub(crate) mod settings_kind;
