@@ -1,7 +1,7 @@
 //! Copies the stored hosts for an evaluation of findings, each with the device that it is.
 
 use findings::host::{StoredHost, StoredHosts};
-use kms_client::model::Device;
+use inventory::Declared;
 
 use super::list::identify;
 use super::routed::Routed;
@@ -11,15 +11,19 @@ use crate::model::Observations;
 pub(crate) fn stored_hosts(
     observations: &Observations,
     view: &ClusterView,
-    declared: &[Device],
+    declared: &Declared,
 ) -> StoredHosts {
     let mut stored = StoredHosts::default();
     if observations.hosts.is_empty() {
         return stored;
     }
     let routed = Routed::of(observations);
-    let mut identities = identify(observations, view, observations.hosts.keys().copied());
-    inventory::match_declared_macs(&mut identities, declared);
+    let identities = identify(
+        observations,
+        view,
+        declared,
+        observations.hosts.keys().copied(),
+    );
     for ((address, host), identity) in observations.hosts.iter().zip(identities) {
         let forwarded = host
             .peers

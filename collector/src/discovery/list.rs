@@ -9,6 +9,7 @@ use collector_api::{fact, v1};
 use common::error::Error;
 use common::networks::parse_network;
 use findings::host::{Host, Peer, Port, Source};
+use inventory::{Declared, match_declared_macs};
 use ipnet::IpNet;
 use prost::Message;
 
@@ -39,14 +40,20 @@ pub(crate) fn describe(
     let traffic = traffic(observations, networks)?;
     let networks = parse_networks(networks)?;
 
-    let peers: BTreeSet<IpAddr> = traffic
+    let is_inside = |address: IpAddr| networks.iter().any(|network| network.contains(&address));
+    let mut peers: BTreeSet<IpAddr> = traffic
         .iter()
         .flat_map(|host| &host.connections)
         .filter_map(|connection| connection.peer.parse().ok())
         .collect();
-    let is_selected = |address: IpAddr| {
-        peers.contains(&address) || networks.iter().any(|network| network.contains(&address))
-    };
+
+    // A server that never connects by itself is known only from the records of its clients.
+    for (address, host) in observations.hosts.iter() {
+        if host.peers.iter().any(|peer| is_inside(peer.address.ip())) {
+            peers.insert(*address);
+        }
+    }
+    let is_selected = |address: IpAddr| peers.contains(&address) || is_inside(address);
 
     let devices = observations.devices.iter();
     let devices = devices.filter(|(_, device)| {
@@ -117,6 +124,7 @@ fn parse_networks(texts: &[String]) -> Result<Vec<IpNet>, Error> {
 pub(crate) fn identify(
     observations: &Observations,
     view: &ClusterView,
+    declared: &Declared,
     addresses: impl Iterator<Item = IpAddr>,
 ) -> Vec<v1::Host> {
     let devices = matching::candidates(observations, view);
@@ -128,7 +136,13 @@ pub(crate) fn identify(
             observations.hosts.get(&address)?,
         ))
     };
-    addresses.filter_map(host).collect()
+    let mut hosts: Vec<_> = addresses.filter_map(host).collect();
+
+    let observed = devices
+        .iter()
+        .filter_map(|device| Some((device.device_id, device.mac?)));
+    match_declared_macs(&mut hosts, declared, &observed.collect());
+    hosts
 }
 
 struct List<'a> {

@@ -3,9 +3,9 @@
 use std::collections::HashSet;
 use std::net::IpAddr;
 
-use collector_api::fact::normal_mac;
 use common::ids::GatewayId;
-use kms_client::model::{Device, GatewayRole};
+use inventory::Declared;
+use kms_client::model::GatewayRole;
 
 use super::matching;
 use crate::cluster::view::ClusterView;
@@ -22,14 +22,14 @@ impl ForeignHosts {
     pub(crate) fn of(
         observations: &Observations,
         view: &ClusterView,
-        declared: &[Device],
+        declared: &Declared,
         gateway: &GatewayId,
     ) -> Self {
         let is_edge = view.routes.roles.get(gateway.as_str()) == Some(&GatewayRole::Edge);
         let is_foreign =
             |id: &str| view.is_in_service(id) && !(is_edge && view.is_assigned(id, gateway));
-        let declared = declared.iter().filter(|it| is_foreign(&it.id));
-        let macs = declared.filter_map(|it| normal_mac(&it.inventory.as_ref()?.mac));
+        let foreign = declared.devices.iter().filter(|it| is_foreign(&it.id));
+        let macs = foreign.flat_map(|device| declared.macs(device));
         let mut addresses = HashSet::<IpAddr>::new();
         let mut macs = macs.collect::<HashSet<_>>();
         let devices = matching::candidates(observations, view);

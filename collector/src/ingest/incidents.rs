@@ -8,6 +8,7 @@ use collector_api::v1::{ArchiveGap, Event, FlowsCut, FlowsObserved, Refused};
 use common::ids::{GatewayId, is_service_name};
 use common::text::counted;
 use findings::host::{Host, Sighting, Source, Transport};
+use inventory::Declared;
 use kms_client::model::GatewayRole;
 
 use super::{Ignored, Ingest, validate};
@@ -75,7 +76,8 @@ impl Ingest<'_> {
             return true;
         }
         let foreign = self.foreign.get_or_insert_with(|| {
-            let declared = self.declarations.map_or(&[][..], |it| &it.declared.devices);
+            let unread = Declared::default();
+            let declared = self.declarations.map_or(&unread, |it| &it.declared);
             let view = self.scope.view;
             let gateway = self.scope.gateway;
             let foreign = ForeignHosts::of(self.observations, view, declared, gateway);

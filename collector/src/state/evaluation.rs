@@ -296,7 +296,7 @@ impl Collector {
             status,
             ..Observed::default()
         };
-        let mut hosts = stored_hosts(&observations, &view, &declarations.declared.devices);
+        let mut hosts = stored_hosts(&observations, &view, &declarations.declared);
         drop(observations);
         let reported = self.evaluator.refusals.latest();
         let patches = &declarations.patches;

@@ -101,7 +101,7 @@ impl Collector {
                 let message = "the collector has not read the cluster's devices yet: try again";
                 Error::new(Reason::Unavailable, message)
             })?;
-            let declared = &declarations.declared.devices;
+            let declared = &declarations.declared;
             let foreign = ForeignHosts::of(&observations, &view, declared, gateway);
             import.exclude(&foreign);
             changes.protected_hosts = foreign.addresses;
@@ -123,8 +123,8 @@ impl Collector {
         let declarations = self.evaluator.current_declarations()?;
         let view = self.directory.view()?;
         let addresses: HashSet<_> = entries.keys().flatten().copied().collect();
-        let mut hosts = identify(&self.observations(), &view, addresses.into_iter());
-        inventory::match_declared_macs(&mut hosts, &declarations.declared.devices);
+        let declared = &declarations.declared;
+        let hosts = identify(&self.observations(), &view, declared, addresses.into_iter());
         let matched = hosts.iter().filter(|it| it.confidence == "certain");
         let matched = matched.filter_map(|it| Some((it.address.parse().ok()?, &*it.device_id)));
         let matched: HashMap<IpAddr, &str> = matched.collect();

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use collector_api::v1::Host;
 use common::networks::single_address;
 
 use crate::limits::PEER_CURRENT_MS;
@@ -22,6 +23,25 @@ pub fn current_addresses(row: &Row, now_ms: u64) -> Vec<IpAddr> {
         .filter_map(|it| single_address(it))
         .filter(|it| !is_never_routed(*it));
     all.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// A device's hosts, and the others at its addresses: a compromised device can forge the MAC
+/// address by which a host counts as another device.
+pub fn possible_hosts<'a>(
+    rows: &'a [Row],
+    row: &'a Row,
+    now_ms: u64,
+) -> impl Iterator<Item = &'a Host> {
+    let addresses = current_addresses(row, now_ms);
+    let is_at_its_address = move |host: &&Host| {
+        host.address
+            .parse()
+            .is_ok_and(|address| addresses.contains(&address))
+    };
+
+    let others = rows.iter().filter(|other| other.id != row.id);
+    let others = others.flat_map(|other| &other.hosts);
+    row.hosts.iter().chain(others.filter(is_at_its_address))
 }
 
 #[must_use]

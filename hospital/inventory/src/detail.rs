@@ -11,6 +11,7 @@ use kms_client::Client;
 use serde::Serialize;
 
 use crate::declared::Declared;
+use crate::declared_mac::{match_declared_macs, observed_macs};
 use crate::diagnose::Diagnosis;
 use crate::limits::{COLLECTOR_WAIT, EVENTS_MAX};
 use crate::notice::Notice;
@@ -88,7 +89,8 @@ impl Detail {
     }
 
     fn new(declared: &Declared, mut answers: Answers, id: &str) -> Result<Self, Error> {
-        crate::declared_mac::match_declared_macs(&mut answers.observed.hosts, &declared.devices);
+        let macs = observed_macs(&answers.observed.devices);
+        match_declared_macs(&mut answers.observed.hosts, declared, &macs);
         let is_its = |host: &v1::Host| host.device_id == id || id.get(1..) == Some(&host.address);
         answers.observed.hosts.retain(is_its);
         // Refusals of others may have displaced its own from the latest ones.

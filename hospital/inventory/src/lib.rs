@@ -60,7 +60,7 @@ pub mod version_change;
 
 pub use attention::{Attention, AttentionKind};
 pub use declared::{Declared, Gateway, Stored};
-pub use declared_mac::match_declared_macs;
+pub use declared_mac::{ObservedMacs, has_unexplained_mac, match_declared_macs, observed_macs};
 pub use detail::Detail;
 pub use diagnose::{Advice, AdviceStep, Cause, DeviceTask, Diagnosis};
 pub use field::{

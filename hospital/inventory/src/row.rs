@@ -7,7 +7,7 @@ use kms_client::documents::Class;
 use kms_client::model::{Absence, Containment, ReverseRoute};
 use serde::{Deserialize, Serialize};
 
-use crate::field::{Field, Fields, criticality_rank, normal_mac, same_model};
+use crate::field::{Field, Fields, criticality_rank, macs_in, normal_mac, same_model};
 
 /// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
 /// Its texts were chosen by people and devices: escape them for display.
@@ -460,7 +460,7 @@ impl Row {
         let is_comparable = if field == Field::SoftwareVersion {
             !self.stated_version().is_empty()
         } else {
-            field == Field::Mac
+            field == Field::Mac && !self.declared.has_other_mac(observed)
         };
         is_comparable
             && !value.is_empty()
@@ -476,14 +476,15 @@ impl Row {
         found.map_or("", |fact| &fact.value)
     }
 
-    /// Its declared and its observed MAC address, as far as they are known.
+    /// Its declared and its observed MAC addresses, as far as they are known.
     pub(crate) fn macs(&self) -> Vec<String> {
         let macs = [
             self.declared.get(Field::Mac),
             self.observed_value(Field::Mac),
         ];
         macs.into_iter()
-            .filter_map(crate::field::normal_mac)
+            .filter_map(normal_mac)
+            .chain(macs_in(self.declared.get(Field::OtherMacs)))
             .collect()
     }
 

@@ -12,6 +12,7 @@ use kms_client::Client;
 use kms_client::model::{EdgeGroups, GatewayRole};
 
 use crate::declared::Declared;
+use crate::declared_mac::{match_declared_macs, observed_macs};
 use crate::diagnose::{Diagnoser, Diagnosis};
 use crate::field::MOST_CRITICAL;
 use crate::gateway_row::GatewayRow;
@@ -129,7 +130,7 @@ impl Snapshot {
             now_ms,
         };
         let mut hosts = observed.hosts.clone();
-        crate::declared_mac::match_declared_macs(&mut hosts, &declared.devices);
+        match_declared_macs(&mut hosts, declared, &observed_macs(&seen));
         let (mut parts, unlisted) = parts_by_device(declared, observed, &seen);
         let mut unknown = Vec::new();
         for host in &hosts {

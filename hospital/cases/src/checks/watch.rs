@@ -5,6 +5,7 @@ use std::time::Duration;
 use collector_api::alert::AlertKind;
 use common::networks::parse_network;
 use common::time::rounded;
+use inventory::addresses::possible_hosts;
 
 use super::contain::returned_by_other;
 use super::facts::{INDICATOR, Known, known, unknown};
@@ -78,7 +79,10 @@ pub(super) fn alarm(
             ));
         }
     }
-    for alert in row.hosts.iter().flat_map(|host| &host.alerts) {
+
+    let snapshot = &subject.sources.snapshot;
+    for alert in possible_hosts(&snapshot.rows, row, snapshot.now_ms).flat_map(|host| &host.alerts)
+    {
         if alert.is(AlertKind::Notice) || alert.is(AlertKind::Signature) {
             all.push((alert.last_seen_ms, format!("the alert {}", alert.id)));
         }

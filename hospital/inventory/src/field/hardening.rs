@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::macs::normal_macs;
 use super::table::Field;
 
 /// What a maker answers to a question of the MDS2 form.
@@ -83,6 +84,9 @@ pub fn password_max_age(value: &str) -> Option<Duration> {
 pub(crate) fn correction(field: Field, value: &str) -> Option<&'static str> {
     if field == Field::PasswordMaxAge && password_max_age(value).is_none() {
         return Some("write a number and a unit, such as 90d or 1y, or never");
+    }
+    if field == Field::OtherMacs && normal_macs(value).is_none() {
+        return Some("write MAC addresses such as 00:a0:37:07:76:96, with commas between them");
     }
     let is_answer = value.is_empty() || Mds2Answer::parse(value).is_some();
     (Mds2Answer::FIELDS.contains(&field) && !is_answer).then_some("write yes, no, n/a or see-notes")

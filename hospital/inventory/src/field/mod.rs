@@ -2,6 +2,7 @@
 
 mod document;
 mod hardening;
+mod macs;
 mod table;
 
 pub(crate) use collector_api::fact::normal_mac;
@@ -13,6 +14,7 @@ use serde_json::{Map, Value};
 pub use self::document::DeviceDocument;
 pub(crate) use self::hardening::correction;
 pub use self::hardening::{Mds2Answer, is_sensitive, password_max_age};
+pub(crate) use self::macs::macs_in;
 pub use self::table::{FIELDS, Field, FieldSpec, MOST_CRITICAL};
 use crate::limits::FIELD_BYTES_MAX;
 
@@ -95,18 +97,25 @@ impl Fields {
         &self.values[field as usize]
     }
 
+    /// Whether [`Field::OtherMacs`] has this address.
+    pub(crate) fn has_other_mac(&self, mac: &str) -> bool {
+        macs_in(self.get(Field::OtherMacs)).any(|other| other == mac)
+    }
+
     /// As [`Row::needs_naming`](crate::Row::needs_naming), without the device's class.
     #[must_use]
     pub fn needs_naming(&self) -> bool {
         needs_naming(standard_criticality(self.get(Field::Criticality)))
     }
 
-    /// Replaces the value of a field; a criticality and an answer of the MDS2 form get Ward's
-    /// spelling.
+    /// Replaces the value of a field; a criticality, an answer of the MDS2 form and a list of MAC
+    /// addresses get Ward's spelling.
     pub fn set(&mut self, field: Field, value: impl Into<String>) {
         let mut value: String = value.into();
         if field == Field::Criticality {
             value = standard_criticality(&value).to_owned();
+        } else if field == Field::OtherMacs {
+            value = macs::normal_macs(&value).unwrap_or(value);
         } else if Mds2Answer::FIELDS.contains(&field)
             && let Some(answer) = Mds2Answer::parse(&value)
         {

@@ -43,6 +43,7 @@ pub enum Field {
     EncryptionAtRest,
     SecondFactor,
     PasswordMaxAge,
+    OtherMacs,
 }
 
 #[derive(Debug)]
@@ -165,7 +166,17 @@ pub const FIELDS: &[FieldSpec; Field::COUNT] = &[
         help: "The MAC address, lower-case, colon-separated",
         option_aliases: &["mac-address"],
         column_names: "mac macaddress macadresse macaddr primarymac primarymacaddress \
-            hardwareaddress physicaladdress ethernetaddress",
+            hardwareaddress physicaladdress ethernetaddress ethernetmac lanmac wiredmac mac1",
+        ..TEXT
+    },
+    FieldSpec {
+        field: Field::OtherMacs,
+        label: "Other MAC addresses",
+        help: "The MAC addresses of its other interfaces, such as Wi-Fi, comma-separated",
+        bytes_max: 4 * FIELD_BYTES_MAX,
+        column_names: "othermacs othermacaddresses mac2 macaddress2 macadresse2 secondarymac \
+            secondarymacaddress wifimac wifimacaddress wirelessmac wirelessmacaddress wlanmac \
+            wlanmacaddress wlanmacadresse macwifi macwlan macaddresswifi macadressewlan",
         ..TEXT
     },
     FieldSpec {

@@ -1,7 +1,7 @@
 //! How a list says that a device supports life. A part of a cell is enough to say that it does;
 //! only a whole cell says that it does not.
 
-use super::meaning::{Meaning, is_blank, yes_or_no};
+use super::meaning::{Meaning, yes_or_no};
 use super::names::{rank, terms};
 use crate::field::standard_criticality;
 
@@ -32,7 +32,6 @@ pub(super) fn read_mark(cell: &str) -> Meaning {
     match yes_or_no(cell) {
         Some(true) => Meaning::Yes,
         Some(false) => Meaning::No,
-        None if is_blank(cell) => Meaning::Ignore,
         None if is_denied => Meaning::No,
         None if is_yes_with_remark || is_most_critical(cell) => Meaning::Yes,
         None => Meaning::Unknown,

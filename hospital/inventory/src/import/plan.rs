@@ -13,7 +13,7 @@ use super::mapping::Target;
 use super::planned_row::{Change, MatchedBy, Outcome, PlannedRow};
 use super::record::{Form, KEYS, Record, comparable, key_text};
 use super::replacement::{Overwrite, are_different_models};
-use crate::field::{Field, Fields};
+use crate::field::{Field, Fields, macs_in};
 use crate::row::Row;
 use crate::snapshot::Snapshot;
 
@@ -102,6 +102,7 @@ struct Devices<'a> {
     are_classes_known: bool,
     by_id: BTreeMap<&'a str, &'a Row>,
     by_key: HashMap<(Field, String), Vec<&'a Row>>,
+    by_other_mac: HashMap<String, Vec<&'a Row>>,
     by_observed_mac: HashMap<String, Vec<&'a Row>>,
 }
 
@@ -113,21 +114,29 @@ impl<'a> Devices<'a> {
             are_classes_known: !snapshot.may_lack_critical_class,
             by_id: rows.clone().map(|row| (&*row.id, row)).collect(),
             by_key: HashMap::new(),
+            by_other_mac: HashMap::new(),
             by_observed_mac: HashMap::new(),
         };
         for row in rows {
             for key in keys(&row.declared) {
                 devices.by_key.entry(key).or_default().push(row);
             }
+            if !row.is_in_service() {
+                continue;
+            }
+
+            for mac in macs_in(row.declared.get(Field::OtherMacs)) {
+                devices.by_other_mac.entry(mac).or_default().push(row);
+            }
             let mac = comparable(Field::Mac, row.observed_value(Field::Mac));
-            if !mac.is_empty() && row.is_in_service() {
+            if !mac.is_empty() {
                 devices.by_observed_mac.entry(mac).or_default().push(row);
             }
         }
         devices
     }
 
-    /// The record with one MAC address, and without damaged keys that no device has.
+    /// The record with a known MAC address first, and without damaged keys that no device has.
     fn with_usable_keys<'r>(&self, record: &'r Record) -> Cow<'r, Record> {
         let mut usable = Cow::Borrowed(record);
         let is_held =
@@ -138,8 +147,8 @@ impl<'a> Devices<'a> {
             .macs
             .iter()
             .find(|mac| self.by_observed_mac.contains_key(*mac));
-        if let Some(mac) = declared.or(observed) {
-            usable.to_mut().fields.set(Field::Mac, mac);
+        if let Some(mac) = declared.or(observed).filter(|_| record.macs.len() > 1) {
+            usable.to_mut().choose_mac(mac);
         }
 
         for suspect in &record.suspects {
@@ -253,10 +262,18 @@ impl<'a> Devices<'a> {
                 _ => {}
             }
         }
-        let observed = self.by_observed_mac.get(record.fields.get(Field::Mac));
-        let observed = observed.filter(|all| all.len() == 1).map(|all| all[0]);
+
+        let [other, observed] = [&self.by_other_mac, &self.by_observed_mac].map(|by_mac| {
+            let holders = by_mac.get(record.fields.get(Field::Mac));
+            holders.filter(|all| all.len() == 1).map(|all| all[0])
+        });
         // An import that was interrupted has enrolled a device without its asset number.
-        let weak = [(by_id, MatchedBy::Id), (observed, MatchedBy::ObservedMac)].into_iter();
+        let weak = [
+            (by_id, MatchedBy::Id),
+            (other, MatchedBy::Key(Field::OtherMacs)),
+            (observed, MatchedBy::ObservedMac),
+        ]
+        .into_iter();
         let mut weak = weak.filter_map(|(device, matched_by)| Some((device?, matched_by)));
         Ok(weak.find(|(device, _)| !contradicts(device, record)))
     }
@@ -400,6 +417,13 @@ fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
         if after.is_empty() || before == after {
             return false;
         }
+
+        // A list of the wireless network knows only one of a device's interfaces.
+        let names_one_mac = *field == Field::Mac && listed.get(Field::OtherMacs).is_empty();
+        if names_one_mac && declared.has_other_mac(after) {
+            return false;
+        }
+
         if KEYS.contains(field) && !before.is_empty() {
             key_text(*field, before) != key_text(*field, after)
         } else {
@@ -420,6 +444,7 @@ fn not_as_observed(device: &Row, listed: &Fields) -> Vec<Change> {
         before: device.observed_value(field).to_owned(),
         after: listed.get(field).to_owned(),
     });
-    let differs = |it: &Change| device.contradicts(it.field, &it.after);
+    let differs =
+        |it: &Change| device.contradicts(it.field, &it.after) && !listed.has_other_mac(&it.before);
     compared.into_iter().filter(differs).collect()
 }

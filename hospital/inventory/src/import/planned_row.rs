@@ -191,14 +191,6 @@ impl PlannedRow {
 
     /// Notes where Ward has chosen between several statements of the row.
     pub(super) fn note_choices(&mut self, record: &Record, now_ms: u64) {
-        if record.macs.len() > 1 && self.changes(Field::Mac) {
-            let all = record.macs.join(", ");
-            let chosen = record.fields.get(Field::Mac);
-            self.add_note(&format!(
-                "of the MAC addresses {all}, only {chosen} is read"
-            ));
-        }
-
         if record.status.is_in_service
             && let Some(status) = record.status.not_in_service(now_ms)
         {

@@ -1,5 +1,7 @@
 //! One row of a file, read by a mapping.
 
+use std::collections::BTreeSet;
+
 use spreadsheet::{Row, cell, conversions};
 
 use super::mapping::{Mapping, Target};
@@ -8,8 +10,8 @@ use super::names::{normal, rank};
 use super::status::Status;
 use super::topic::Topic;
 use crate::field::{
-    Field, Fields, MOST_CRITICAL, Mds2Answer, check_value, correction, needs_naming, normal_mac,
-    standard_criticality,
+    Field, Fields, MOST_CRITICAL, Mds2Answer, check_value, correction, macs_in, needs_naming,
+    normal_mac, standard_criticality,
 };
 use crate::search::mac_part;
 
@@ -24,7 +26,7 @@ pub struct Record {
     pub(super) suspects: Vec<Suspect>,
     /// The cells that are not in `fields` because they cannot be used, and why.
     pub(super) unusable: Vec<(Field, String)>,
-    /// All MAC addresses of a cell that has several. `fields` has the first.
+    /// The addresses in the column of [`Field::Mac`]. Any of them can become that field.
     pub(super) macs: Vec<String>,
     /// Why the whole row cannot be read.
     pub problem: Option<String>,
@@ -86,14 +88,23 @@ impl Record {
                 continue;
             }
 
-            if *target == Target::Field(Field::Mac) && normal_mac(&text).is_none() {
-                record.macs = macs_in(&text);
+            if *target == Target::Field(Field::Mac) {
+                record.macs = real_macs(&text);
                 text = record.macs.first().cloned().unwrap_or(text);
+            } else if *target == Target::Field(Field::OtherMacs) {
+                let macs = real_macs(&text);
+                if !macs.is_empty() {
+                    text = macs.join(", ");
+                }
             }
             if let Some(problem) = damage(*target, &text).or_else(|| malformed(*target, &text)) {
                 record.suspect(*target, column, &text, &problem);
             }
             record.add(*target, text);
+        }
+
+        if let Some(first) = record.macs.first().cloned() {
+            record.choose_mac(&first);
         }
 
         // Joined columns can be too long together.
@@ -109,6 +120,19 @@ impl Record {
         }
 
         record
+    }
+
+    /// Makes one address its MAC address, and the rest its other ones.
+    pub(super) fn choose_mac(&mut self, chosen: &str) {
+        let mut others = BTreeSet::from_iter(macs_in(self.fields.get(Field::OtherMacs)));
+        others.extend(self.macs.iter().cloned());
+        others.remove(chosen);
+
+        self.fields.set(Field::Mac, chosen);
+        if !others.is_empty() {
+            self.fields
+                .set(Field::OtherMacs, Vec::from_iter(others).join(", "));
+        }
     }
 
     /// Takes the meaning of a cell in place of its text.
@@ -234,13 +258,13 @@ fn unknown_value(column: &str, text: &str) -> String {
     format!("{column} is {value}, which Ward does not know: say what it means with --value")
 }
 
-/// The addresses in a cell such as `LAN 02:00:00:11:22:02, WLAN 02:00:00:11:22:03`.
-fn macs_in(text: &str) -> Vec<String> {
-    let parts = text.split([' ', ',', ';', '/', '|', '(', ')', '=']);
-    let macs = parts.filter_map(normal_mac);
+/// The addresses in a cell, without placeholders.
+fn real_macs(text: &str) -> Vec<String> {
+    // A single address may have blanks between its bytes.
+    let mut macs = normal_mac(text).map_or_else(|| macs_in(text).collect(), |mac| vec![mac]);
 
-    macs.filter(|mac| !is_placeholder(Target::Field(Field::Mac), mac))
-        .collect()
+    macs.retain(|mac| !is_placeholder(Target::Field(Field::Mac), mac));
+    macs
 }
 
 fn one_line(cell: &str) -> String {
@@ -257,7 +281,7 @@ fn value_of(target: Target, text: &str) -> String {
         Field::Criticality,
     ];
     match target {
-        Target::Field(Field::Mac)
+        Target::Field(Field::Mac | Field::OtherMacs)
             if text.split(':').filter(|byte| !byte.is_empty()).count() == 6 =>
         {
             mac_part(&text).unwrap_or(text)
@@ -298,6 +322,14 @@ pub(super) fn is_placeholder(target: Target, text: &str) -> bool {
     let name = normal(text);
     if target == Target::Device {
         return name.is_empty();
+    }
+    if target == Target::Field(Field::OtherMacs) {
+        return is_placeholder(Target::Field(Field::Mac), text);
+    }
+    if target == Target::Field(Field::Mac)
+        && normal_mac(text).is_some_and(|mac| SHARED_MACS.contains(&&*mac))
+    {
+        return true;
     }
     if matches!(target, Target::Field(field) if Mds2Answer::FIELDS.contains(&field)) {
         // Here `N/A` is an answer.
@@ -342,6 +374,22 @@ fn malformed(target: Target, cell: &str) -> Option<String> {
 }
 
 const ID_BYTES_MAX: usize = 64;
+
+/// Virtual adapters that have the same address on every computer.
+const SHARED_MACS: &[&str] = &[
+    // Windows: RAS, PPTP, PPPoE and loopback
+    "20:41:53:59:4e:ff",
+    "50:50:54:50:30:30",
+    "33:50:6f:45:30:30",
+    "02:00:4c:4f:4f:50",
+    // The hosts of VMware and VirtualBox
+    "00:50:56:c0:00:01",
+    "00:50:56:c0:00:08",
+    "0a:00:27:00:00:00",
+    // The VPN clients of Cisco and Fortinet
+    "00:05:9a:3c:7a:00",
+    "00:09:0f:fe:00:01",
+];
 
 #[cfg(test)]
 mod tests {

@@ -1,7 +1,7 @@
 //! The kinds of column whose values have a meaning, and which values Ward knows in each.
 
 use super::criticality::{read_category, read_mark};
-use super::meaning::{Meaning, is_blank, value_key};
+use super::meaning::{Meaning, value_key};
 use super::status::StatusColumn;
 use crate::field::{Field, Mds2Answer, is_sensitive};
 
@@ -33,7 +33,7 @@ impl Topic {
     /// What a cell means if no person has said so.
     pub(super) fn read(self, cell: &str) -> Meaning {
         match self {
-            Self::LifeSupport { is_negated: true } if !is_blank(cell) => Meaning::Unknown,
+            Self::LifeSupport { is_negated: true } => Meaning::Unknown,
             Self::LifeSupport { .. } => read_mark(cell),
             Self::Criticality => read_category(&value_key(cell)),
             Self::Status(column) => column.read(cell),

@@ -204,7 +204,7 @@ fn models_may_share_a_serial_and_a_device_may_have_two_mac_addresses() {
 
     assert_eq!(
         results(&plan(&site, &lines)),
-        ["Match ct", "New b1", "New b2", "Match mon-2"]
+        ["Match ct", "New b1", "New b2", "Differs mon-2"]
     );
 }
 

@@ -6,6 +6,7 @@ mod classes;
 mod diagnoses;
 mod exports;
 mod imports;
+mod macs;
 mod meanings;
 mod paths;
 mod rows;

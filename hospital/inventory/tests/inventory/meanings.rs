@@ -59,9 +59,9 @@ fn only_a_plain_no_or_an_empty_mark_lets_the_category_decide() {
             "Yes|✓|✔\u{fe0f}|ü|\u{f0fc}|-1|1.0|Ｙ|tak|Yes (battery)|Yes*|Life Support",
             "life-support",
         ),
-        ("No|N|0|FALSE|nein|☐|-||Non-Life Support", "diagnostic"),
+        ("No|N|0|FALSE|nein|☐||Non-Life Support", "diagnostic"),
         (
-            "●|○|✗|O|P|LS|2|?|n/a|TBD|#N/A|No?|No*|No¹|No, but in ICU|Yes/No|not sure",
+            "-|—|●|○|✗|O|P|LS|2|?|n/a|TBD|#N/A|No?|No*|No¹|No, but in ICU|Yes/No|not sure",
             "?",
         ),
     ] {

@@ -187,8 +187,8 @@ fn a_cell_that_matters_is_read_or_named() {
         (
             "MAC",
             "LAN 0200.0000.0001 / 0200.0000.0002",
-            "1: 02:00:00:00:00:01|1",
-            "00:02, only",
+            "1: 02:00:00:00:00:01|1|02:00:00:00:00:02",
+            "",
         ),
         ("Location;Room", "ICU;04. Jan", "1: ICU|1", "Room is"),
         ("Status Description", "Disposed", "", "not enrolled"),

@@ -11,7 +11,9 @@ use common::error::Error;
 use common::networks::parse_network;
 use common::reason::Reason;
 use futures::future::{try_join, try_join_all, try_join3};
-use inventory::{Declared, Observed, Snapshot, collector_client, within};
+use inventory::{
+    Declared, Observed, Snapshot, collector_client, has_unexplained_mac, observed_macs, within,
+};
 use ipnet::IpNet;
 use kms_client::Client;
 
@@ -137,15 +139,7 @@ impl Site {
             }
         };
 
-        // Only the list of all devices shows whose declared MAC address a host has.
         let hosts = observed.hosts.iter();
-        if hosts
-            .clone()
-            .any(|host| host.device_id.is_empty() && !host.mac.is_empty())
-        {
-            self.complete(client).await?;
-        }
-
         let mut ids = BTreeSet::from_iter(hosts.map(|host| host.device_id.as_str()));
         ids.extend(
             observed
@@ -155,6 +149,14 @@ impl Site {
         );
         ids.remove("");
         self.add_devices(client, ids).await?;
+
+        // Only the list of all devices shows whose declared MAC address such a host has.
+        let matched = &self.declarations.declared.devices;
+        if has_unexplained_mac(&observed.hosts, matched, &observed_macs(&observed.devices)) {
+            let documents = load_named(client, DocumentKind::Device);
+            let ((), documents) = Box::pin(try_join(self.complete(client), documents)).await?;
+            self.declarations.declared.to_mut().documents = documents;
+        }
 
         let declared = self.declarations.declared.to_mut();
         declared.classes = classes?;

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use collector_api::v1::{Host, ListHostsRequest};
+use inventory::{Declared, match_declared_macs, observed_macs};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -31,8 +32,10 @@ struct HostList {
 pub(super) async fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
     let collector = connect(global).await?;
     let mut hosts = collector.list_hosts(ListHostsRequest {}).await?.hosts;
-    let devices = crate::client::client(global)?.list_devices().await?;
-    inventory::match_declared_macs(&mut hosts, &devices);
+    let observed = collector.list_observed_devices().await?;
+    let declared = Declared::load(&crate::client::client(global)?).await?;
+    match_declared_macs(&mut hosts, &declared, &observed_macs(&observed));
+
     let all = hosts.len();
     hosts.retain(|host| !arguments.unknown || host.confidence != "certain");
     print(global.format(), &HostList { hosts, all })
