@@ -106,6 +106,8 @@ enum Cause {
     /// Of the archive, and whether the device is blocked for that.
     Archive(Lack, bool),
     StaleAddress,
+    /// A floating address cannot move to or from this host.
+    NoFailover,
 }
 
 impl Health {
@@ -222,9 +224,9 @@ impl Health {
         let required_rules = self.0.required_rules.load();
         let rules = required_rules.check();
         let rules_faults = rules.by_device();
-        let mut concerned = BTreeMap::<Cause, Vec<&DeviceId>>::new();
-        if rules.is_bridge_blocked {
-            concerned.insert(Cause::BridgeBlocked, devices.clone());
+        let mut concerned = BTreeMap::new();
+        for cause in self.host_faults(rules.is_bridge_blocked) {
+            concerned.insert(cause, devices.clone());
         }
         let unserved_devices = self
             .0
@@ -285,6 +287,13 @@ impl Health {
             devices: devices.len(),
             faults,
         }
+    }
+
+    /// The faults that concern all devices alike.
+    fn host_faults(&self, is_bridge_blocked: bool) -> impl Iterator<Item = Cause> {
+        let bridge = is_bridge_blocked.then_some(Cause::BridgeBlocked);
+        let failover = self.lacks_failover().then_some(Cause::NoFailover);
+        bridge.into_iter().chain(failover)
     }
 
     fn listener_fault(&self, device: &DeviceId) -> Option<Cause> {
@@ -492,7 +501,8 @@ fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
 }
 
 impl Cause {
-    const ALL: [Self; 25] = [
+    const ALL: [Self; 26] = [
+        Self::NoFailover,
         Self::BridgeBlocked,
         Self::Firewall(RulesFault::SomeDropped),
         Self::Firewall(RulesFault::AllDropped),
@@ -542,6 +552,7 @@ impl Cause {
             | Self::NoAddress(Extent::Some) => "partly_served",
             Self::Archive(_, false) => "not_archived",
             Self::Firewall(RulesFault::Unconfirmed | RulesFault::Unrecorded)
+            | Self::NoFailover
             | Self::StaleAddress => AT_RISK,
         }
     }
@@ -554,6 +565,7 @@ impl Cause {
             Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => "HOST_FIREWALL",
             Self::BridgeBlocked => routes::BRIDGE_BLOCKED,
             Self::Firewall(_) => routes::NO_FIREWALL_RULES,
+            Self::NoFailover => "NO_FAILOVER",
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
             Self::NoCertificate => "NO_CERTIFICATE",
@@ -614,6 +626,10 @@ impl Cause {
             Self::NoCore => {
                 "no core gateway of their route answers; start one, or check the network between \
                     them"
+            }
+            Self::NoFailover => {
+                "keepalived does not check this gateway, or the link to the devices is down; see \
+                    `systemctl status keepalived` and the cable"
             }
             Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
             Self::NoAddress(_) => {

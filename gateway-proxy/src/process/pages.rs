@@ -47,8 +47,16 @@ pub(crate) fn ready(health: &Health, uri: &Uri) -> (StatusCode, String) {
 pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<AbortOnDrop<()>> {
     let listener = PageListener::new(Listener::new(listener)?, OPS_CONNECTIONS_MAX);
     let recorder = recorder();
+    let live = {
+        let health = health.clone();
+        move || async move {
+            health.record_request();
+            "live\n"
+        }
+    };
+
     let app = Router::new()
-        .route("/live", get(|| async { "live\n" }))
+        .route("/live", get(live))
         .route(
             "/ready",
             get(move |uri: Uri| async move { ready(&health, &uri) }),

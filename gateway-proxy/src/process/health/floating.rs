@@ -24,6 +24,7 @@ pub(super) struct Observations {
     /// The addresses that this host has had since their connections were last ended.
     used: BTreeSet<IpAddr>,
     levels: LevelHistory,
+    lacks_failover: bool,
 }
 
 impl Health {
@@ -39,10 +40,22 @@ impl Health {
 
         self.record_level(condition);
         let now = sys::clock::boottime();
+        self.record_request();
         match required {
             Some(level) => self.observations().levels.passes(level, now),
             None => self.observations().levels.passes_single_check(now),
         }
+    }
+
+    /// Something has asked for `/ready` or `/live`. An installed keepalived.conf may use either.
+    pub(crate) fn record_request(&self) {
+        self.observations()
+            .levels
+            .record_request(sys::clock::boottime());
+    }
+
+    pub(super) fn lacks_failover(&self) -> bool {
+        self.observations().lacks_failover
     }
 
     pub(super) fn observe_floating(&self, condition: &Condition) {
@@ -54,6 +67,11 @@ impl Health {
             has_links &= floating.is_present || link::is_up(floating.address);
         }
         self.0.floating.set_link(has_links);
+
+        let is_member = !self.0.floating.addresses().is_empty();
+        let mut observations = self.observations();
+        let lacks_checks = observations.levels.lacks_checks(sys::clock::boottime());
+        observations.lacks_failover = is_member && (lacks_checks || !has_links);
     }
 
     /// Reads the addresses from the kernel. A change is reported to the KMS at once.

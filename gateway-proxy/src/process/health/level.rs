@@ -37,6 +37,8 @@ pub(super) struct LevelHistory {
     /// Since when the host has had a floating address.
     holder_since: Option<Duration>,
     last_level_check: Option<Duration>,
+    /// Of any health page. Before the first request, when the gateway started.
+    last_request: Option<Duration>,
 }
 
 impl LevelHistory {
@@ -51,6 +53,23 @@ impl LevelHistory {
             self.complete_changed = now;
         }
         self.holder_since = is_holder.then(|| self.holder_since.unwrap_or(now));
+        self.last_request.get_or_insert(now);
+    }
+
+    pub(super) fn record_request(&mut self, now: Duration) {
+        self.last_request = Some(now);
+    }
+
+    /// Whether keepalived should be checking this gateway, and is not.
+    pub(super) fn lacks_checks(&self, now: Duration) -> bool {
+        let is_overdue = |at: Duration| now > at + CHECK_PAUSE_MAX;
+
+        match self.last_level_check {
+            // Requests without a level are then those of a monitor.
+            Some(at) => is_overdue(at),
+            // A host may have the address permanently until its standby is set up.
+            None => self.holder_since.is_none() && self.last_request.is_some_and(is_overdue),
+        }
     }
 
     /// For a keepalived that lowers the host's priority for each level that fails.
@@ -103,6 +122,9 @@ const TURN_TIME: Duration = Duration::from_secs(30);
 /// While levels are checked, a request without one is not keepalived's.
 const LEVEL_CHECK_AGE_MAX: Duration = Duration::from_secs(3);
 
+/// keepalived checks every second. This leaves time for its restart.
+const CHECK_PAUSE_MAX: Duration = Duration::from_secs(5);
+
 #[cfg(test)]
 mod tests {
     use super::Level::{Accepting, Complete, Serving, Unusable};
@@ -148,6 +170,26 @@ mod tests {
             }
         }
         assert_eq!(priority(member(Complete, Unusable, true), 100), [false; 3]);
+    }
+
+    #[test]
+    fn a_member_notices_that_keepalived_does_not_check_it() {
+        let at = Duration::from_secs;
+        assert!(!member(Complete, Complete, true).lacks_checks(at(100)));
+
+        let mut standby = member(Complete, Complete, false);
+        assert!(standby.lacks_checks(at(100)), "it never ran");
+        standby.record_request(at(100));
+        assert!(!standby.lacks_checks(at(101)), "it has a single check");
+
+        for is_holder in [false, true] {
+            let mut history = member(Complete, Complete, is_holder);
+            history.passes(Serving, at(100));
+            assert!(!history.lacks_checks(at(101)));
+
+            history.record_request(at(110));
+            assert!(history.lacks_checks(at(110)), "only a monitor asks");
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The cluster and who is attached to it.
 
+mod address_conflicts;
 pub(crate) mod announce_gateway;
 mod assess;
 pub(crate) mod fitness;
