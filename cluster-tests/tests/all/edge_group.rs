@@ -2,9 +2,11 @@
 //! shipped for it, and while no host has the address.
 
 use std::fs;
+use std::io::Write;
 use std::net::TcpStream;
 use std::time::Duration;
 
+use cluster_tests::peers::hl7;
 use cluster_tests::process::service::signal;
 use cluster_tests::process::wait;
 use cluster_tests::scenario::edge_failover::{self, EDGES, EdgeGroup, FLOATING, TOOLS};
@@ -36,7 +38,9 @@ fn keepalived_moves_the_address_and_no_acknowledged_message_is_lost() {
         );
     }
     the_mac_address_moves_too(&group);
+    hardened_hosts_serve(&group);
     a_frozen_gateway_loses_the_address(&group);
+    two_holders_are_reported_and_reset_no_connection(&group);
     an_order_is_effective_while_both_are_active(&group);
     group.operator("cluster revoke-gateway edge-1 --yes");
     wait::until("the revoked edge serves nothing", || {
@@ -59,6 +63,62 @@ fn the_mac_address_moves_too(group: &EdgeGroup) {
         .shell("devices", "ip neighbour show 10.20.0.4");
     let entry = String::from_utf8(entry).expect("text");
     assert!(entry.contains("00:00:5e:00:01:57"), "{entry}");
+}
+
+/// A single edge works with all of these. They stay for the rest of the test.
+fn hardened_hosts_serve(group: &EdgeGroup) {
+    let harden = "for interface in /proc/sys/net/ipv4/conf/*; do
+            cd $interface
+            echo 1 > rp_filter; echo 1 > arp_filter; echo 2 > arp_ignore; echo 0 > arp_announce
+        done
+        nft 'flush ruleset; add table inet host
+            add chain inet host input { type filter hook input priority 0; policy drop; }
+            add rule inet host input iif { lo, eth0 } accept'";
+
+    for edge in EDGES {
+        group.network.shell(edge, harden);
+        wait::until("keepalived loads its rules again", || {
+            let tables = String::from_utf8(group.network.shell(edge, "nft list tables"));
+            tables.expect("text").contains("floating_mac").then_some(())
+        });
+    }
+    the_mac_address_moves_too(group);
+}
+
+fn two_holders_are_reported_and_reset_no_connection(group: &EdgeGroup) {
+    let set_vrrp = |verdict: &str| {
+        let line = format!("nft insert rule inet host input ip protocol 112 {verdict}");
+        for edge in EDGES {
+            group.network.shell(edge, &line);
+        }
+    };
+
+    set_vrrp("drop");
+    wait_for_fault(group, "ADDRESS_CONFLICT", true);
+
+    // The exchange spans several announcements of both hosts, and ARP requests that both receive.
+    let connect = || TcpStream::connect(FLOATING).expect("a connection");
+    let mut tcp = group.network.within("devices", connect);
+    tcp.set_read_timeout(Some(TIMEOUT)).expect("a socket");
+    for _ in 0..15 {
+        group
+            .network
+            .shell("devices", "ip neighbour flush all; sleep 0.2");
+        tcp.write_all(&hl7::message("probe", "Doe^Jo"))
+            .expect("no reset");
+        assert!(hl7::read_frame(&mut tcp).expect("no reset").is_some());
+    }
+
+    set_vrrp("accept");
+    wait_for_fault(group, "ADDRESS_CONFLICT", false);
+    wait_for_fault(group, "NO_FAILOVER", false);
+    group.wait_for_answer("devices");
+}
+
+fn wait_for_fault(group: &EdgeGroup, fault: &str, is_reported: bool) {
+    wait::until(&format!("{fault} is reported: {is_reported}"), || {
+        (group.operator("cluster status").contains(fault) == is_reported).then_some(())
+    });
 }
 
 fn a_frozen_gateway_loses_the_address(group: &EdgeGroup) {
@@ -120,6 +180,7 @@ fn a_member_without_the_address_is_ready_also_after_an_upgrade_and_without_the_k
     assert!(!group.is_answered("devices", FLOATING, Duration::from_secs(1)));
     a_route_of_the_file_passes_the_check(&group, member);
     an_address_that_no_host_has_is_not_healthy(&group, member);
+    wait_for_fault(&group, "NO_FAILOVER", true);
 
     gateway(&group, EDGES[0], "upgrade");
     let _successor = Successor::of(&group, EDGES[0]);
