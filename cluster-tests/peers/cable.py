@@ -4,7 +4,7 @@
 `cable.py tcp|udp ADDRESS PORT TEXT N`  sends TEXT N times in one message, and prints the answer
 `cable.py stream PORT TEXT ADDRESS...`  sends TEXT over TCP, UDP and in fragments until it is killed
 `cable.py hold listen|connect ADDRESS PORT`  has one idle connection, and prints how it ends
-`cable.py frames PORT_NAME TEXT`        sends frames of the link layer, and tagged ones with TEXT
+`cable.py frames PORT_NAME TEXT`        sends frames of the link layer, and tags and fragments with TEXT
 """
 import contextlib
 import itertools
@@ -98,6 +98,19 @@ def frames(name, text):
         words = [0x4500, 20 + len(udp), 0, 0, 0x4011, 0, 0x0A01, 0x0040, 0x0A03, 0x0007]
         words[5] = 0xFFFF - sum(words) % 0xFFFF
         send("020000000001", bytes.fromhex("8100 0007 0800") + struct.pack("!10H", *words) + udp)
+
+    def fragments(ip_id, port, positions, payload):
+        for position in positions:
+            body = struct.pack("!4H", 4000, port, 192, 0) + payload.ljust(56)
+            offset = (0x2000 if position < 2 else 0) + 8 * position
+            words = [0x4500, 84, ip_id, offset, 0x4011, 0, 0x0A01, 0x0040, 0x0A03, 0x0007]
+            words[5] = 0xFFFF - sum(words) % 0xFFFF
+            send("020000000001", b"\x08\x00" + struct.pack("!10H", *words) + body)
+
+    # A route's datagram reuses the id of an unfinished one, and of a complete one.
+    for ip_id, unrouted, routed in [(1, [0], [0, 1, 2]), (2, [0, 1, 2], [2, 1])]:
+        fragments(ip_id, 9, unrouted, b"")
+        fragments(ip_id, 2575, routed, text.encode())
 
     send("0180c2000003", b"\x88\x8eframe-eapol")
     send("0180c2000000", b"\x00\x2eframe-stp")

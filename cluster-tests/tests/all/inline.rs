@@ -106,6 +106,13 @@ fn routes_need_no_change_of_the_device(lab: &Lab) {
     }
 }
 
+fn fragments_to_a_port_without_a_route_pass(lab: &Lab) {
+    for server in [SERVER, SERVER_V6] {
+        let command = format!("python3 \"$CABLE\" udp {server} 2576 call 1000");
+        lab.until("device", &command, &"call".repeat(1000));
+    }
+}
+
 fn a_host_on_the_uplink_is_not_the_device(lab: &Lab) {
     lab.sh("near", "ip route add 10.3.0.7 via 10.1.0.9");
     let printed = lab
@@ -301,6 +308,7 @@ fn a_box_protects_its_device_and_leaks_nothing() {
         "device",
         &format!("python3 \"$CABLE\" frames eth1 {PLANTED}"),
     );
+    fragments_to_a_port_without_a_route_pass(&lab);
     a_host_on_the_uplink_is_not_the_device(&lab);
     host::a_new_route_resets_an_idle_connection_on_both_sides(&mut lab);
     host::the_rules_outlast_a_stop_of_nftables(&mut lab);

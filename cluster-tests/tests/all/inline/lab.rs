@@ -70,7 +70,7 @@ impl Lab {
         }
         for (name, host, arguments) in [
             ("lab", "server", "2575 seen 10.3.0.7 fd00:3::7"),
-            ("other", "server", "2576 seen 10.3.0.7"),
+            ("other", "server", "2576 seen 10.3.0.7 fd00:3::7"),
             ("near", "near", "2575 seen 10.1.0.7"),
         ] {
             lab.start(name, host, &format!("python3 \"$CABLE\" serve {arguments}"));

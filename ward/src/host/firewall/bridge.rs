@@ -24,6 +24,10 @@ pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String
     let bridge = &inline.bridge;
     let port = &inline.device_port;
     let tables = tables(&table, port, rules);
+    let fragments: String = servers(&rules.only(Transport::Udp))
+        .map(|(family, _)| unrouted_fragments(&table, port, family))
+        .collect();
+
     let mut routing = String::new();
     let mut answers = String::new();
     for (family, servers) in servers(rules) {
@@ -57,7 +61,7 @@ then
         ip link set dev {port} nomaster down
     exit 1
 fi
-
+{fragments}
 # Answers have the server's address, and go straight to the device, whatever its subnet.
 {routing}
 if {{ ip link show dev {bridge} up | grep -q . && ip link show dev {port}; }} > /dev/null 2>&1; then
@@ -84,8 +88,11 @@ pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> 
             routing += &format!("{} &&\n", has_rule(family, server));
         }
     }
+
+    // Traffic changes the named sets, and a changed listing would reload the rules.
     format!(
-        "listed=$(nft -n list table bridge {table} || true)\necho \"$listed\"\n\
+        "listed=$(nft -n list table bridge {table} | sed '/^\tset /,/^\t}}/d')\n\
+         echo \"$listed\"\n\
          set -- $(ip -br link show dev {bridge} up || true)\n\
          if echo \"$listed\" | grep -q \"ether daddr set ${{3:-none}}\" &&\n{routing}\
          ip link show dev {port} | grep -qF ' master {bridge} '\nthen echo {COMPLETE}\nfi\n"
@@ -174,6 +181,38 @@ fn requests(rules: &RuleSet, condition: &str, action: &str) -> String {
         text += &set_rule(&fields, &Vec::from_iter(ports), action);
     }
     text
+}
+
+/// A command that lets a datagram's later fragments pass if its first one was not for a route.
+///
+/// An id may next be that of a route's datagram. So it is removed with the last fragment, with any
+/// other first fragment, and after a second. Whatever is not in the set stays in the box.
+fn unrouted_fragments(table: &str, port: &str, family: Family) -> String {
+    let ip = family.nft;
+    let set = format!("unrouted_{ip}");
+    // With the id first, no release reads an element as a route's rule.
+    let key = format!("{} . {ip} saddr . {ip} daddr", family.fragment_id);
+
+    let from_device = format!("iifname \"{port}\" meta l4proto udp");
+    let first = format!("{from_device} {}", family.first_fragment);
+    let later = format!("{from_device} {} {key} @{set}", family.later_fragment);
+    let last = family.last_fragment;
+    // A fragment that is too short to have a port has no mark either.
+    let is_unrouted = format!("meta mark != {MARK} udp dport != 0");
+
+    format!(
+        "
+# Fragments to a server's other ports pass. If nft is too old for this, all else still works.
+nft -f - <<END || true
+add set bridge {table} {set} {{ typeof {key}; flags dynamic, timeout; timeout 1s; size 65535; }}
+insert rule bridge {table} requests {later} accept
+add rule bridge {table} requests {first} delete @{set} {{ {key} }}
+add rule bridge {table} requests {first} {is_unrouted} update @{set} {{ {key} }}
+insert rule bridge {table} bridged {later} accept
+insert rule bridge {table} bridged {later} {last} delete @{set} {{ {key} }} accept
+END
+"
+    )
 }
 
 /// The addresses of the servers, for each family that has some.

@@ -293,8 +293,13 @@ pub(super) struct Family {
     pub(super) nft: &'static str,
     icmp: &'static str,
     pub(super) ip: &'static str,
+    pub(super) first_fragment: &'static str,
     /// Matches each fragment but the first.
     pub(super) later_fragment: &'static str,
+    /// Matches the last of the later fragments.
+    pub(super) last_fragment: &'static str,
+    /// The field that is the same in all fragments of a packet.
+    pub(super) fragment_id: &'static str,
     /// Matches the ICMP messages that quote a packet.
     pub(super) errors: &'static str,
     /// Matches those of them that quote a datagram.
@@ -337,7 +342,10 @@ pub(super) const FAMILIES: [Family; 2] = [
         nft: "ip",
         icmp: "icmp",
         ip: "ip -4",
+        first_fragment: "ip frag-off & 0x3fff == 0x2000",
         later_fragment: "ip frag-off & 0x1fff != 0",
+        last_fragment: "ip frag-off & 0x2000 == 0",
+        fragment_id: "ip id",
         errors: "icmp type { 3-5, 11, 12 }",
         quotes_udp: "@th,136,8 17",
     },
@@ -346,7 +354,10 @@ pub(super) const FAMILIES: [Family; 2] = [
         nft: "ip6",
         icmp: "ipv6-icmp",
         ip: "ip -6",
+        first_fragment: "frag frag-off 0 frag more-fragments 1",
         later_fragment: "frag frag-off != 0",
+        last_fragment: "frag more-fragments 0",
+        fragment_id: "frag id",
         errors: "icmpv6 type 1-4",
         quotes_udp: "@th,112,8 17",
     },
