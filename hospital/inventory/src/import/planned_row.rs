@@ -127,6 +127,7 @@ impl PlannedRow {
             let rest = change.without(&suspect.value);
             self.leave_out(change.field, suspect.problem.clone());
             self.changes.extend(rest);
+            self.changes.sort_by_key(|change| change.field);
         }
     }
 
