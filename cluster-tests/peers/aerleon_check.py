@@ -29,7 +29,8 @@ def decide(rules, protocol, source, destination, is_answer=False):
     for rule in rules:
         if rule.protocol not in (None, protocol) or (rule.is_established and not is_answer):
             continue
-        tests = zip((*source, *destination), (rule.sources, rule.source_ports, rule.destinations, rule.ports))
+        fields = (rule.sources, rule.source_ports, rule.destinations, rule.ports)
+        tests = zip((*source, *destination), fields)
         if all(not sets or any(value in it for it in sets) for value, sets in tests):
             return rule.accepts
     return None
@@ -96,7 +97,8 @@ def find(tree, keyword):
 
 
 def values(tree, keyword):
-    return [it for words, children in find(tree, keyword) for it in words + [child[0] for child, _ in children]]
+    found = find(tree, keyword)
+    return [it for words, children in found for it in words + [child[0] for child, _ in children]]
 
 
 def juniper():
@@ -164,7 +166,8 @@ def check_lists(vendor, lists, case, client, server):
         if segment is None:
             continue
         requests, answers = (lists[f"ward-{segment}-{it}", client[0].version] for it in directions)
-        # A list without state takes any datagram from a peer whose every port is permitted for answers.
+        # A list without state takes any datagram from a peer whose every port is permitted
+        # for answers.
         if passes or protocol == "tcp":
             assert decide(requests, protocol, client, server) == passes, (vendor, segment, case)
         if passes:

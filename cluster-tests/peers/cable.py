@@ -4,7 +4,7 @@
 `cable.py tcp|udp ADDRESS PORT TEXT N`  sends TEXT N times in one message, and prints the answer
 `cable.py stream PORT TEXT ADDRESS...`  sends TEXT over TCP, UDP and in fragments until it is killed
 `cable.py hold listen|connect ADDRESS PORT`  has one idle connection, and prints how it ends
-`cable.py frames PORT_NAME TEXT`        sends frames of the link layer, and tags and fragments with TEXT
+`cable.py frames PORT_NAME TEXT`        sends link-layer frames, tags and fragments with TEXT
 """
 import contextlib
 import itertools

@@ -250,13 +250,7 @@ impl Health {
                 }
                 Leave::Over | Leave::Given if is_revoked => Some(Cause::Revoked),
                 Leave::Over => Some(Cause::NoLease),
-                Leave::Given => match unserved_devices.get(device) {
-                    Some(UnservedReason::NoCertificate) => Some(Cause::NoCertificate),
-                    Some(UnservedReason::CertificateExpired) => Some(Cause::CertificateExpired),
-                    Some(UnservedReason::NoCore) => Some(Cause::NoCore),
-                    Some(UnservedReason::SomeCores) => Some(Cause::SomeCores),
-                    None => self.archive_lacks(device),
-                },
+                Leave::Given => self.fault_of_admitted(device, unserved_devices.get(device)),
             };
             let stale = stale.contains(device).then_some(Cause::StaleAddress);
             unarchived += usize::from(matches!(cause, Some(Cause::Archive(..))));
@@ -286,6 +280,20 @@ impl Health {
             state,
             devices: devices.len(),
             faults,
+        }
+    }
+
+    fn fault_of_admitted(
+        &self,
+        device: &DeviceId,
+        unserved: Option<&UnservedReason>,
+    ) -> Option<Cause> {
+        match unserved {
+            Some(UnservedReason::NoCertificate) => Some(Cause::NoCertificate),
+            Some(UnservedReason::CertificateExpired) => Some(Cause::CertificateExpired),
+            Some(UnservedReason::NoCore) => Some(Cause::NoCore),
+            Some(UnservedReason::SomeCores) => Some(Cause::SomeCores),
+            None => self.archive_lacks(device),
         }
     }
 

@@ -33,12 +33,12 @@ pub fn match_declared_macs(hosts: &mut [Host], declared: &Declared, observed: &O
             continue;
         };
 
-        let keeps_match = if host.device_id == id {
+        let retains_match = if host.device_id == id {
             host.confidence == "certain"
         } else {
             has_observed_mac(host, observed)
         };
-        if !keeps_match {
+        if !retains_match {
             id.clone_into(&mut host.device_id);
             "certain".clone_into(&mut host.confidence);
             "it has its declared MAC address".clone_into(&mut host.match_reason);

@@ -102,7 +102,9 @@ impl Check {
             devices: ids(&|_, _| true),
             life_support: ids(&|row, _| row.criticality == MOST_CRITICAL),
             left_out: ids(&|_, own| {
-                rules.is_enforced() && !own.iter().all(|it| rules.filters(*it))
+                let is_filtered =
+                    |it: &IpAddr| rules.filters(*it) || rules.isolated.contains_key(it);
+                rules.is_enforced() && !own.iter().all(is_filtered)
             }),
             unseen: ids(&|_, own| !own.iter().any(|it| site.is_observed(*it))),
             observed_days: site.observed_days(),
@@ -113,6 +115,10 @@ impl Check {
             firewall: "",
             evidence: firewalls_of(rules, &snapshot.firewalls),
         };
+        if !snapshot.is_observed && snapshot.firewalls.is_empty() {
+            check.evidence =
+                vec!["Without a collector, it is not known which firewalls follow it.".to_owned()];
+        }
         check.doubts = site.warnings(&check);
         check.warnings = [site.losses(), check.doubts.clone()].concat();
         if rules.is_enforced() {
@@ -329,7 +335,7 @@ impl<'a> Site<'a> {
         errors.chain(reverse_errors(rules)).collect()
     }
 
-    /// A box is a host beside its device. The cluster does not know its address, so they are counted.
+    /// A box is a host beside its device. The cluster lacks their addresses, so they are counted.
     fn undeclared_boxes(&self) -> Option<String> {
         let rules = self.rules;
         let members = BTreeSet::from_iter(self.members.iter().map(|(row, _)| &row.id));

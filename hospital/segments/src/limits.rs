@@ -44,3 +44,6 @@ pub(crate) const GUARD_ATTEMPTS_MAX: usize = 5;
 /// A device has left an address if another was active there so much later. Connections of the
 /// former device can end after the new one's have begun.
 pub(crate) const ADDRESS_TAKEN_OVER_MS: u64 = 10 * 60_000;
+
+/// A device that has tried to reach a filtered peer within this time counts as cut off.
+pub(crate) const ATTEMPT_CURRENT_MS: u64 = 60 * 60_000;

@@ -1,8 +1,8 @@
 //! Finds the floating addresses that no gateway has. Each gateway knows only its own host, so a
 //! node compares the reports of a group.
 
+use core::net::IpAddr;
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 
 use routes::ADDRESS_UNASSIGNED;
 

@@ -116,9 +116,9 @@ fn aerleon_case(plan: &Plan, audit: AuditTraffic, connection: Connection) -> Val
         ends.map(|it| plan.segment_of(it.member).is_none() || passes(plan, &it, u64::MAX));
 
     let is_decided = ends.iter().zip(segments).any(|(end, rules)| {
-        rules.is_some_and(|it| {
-            let is_restricted = it.filters(end.member) && !it.contains(end.peer);
-            it.is_enforced() || is_restricted || audit == AuditTraffic::Permitted
+        rules.is_some_and(|rules| {
+            let is_restricted = rules.filters(end.member) && !rules.contains(end.peer);
+            rules.is_enforced() || is_restricted || audit == AuditTraffic::Permitted
         })
     });
     let verdict = if passing.contains(&false) {

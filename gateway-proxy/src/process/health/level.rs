@@ -177,10 +177,10 @@ mod tests {
         let at = Duration::from_secs;
         assert!(!member(Complete, Complete, true).lacks_checks(at(100)));
 
-        let mut standby = member(Complete, Complete, false);
-        assert!(standby.lacks_checks(at(100)), "it never ran");
-        standby.record_request(at(100));
-        assert!(!standby.lacks_checks(at(101)), "it has a single check");
+        let mut passive = member(Complete, Complete, false);
+        assert!(passive.lacks_checks(at(100)), "it never ran");
+        passive.record_request(at(100));
+        assert!(!passive.lacks_checks(at(101)), "it has a single check");
 
         for is_holder in [false, true] {
             let mut history = member(Complete, Complete, is_holder);

@@ -29,6 +29,8 @@ pub enum Cause {
     Revoked,
     /// It is restricted or isolated.
     Contained,
+    /// A firewall filters it, although it may be life support and nobody has chosen that.
+    CutOff,
     RouteFailed,
     /// A gateway has not applied its route yet.
     RoutePending,
@@ -64,6 +66,12 @@ impl Diagnosis {
         let ago = rounded(evidence.age());
         let why = format!("gets through: {seen} {ago} ago, through {gateway}.");
         Self::new(Cause::None, why, Advice::default(), Status::Good(evidence))
+    }
+
+    /// For a caller that knows the segments' rules.
+    #[must_use]
+    pub fn cut_off(why: String, advice: String) -> Self {
+        Self::bad(Cause::CutOff, why, advice)
     }
 
     pub(super) fn bad(cause: Cause, why: impl Into<String>, advice: impl Into<Advice>) -> Self {

@@ -20,6 +20,8 @@ use crate::plan::{OrderDocuments, Plan, Segments, declared_criticality};
 /// A change that can alter what firewalls and boxes let pass. Orders have their own guard.
 #[derive(Clone, Copy, Debug)]
 pub enum Change<'a> {
+    /// No change, to find what a device lacks now.
+    None(&'a str),
     Routes(&'a RouteChanges),
     PutReverseRoute(&'a ReverseRoute),
     RemoveReverseRoute(&'a ReverseRoute),
@@ -61,7 +63,9 @@ impl<'a> Change<'a> {
             Self::PutReverseRoute(route) | Self::RemoveReverseRoute(route) => {
                 [route.device.as_str()].into()
             }
-            Self::Move { device, .. } | Self::EnrollAgain { device, .. } => [device].into(),
+            Self::None(device) | Self::Move { device, .. } | Self::EnrollAgain { device, .. } => {
+                [device].into()
+            }
             Self::Retire(ids) => ids.iter().map(String::as_str).collect(),
             Self::Criticality(values) => values.keys().copied().collect(),
             Self::CriticalClass { devices, .. } => devices.iter().copied().collect(),
@@ -140,7 +144,7 @@ impl Declarations<'_> {
             Change::RemoveReverseRoute(route) => remove_reverse_route(declared.to_mut(), route),
             Change::Move { device, edge } => assign(declared.to_mut(), [(device, edge)].into()),
             Change::Criticality(values) => declare(declared.to_mut(), values),
-            Change::CriticalClass { .. } => {}
+            Change::None(_) | Change::CriticalClass { .. } => {}
             Change::Retire(ids) => retire(declared.to_mut(), &BTreeSet::from_iter(ids)),
             Change::EnrollAgain {
                 device,

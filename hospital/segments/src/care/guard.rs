@@ -17,7 +17,7 @@ use kms_client::documents::Segment;
 use serde::Serialize;
 
 use super::change::{Change, Declarations, Documents};
-use super::loss::{NAMES_SHOWN, refusal};
+use super::loss::{Loss, NAMES_SHOWN, refusal};
 use super::read::Site;
 use super::review::{Review, review};
 use super::sightings::Sightings;
@@ -91,6 +91,12 @@ async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<R
     let networks = site.declarations.networks_at_stake(change)?;
     Box::pin(site.observe(client, &networks)).await?;
 
+    // Any device's pool may have one of these addresses.
+    if site.collector_error.is_some() {
+        site.sightings.lacks_collector = true;
+        site.complete(client).await?;
+    }
+
     let mut decided = review(&site.declarations, change, &site.sightings)?;
     if decided.depends_on_others && !site.is_complete {
         site.complete(client).await?;
@@ -101,6 +107,12 @@ async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<R
         .warnings
         .extend(site.collector_error.as_ref().map(unobserved));
     Ok(Some(decided))
+}
+
+/// What firewalls drop of one critical device now, although nobody has chosen that.
+pub async fn lacking(client: &Client, id: &str) -> Result<Vec<Loss>, Error> {
+    let review = Box::pin(read_and_review(client, Change::None(id))).await?;
+    Ok(review.unwrap_or_default().lacking)
 }
 
 /// Comes after the retirement of a revoked device, which the cluster goes on listing as revoked.
@@ -254,11 +266,18 @@ pub async fn review_segment(
         },
     };
 
-    review(
-        &before,
-        Change::Segment { name, segment },
-        &Sightings::of(snapshot, traffic),
-    )
+    let sightings = Sightings {
+        lacks_collector: declared.collector.is_some() && !snapshot.is_observed,
+        ..Sightings::of(snapshot, traffic)
+    };
+
+    let mut decided = review(&before, Change::Segment { name, segment }, &sightings)?;
+    if sightings.lacks_collector && segment.enforced_ms != 0 {
+        let sentence = "without the collector, life support at an address that its routes do not \
+                        name is filtered unnoticed";
+        decided.warnings.push(sentence.to_owned());
+    }
+    Ok(decided)
 }
 
 impl Review {
@@ -293,8 +312,19 @@ impl Review {
         for name in changed(&self.former.ports, ports) {
             put(client, DocumentKind::Port, &name, &ports[&name]).await?;
         }
-        for name in changed(&self.former.segments, segments) {
-            store_segment(client, segments, &name, sys::clock::wall_ms()).await?;
+        // A router reads the routes at once when a segment is written, and else every 30 seconds.
+        let required = changed(&self.former.segments, segments);
+        for name in &required | &self.opened_segments {
+            match store_segment(client, segments, &name, sys::clock::wall_ms()).await {
+                Err(error) if required.contains(&name) => return Err(error),
+                Err(error) if error.reason() != Reason::Conflict => {
+                    self.warnings.push(format!(
+                        "that can take 40 s for {name}: {}",
+                        error.message()
+                    ));
+                }
+                Ok(()) | Err(_) => {}
+            }
         }
 
         Ok(Warnings::first_of(self.warnings))

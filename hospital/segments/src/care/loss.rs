@@ -26,8 +26,12 @@ pub enum Cause {
     Order { address: IpAddr, device: String },
     /// The segment filters its address.
     Filtered { address: IpAddr },
+    /// The segment filters an address of its pool, and the collector cannot say where it is.
+    Unobserved { address: IpAddr },
     /// It was seen to talk to a host that is filtered.
     Peer { address: IpAddr, port: u16 },
+    /// It was seen to talk to a device that is isolated.
+    IsolatedPeer { address: IpAddr, device: String },
     /// The server of one of its routes is filtered.
     Server { address: IpAddr, service: String },
     /// The segment cannot permit one of its routes.
@@ -57,8 +61,12 @@ impl Loss {
                 "Name that address with `ward route edit {id} --from {address}` or `ward route \
                  add`, and declare its --criticality; to filter it, run {include}."
             ),
+            Cause::IsolatedPeer { device, .. } => {
+                format!("Give {id} another peer, or release {device}.")
+            }
             Cause::Peer { .. } | Cause::Server { .. } => format!(
-                "Permit that traffic with `ward segment allow {segment}`; to cut it, run {include}."
+                "Permit that traffic with `ward segment allow {segment}` without --for; to cut \
+                 it, run {include}."
             ),
             Cause::Route { edge, .. } => format!(
                 "Declare the address of each host of {edge} with `ward segment edit {segment} \
@@ -67,6 +75,7 @@ impl Loss {
             Cause::Entry { .. } | Cause::Network { .. } => {
                 format!("Permit what it needs with `ward segment allow {segment}` first.")
             }
+            Cause::Unobserved { .. } => format!("Start the collector, and then enforce {segment}."),
             Cause::Expiry => "Leave out --for, or name other devices with --device.".to_owned(),
         }
     }
@@ -94,9 +103,13 @@ impl fmt::Display for Loss {
             Cause::Peer { address, port } => {
                 write!(
                     out,
-                    "{id} talks to {address} on port {port}, which firewalls drop"
+                    "{id} talks to {address} on port {port}, which no lasting entry permits"
                 )
             }
+            Cause::IsolatedPeer { address, device } => write!(
+                out,
+                "{id} talks to {address}, which firewalls block for {device}'s order"
+            ),
             Cause::Server { address, service } => write!(
                 out,
                 "firewalls filter {address}, the server of route {id} → {service}"
@@ -116,6 +129,10 @@ impl fmt::Display for Loss {
                     network_name(*network)
                 )
             }
+            Cause::Unobserved { address } => write!(
+                out,
+                "the segment {segment} filters {address}, which {id} may have got from its pool"
+            ),
             Cause::Expiry => write!(out, "a connection of {id} ends later, with nobody present"),
         }
     }

@@ -1,6 +1,6 @@
 //! Compares two plans: which traffic do devices of life support or unknown criticality lose,
-//! although nobody has chosen that for them? No I/O and no clock. This file looks at the devices,
-//! and `peers.rs` at the other ends of their connections.
+//! although nobody has chosen that for them? No I/O and no clock. This file uses what is known of
+//! the devices themselves, and `peers.rs` what is known of the other ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -15,9 +15,9 @@ use super::loss::{Cause, Loss};
 use super::sightings::Sightings;
 use crate::crossing::Crossing;
 use crate::entry::{Direction, Permit, Transport};
-use crate::limits::{SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
+use crate::limits::{ATTEMPT_CURRENT_MS, SEGMENT_OBSERVED_DAYS_MIN, SENSOR_PAUSE_MAX_MS};
 use crate::plan::Plan;
-use crate::rules::Rules;
+use crate::rules::{Connection, Rules};
 
 /// What such devices lack now, compared with a network without Ward's rules.
 #[must_use]
@@ -48,10 +48,29 @@ pub(super) fn present_losses(
         after: plan,
         sightings,
     };
-    devices
+    let at_devices = devices
         .iter()
-        .flat_map(|device| comparison.at_routers(device))
-        .collect()
+        .flat_map(|device| comparison.at_routers(device));
+
+    // Who includes a device for a segment has chosen that for its peers in it too.
+    let mut at_peers = comparison.at_destinations(devices, ATTEMPT_CURRENT_MS);
+    at_peers.retain(|loss| {
+        plan.segment(&loss.segment)
+            .is_none_or(|rules| !rules.included.contains(&loss.device))
+    });
+
+    // Without observations a device seems to have lost the class for which it is filtered.
+    let lacks_class = |loss: &Loss| {
+        let segment = plan
+            .segment(&loss.segment)
+            .map(|rules| &rules.document.value);
+        !sightings.is_observed
+            && !loss.is_life_support
+            && segment.is_some_and(|segment| segment.less_critical.contains(&loss.device))
+    };
+
+    let losses = at_devices.chain(at_peers).filter(|loss| !lacks_class(loss));
+    Vec::from_iter(losses.collect::<BTreeSet<_>>())
 }
 
 /// A device of life support or unknown criticality that nobody has isolated.
@@ -130,8 +149,96 @@ impl Comparison<'_> {
         for device in devices {
             losses.extend(self.at_routers(device));
             losses.extend(self.by_expiry(device));
+            losses.extend(self.in_unobserved_pools(device));
             if let Some(port) = ports.get(device.id) {
                 losses.extend(self.at_port(device, port));
+            }
+        }
+        losses
+    }
+
+    /// The connections that devices have made within `period_ms`, and that are dropped at their
+    /// destination, such as a central station.
+    pub(super) fn at_destinations(&self, devices: &[Protected<'_>], period_ms: u64) -> Vec<Loss> {
+        let now_ms = self.sightings.now_ms;
+        let mut losses = Vec::new();
+
+        for device in devices {
+            let destinations = self
+                .sightings
+                .destinations
+                .get(device.id)
+                .into_iter()
+                .flatten();
+            for &(transport, destination, seen_ms) in destinations {
+                let address = destination.ip();
+                let port = destination.port();
+                let is_cut = |own: &IpAddr| {
+                    let arrival = Connection {
+                        direction: Direction::In,
+                        transport,
+                        member: address,
+                        peer: *own,
+                        port,
+                    };
+                    own.is_ipv4() == address.is_ipv4() && self.cuts(&arrival)
+                };
+
+                if now_ms.saturating_sub(seen_ms) < period_ms && device.addresses.iter().any(is_cut)
+                {
+                    losses.push(device.loses(
+                        self.after.segment_of(address),
+                        self.peer_cause(address, port),
+                    ));
+                }
+            }
+        }
+        losses
+    }
+
+    pub(super) fn peer_cause(&self, address: IpAddr, port: u16) -> Cause {
+        match self.after.ordered_for(address) {
+            Some(device) if self.after.isolated.contains(&address) => Cause::IsolatedPeer {
+                address,
+                device: device.to_owned(),
+            },
+            Some(_) | None => Cause::Peer { address, port },
+        }
+    }
+
+    /// Whether a connection no longer passes at its member: now, or when all entries have expired.
+    pub(super) fn cuts(&self, connection: &Connection) -> bool {
+        [self.sightings.now_ms, u64::MAX]
+            .into_iter()
+            .any(|time_ms| {
+                self.before.passes(connection, time_ms) && !self.after.passes(connection, time_ms)
+            })
+    }
+
+    /// While the collector is away, life support may be at each address of its pool.
+    fn in_unobserved_pools(&self, device: &Protected<'_>) -> Vec<Loss> {
+        let segments = self
+            .after
+            .segments
+            .iter()
+            .filter(|_| self.sightings.lacks_collector);
+        let mut losses = Vec::new();
+
+        for rules in segments {
+            let pools = rules
+                .left_out_pools
+                .iter()
+                .filter(|(_, id)| *id == device.id);
+            let others = pools.flat_map(|(pool, _)| {
+                rules
+                    .filtered_devices
+                    .range(pool.network()..=pool.broadcast())
+            });
+
+            for &address in others {
+                if rules.is_enforced_for(address) && self.before.filtering(address).is_none() {
+                    losses.push(device.loses(Some(rules), Cause::Unobserved { address }));
+                }
             }
         }
         losses
@@ -213,7 +320,7 @@ impl Comparison<'_> {
             .collect()
     }
 
-    /// An entry is needless only by evidence, or if it is a visitor's access that was to end anyway.
+    /// An entry is needless only by evidence, or as a visitor's access that was to end anyway.
     fn may_be_needed(&self, permit: &Permit, address: IpAddr) -> bool {
         let is_visit = permit.until_ms != 0 && permit.direction == Direction::In;
         let Some(host) = self.sightings.traffic.get(&address) else {

@@ -3,12 +3,13 @@
 //!
 //! * What a device loses between two plans: `losses.rs`, `peers.rs`; its sentences: `loss.rs`
 //! * The kinds of change, and what each makes of the declarations: `change.rs`
-//! * What is stored to make a change harmless: `review.rs`
+//! * What is stored to make a change harmless: `review.rs`; what is said of it: `effect.rs`
 //! * What is read for a change: `read.rs`; what counts of the observations: `sightings.rs`
 //! * The calls with which the tool and the console change something: `guard.rs`
 //! * The addresses that a new order spares: `orders.rs`
 
 mod change;
+mod effect;
 mod guard;
 mod loss;
 mod losses;
@@ -22,8 +23,8 @@ mod tests;
 
 pub use change::Change;
 pub use guard::{
-    Warnings, delete_class, edit_device, forget_revoked, guard, guard_import, review_segment,
-    set_class,
+    Warnings, delete_class, edit_device, forget_revoked, guard, guard_import, lacking,
+    review_segment, set_class,
 };
 pub use loss::{Cause, Loss, refusal};
 pub use losses::cut_off;

@@ -35,6 +35,8 @@ pub struct OrderGuard<'a> {
     request: Request<'a>,
     decision: OnceCell<Result<Decision, Error>>,
     warnings: Mutex<Vec<String>>,
+    /// The devices whose documents were written, each with whether it spares an address.
+    rewritten: Mutex<BTreeMap<String, bool>>,
 }
 
 #[derive(Clone, Copy)]
@@ -75,6 +77,7 @@ impl<'a> OrderGuard<'a> {
             },
             decision: OnceCell::new(),
             warnings: Mutex::default(),
+            rewritten: Mutex::default(),
         }
     }
 
@@ -93,6 +96,11 @@ impl<'a> OrderGuard<'a> {
             self.warnings.lock().await.extend(warnings);
         }
         Ok(answer)
+    }
+
+    /// Whether a device's order now spares an address; `None` if this has not changed its document.
+    pub async fn now_spares(&self, id: &str) -> Option<bool> {
+        self.rewritten.lock().await.get(id).copied()
     }
 
     /// What the orders would spare, and whom they would affect.
@@ -189,6 +197,13 @@ impl<'a> OrderGuard<'a> {
         {
             let others = Vec::from_iter(document.spared.into_values());
             return vec![not_stored_warning(id, &others, &error)];
+        }
+
+        if !is_stored {
+            self.rewritten
+                .lock()
+                .await
+                .insert(id.clone(), !document.spared.is_empty());
         }
 
         let spared = document.spared.iter();

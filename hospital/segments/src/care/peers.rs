@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::SocketAddr;
 
 use inventory::Declared;
+use inventory::limits::PEER_CURRENT_MS;
 
 use super::change::Declarations;
 use super::loss::{Cause, Loss};
@@ -20,6 +21,7 @@ impl Comparison<'_> {
     ) -> BTreeSet<Loss> {
         let mut losses = BTreeSet::from_iter(self.at_observed_peers(devices));
 
+        losses.extend(self.at_destinations(devices, PEER_CURRENT_MS));
         losses.extend(self.at_servers(devices, &site.declared));
         losses.extend(self.by_entries_of_peers(devices, site));
         losses
@@ -103,7 +105,7 @@ impl Comparison<'_> {
         losses
     }
 
-    /// The observed connections that are dropped at their other end, such as a central station.
+    /// The connections that sensors have seen at their other end.
     fn at_observed_peers(&self, devices: &[Protected<'_>]) -> Vec<Loss> {
         let mut by_address = HashMap::<_, Vec<_>>::new();
         for device in devices {
@@ -112,7 +114,6 @@ impl Comparison<'_> {
             }
         }
 
-        let now_ms = self.sightings.now_ms;
         let mut losses = Vec::new();
         for crossing in self.sightings.traffic.values().flat_map(Crossing::of_host) {
             let connection = crossing.connection;
@@ -123,15 +124,10 @@ impl Comparison<'_> {
             let is_in_use = self.sightings.is_current(crossing.last_seen_ms)
                 && crossing.is_answered() != Some(false)
                 && !crossing.is_forwarded;
-            let is_cut =
-                self.before.passes(&connection, now_ms) && !self.after.passes(&connection, now_ms);
 
-            if is_in_use && is_cut {
+            if is_in_use && self.cuts(&connection) {
                 let rules = self.after.segment_of(connection.member);
-                let cause = Cause::Peer {
-                    address: connection.member,
-                    port: connection.port,
-                };
+                let cause = self.peer_cause(connection.member, connection.port);
                 losses.extend(
                     peers
                         .iter()

@@ -97,9 +97,9 @@ impl Site {
         client: &Client,
         networks: &BTreeSet<IpNet>,
     ) -> Result<(), Error> {
-        let kept = self.declarations.kept_networks().into_iter();
-        let kept = kept.filter(|(network, _)| networks.contains(network));
-        let users = Vec::from_iter(kept.map(|(_, id)| id.to_owned()));
+        let retained = self.declarations.retained_networks().into_iter();
+        let retained = retained.filter(|(network, _)| networks.contains(network));
+        let users = Vec::from_iter(retained.map(|(_, id)| id.to_owned()));
 
         let ids = users.iter().map(String::as_str).collect();
         self.add_devices(client, ids).await
@@ -227,9 +227,10 @@ impl Declarations<'_> {
         let sources = Sources::of(&self.declared);
         let mut networks: BTreeSet<_> = ids.iter().flat_map(|id| sources.all(id)).collect();
 
-        let kept = self.kept_networks().into_iter();
+        let retained = self.retained_networks().into_iter();
         networks.extend(
-            kept.filter(|(_, id)| ids.contains(id))
+            retained
+                .filter(|(_, id)| ids.contains(id))
                 .map(|(network, _)| network),
         );
 
@@ -260,7 +261,7 @@ impl Declarations<'_> {
     }
 
     /// What the segments have stored beside the routes, each with its device.
-    fn kept_networks(&self) -> Vec<(IpNet, &str)> {
+    fn retained_networks(&self) -> Vec<(IpNet, &str)> {
         let segments = self.documents.segments.values().map(|stored| &stored.value);
 
         segments

@@ -11,17 +11,22 @@ use kms_client::documents::OrderAddresses;
 use kms_client::model::Device;
 
 use super::change::{Change, Declarations, Documents, criticality};
+use super::effect::Effect;
 use super::loss::{Cause, Loss};
 use super::losses::{Comparison, present_losses};
 use super::sightings::Sightings;
 use crate::plan::{OrderDocuments, Plan, declared_criticality, document_of, is_contained};
-use crate::sources::{network_name, overlap, single};
+use crate::sources::{network_name, single};
 
 /// The guard's decision on a change.
 #[derive(Debug, Default)]
 pub struct Review {
     /// What would be cut off although the documents are stored.
     pub losses: Vec<Loss>,
+    /// What the named devices lack afterwards, whatever the cause.
+    pub(super) lacking: Vec<Loss>,
+    /// The segments whose new rules a critical device needs at once.
+    pub(super) opened_segments: BTreeSet<String>,
     /// Sentences for whoever makes the change.
     pub(super) warnings: Vec<String>,
     /// A contained device whose box would stop filtering its port.
@@ -63,8 +68,8 @@ pub(super) fn review(
     let named = change.devices();
     let has_amended = [
         reviewer.forget_choices(change, &named),
-        reviewer.keep_addresses(&named),
-        reviewer.keep_orders(),
+        reviewer.retain_addresses(&named),
+        reviewer.retain_orders(),
     ];
     if has_amended.contains(&true) {
         reviewer.plan = reviewer.after.plan()?;
@@ -78,12 +83,21 @@ pub(super) fn review(
         losses = reviewer.losses();
     }
     reviewer.accept_peers_of_orders(&mut losses);
-    reviewer.warn(&named);
-    reviewer.warn_of_pools(&named);
+    let effect = Effect {
+        before: &reviewer.former_plan,
+        after: &reviewer.plan,
+        declared: &reviewer.after.declared,
+        devices: reviewer.after.protected(&reviewer.plan, &sightings),
+        sightings: &sightings,
+        named: &named,
+    };
+    reviewer.warnings.extend(effect.warnings());
 
     let changes_orders = reviewer.after.documents.orders != before.documents.orders;
     Ok(Review {
         losses: Vec::from_iter(losses),
+        lacking: effect.lacking(),
+        opened_segments: effect.opened_segments(),
         opened_port: opened_port(before, &reviewer.after),
         depends_on_others: !named.is_empty()
             && (had_losses || changes_orders || reviewer.may_lack_routes()),
@@ -134,7 +148,10 @@ impl Reviewer<'_> {
     /// As for a new order, the peers of a contained device are not spared.
     fn accept_peers_of_orders(&mut self, losses: &mut BTreeSet<Loss>) {
         losses.retain(|loss| {
-            let (Cause::Peer { address, .. } | Cause::Server { address, .. }) = loss.cause else {
+            let (Cause::Peer { address, .. }
+            | Cause::IsolatedPeer { address, .. }
+            | Cause::Server { address, .. }) = loss.cause
+            else {
                 return true;
             };
 
@@ -194,7 +211,7 @@ impl Reviewer<'_> {
     }
 
     /// An enforced segment remembers the addresses that the routes of a critical device give up.
-    fn keep_addresses(&mut self, named: &BTreeSet<&str>) -> bool {
+    fn retain_addresses(&mut self, named: &BTreeSet<&str>) -> bool {
         let devices = self.after.declared.devices.iter().filter(|device| {
             named.contains(device.id.as_str())
                 && !device.is_retired()
@@ -235,10 +252,19 @@ impl Reviewer<'_> {
     }
 
     /// An order goes on filtering each address that it has filtered.
-    fn keep_orders(&mut self) -> bool {
+    fn retain_orders(&mut self) -> bool {
         let mut has_amended = false;
 
         for (address, devices) in &self.former_plan.ordered {
+            // A segment never filters its gateways, so only an isolation can stay.
+            let is_gateway = self
+                .plan
+                .segment_of(*address)
+                .is_some_and(|rules| rules.gateways.contains(address));
+            if is_gateway && !self.former_plan.isolated.contains(address) {
+                continue;
+            }
+
             for id in devices
                 .keys()
                 .filter(|id| !self.plan.is_ordered(*address, id))
@@ -268,12 +294,14 @@ impl Reviewer<'_> {
             has_amended |= match &loss.cause {
                 Cause::Order { address, device } => self.spare(*address, device, loss),
                 Cause::Filtered { address }
+                | Cause::Unobserved { address }
                 | Cause::Peer { address, .. }
                 | Cause::Server { address, .. } => may_postpone && self.postpone(*address, loss),
                 Cause::Route { .. }
                 | Cause::Entry { .. }
                 | Cause::Network { .. }
-                | Cause::Expiry => false,
+                | Cause::Expiry
+                | Cause::IsolatedPeer { .. } => false,
             };
         }
         has_amended
@@ -318,69 +346,11 @@ impl Reviewer<'_> {
         }
         is_new
     }
-
-    /// Of what the named devices lack after the change, although it is not the cause.
-    fn warn(&mut self, named: &BTreeSet<&str>) {
-        let mut devices = self.after.protected(&self.plan, self.sightings);
-        devices.retain(|device| named.contains(device.id));
-
-        for loss in present_losses(&self.plan, &devices, self.sightings) {
-            self.warnings.push(format!("{loss}. {}", loss.remedy()));
-        }
-    }
-
-    /// A firewall cannot follow a device within a pool of addresses.
-    fn warn_of_pools(&mut self, named: &BTreeSet<&str>) {
-        let devices = self.after.protected(&self.plan, self.sightings);
-
-        for rules in self
-            .plan
-            .segments
-            .iter()
-            .filter(|rules| rules.is_enforced())
-        {
-            let name = &rules.name;
-            let former = self
-                .former_plan
-                .segment(name)
-                .filter(|former| former.is_enforced());
-
-            for (pool, id) in &rules.left_out_pools {
-                if former.is_none_or(|former| !former.left_out_pools.contains_key(pool)) {
-                    self.warnings.push(format!(
-                        "{id} is life support and may have any address of {pool}, so the segment \
-                         {name} filters there only the addresses that other devices' routes name; \
-                         a single --from for {id} ends that"
-                    ));
-                }
-            }
-
-            let ids = devices.iter().map(|device| device.id);
-            let concerned = ids.filter(|id| former.is_none() || named.contains(id));
-            for id in concerned.filter(|id| !rules.included.contains(*id)) {
-                let pool = self.plan.sources.all(id).find(|source| {
-                    single(*source).is_none()
-                        && rules.networks.iter().any(|own| overlap(own, source))
-                        && !rules
-                            .left_out_pools
-                            .keys()
-                            .any(|pool| pool.contains(source))
-                });
-                self.warnings.extend(pool.map(|pool| {
-                    format!(
-                        "the segment {name} filters {id} if it gets a new address of {pool}; give \
-                         it a single --from, or a network within {name} and --criticality \
-                         life-support"
-                    )
-                }));
-            }
-        }
-    }
 }
 
 impl Declarations<'_> {
-    /// The contained devices whose ports are filtered, each with whether it is alone at its box. A box
-    /// with a second device filters nothing.
+    /// The contained devices whose ports are filtered, each with whether it is alone at its box.
+    /// A box with a second device filters nothing.
     fn contained_at_boxes(&self) -> BTreeMap<&str, bool> {
         let ports = self.ports();
         let devices = || {

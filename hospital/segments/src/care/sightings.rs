@@ -1,13 +1,14 @@
 //! What the guard uses of the observations. They make it warn or ask, and never change a rule.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use collector_api::v1::HostTraffic;
 use inventory::addresses::is_never_routed;
 use inventory::limits::PEER_CURRENT_MS;
-use inventory::{Row, Snapshot};
+use inventory::{Protection, Row, Snapshot};
 
+use crate::entry::Transport;
 use crate::limits::ADDRESS_TAKEN_OVER_MS;
 
 #[derive(Clone, Debug, Default)]
@@ -15,10 +16,14 @@ pub(super) struct Sightings {
     pub(super) now_ms: u64,
     /// Whether a collector has answered.
     pub(super) is_observed: bool,
+    /// Whether one is registered, and has not answered.
+    pub(super) lacks_collector: bool,
     /// By device: where it was seen, unless another device has been there since.
     pub(super) addresses: HashMap<String, BTreeSet<IpAddr>>,
     /// By device: the criticality of its class, if that has one.
     pub(super) classes: HashMap<String, String>,
+    /// By device: where it has connected to past Ward, and when that was last.
+    pub(super) destinations: HashMap<String, Vec<(Transport, SocketAddr, u64)>>,
     pub(super) traffic: BTreeMap<IpAddr, HostTraffic>,
 }
 
@@ -53,6 +58,21 @@ impl Sightings {
             sightings
                 .addresses
                 .insert(row.id.clone(), addresses.collect());
+
+            let past_ward = row
+                .peers
+                .iter()
+                .filter(|peer| peer.protection == Protection::PastWard);
+            let destinations = past_ward.filter_map(|peer| {
+                Some((
+                    peer.protocol.parse().ok()?,
+                    peer.name.parse().ok()?,
+                    peer.last_seen_ms,
+                ))
+            });
+            sightings
+                .destinations
+                .insert(row.id.clone(), destinations.collect());
 
             let criticality = row.class_criticality();
             if !criticality.is_empty() {

@@ -144,8 +144,8 @@ struct Edge {
 
 /// The cluster does not know which address an edge connects from. It is taken to be one at which
 /// the edge listens for devices, or else a declared gateway. Several `hosts` listen at a floating
-/// address, and each connects from its own in the same network. None of the `listeners` of all edges
-/// is such an address.
+/// address, and each connects from its own in the same network. None of the `listeners`
+/// of all edges is such an address.
 fn permit_reverse(
     rules: &mut Rules,
     route: &ReverseRoute,
@@ -196,5 +196,45 @@ fn permit(route: &RouteEnd, peer: IpNet) -> Permit {
         ports: vec![route.port..=route.port],
         members: Some(vec![route.member]),
         until_ms: 0,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reverse_route_of_a_pair_needs_both_hosts_besides_the_floating_address() {
+        let route = ReverseRoute {
+            device: "ct-1".into(),
+            service: "images".into(),
+            protocol: "dicom".into(),
+            edge: "pair".into(),
+            target: ([10, 20, 0, 70], 104).into(),
+            listeners: BTreeMap::new(),
+            from: Vec::new(),
+            replay_kib: None,
+            tcp_user_timeout_seconds: None,
+        };
+        let addresses = [4_u8, 11, 12].map(|host| IpAddr::from([10, 21, 0, host]));
+        let edge = Edge {
+            addresses: [addresses[0]].into(),
+            is_box: false,
+        };
+
+        for (declared, is_permitted) in [(1, false), (2, false), (3, true)] {
+            let mut rules = Rules {
+                networks: vec!["10.20.0.0/24".parse().unwrap()],
+                gateways: addresses.into_iter().take(declared).collect(),
+                ..Rules::default()
+            };
+
+            permit_reverse(&mut rules, &route, &edge, 2, &edge.addresses);
+            assert_eq!(
+                rules.unpermitted_routes.is_empty(),
+                is_permitted,
+                "{declared}"
+            );
+        }
     }
 }

@@ -6,8 +6,8 @@ use common::case_id::case_label;
 use inventory::containment::{BYPASS_REMEDY, bypass_notes};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, ContainmentReport, Device};
-use segments::FirewallState;
 use segments::care::{self, OrderGuard};
+use segments::{FirewallEffect, FirewallState};
 use serde::Serialize;
 
 use super::arguments::{ContainArguments, OrderArguments, RetireArguments, RevokeArguments};
@@ -65,7 +65,7 @@ pub(super) async fn contain(
         note_bypasses(client, &report.0).await;
         let device = report.0.device.clone();
         let outcome = wait.follow(&query, report).await;
-        outcome.with_firewall(firewalls.effect(&device).await)
+        outcome.with_firewall(firewall_effect(&firewalls, &guard, &device).await)
     };
     let ordered = each::run(global, client, ids, order_one, follow).await;
     print_warnings(guard.finish());
@@ -74,6 +74,28 @@ pub(super) async fn contain(
         drop(check_services().await);
     }
     note_addresses(client, ids, order.level, &firewalls, ordered).await
+}
+
+/// Routers report an order by its epoch, which a repetition with other addresses does not change.
+async fn firewall_effect(
+    firewalls: &Firewalls<'_>,
+    guard: &OrderGuard<'_>,
+    device: &Device,
+) -> Option<FirewallEffect> {
+    let effect = firewalls.effect(device).await?;
+    let is_outdated = matches!(
+        (guard.now_spares(&device.id).await, effect.state),
+        (Some(true), FirewallState::Applied) | (Some(false), FirewallState::NotApplied)
+    );
+    if !is_outdated || effect.is_port_isolated {
+        return Some(effect);
+    }
+
+    let message = format!(
+        "its addresses have changed; see `ward device show {}` in 10 s",
+        device.id
+    );
+    Some(FirewallEffect::new(FirewallState::Pending, message))
 }
 
 /// After the order, since a route may be stored until then.
@@ -121,7 +143,7 @@ pub(super) async fn revoke(
         note_bypasses(client, &report.0).await;
         let device = report.0.device.clone();
         let outcome = wait.follow(&query, report).await;
-        outcome.with_firewall(firewalls.effect(&device).await)
+        outcome.with_firewall(firewall_effect(&firewalls, &guard, &device).await)
     };
     let ordered = each::run(global, client, ids, order_one, follow).await;
     print_warnings(guard.finish());

@@ -193,6 +193,18 @@ async fn enroll(client: &Client, arguments: EnrollArguments) -> Result<DeviceVie
     edit::check(&changes)?;
     arguments.inventory.warn_of_unknown_values();
     let device = new_device(arguments, fields.inventory());
+    if let Some(edge) = &device.gateway {
+        print_warnings(
+            care::guard(
+                client,
+                care::Change::Move {
+                    device: &device.id,
+                    edge,
+                },
+            )
+            .await?,
+        );
+    }
     let device = if replace_revoked {
         let change = care::Change::EnrollAgain {
             device: &device.id,

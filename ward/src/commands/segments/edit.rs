@@ -203,9 +203,22 @@ pub(super) async fn remove(client: &Client, format: Format, name: &str) -> Resul
     if let Some(sentence) = port::enforcing(client, name).await?.remedy() {
         return Err(invalid(sentence));
     }
+    let declared = segments::load_declared(client).await.unwrap_or_default();
+    let plan = segments::load_plan(client, &declared)
+        .await
+        .unwrap_or_default();
     client
         .delete_document(DocumentKind::Segment, name, document.revision)
         .await?;
+    for address in plan
+        .segment(name)
+        .iter()
+        .flat_map(|rules| &rules.restricted)
+    {
+        print_plain(format!(
+            "warning: without a segment, firewalls no longer restrict {address}"
+        ));
+    }
     let message = format!("{name} is removed.");
     print(
         format,

@@ -153,7 +153,11 @@ fn note_exceptions(segment: &mut Segment, plan: &Plan, members: &[&Row], named: 
     };
 
     let included = named | &segment.included.iter().cloned().collect();
-    segment.included = ids(&|row| row.needs_naming() && included.contains(&row.id));
+    let less_critical = ids(&|row| !row.needs_naming());
+    let critical = included
+        .iter()
+        .filter(|id| less_critical.binary_search(id).is_err());
+    segment.included = critical.cloned().collect();
     segment.left_out = ids(&|row| row.needs_naming() && !included.contains(&row.id));
     segment.less_critical = ids(&|row| row.declared.needs_naming() && !row.needs_naming());
 

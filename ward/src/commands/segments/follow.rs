@@ -163,6 +163,9 @@ impl Follower<'_> {
             return Box::pin(self.update(has_new_order)).await;
         }
 
+        // The guard writes a document just before the change of a route.
+        *has_new_order = has_changed;
+
         let read = segments.and_then(|segments| Plan::of_segments(&segments).map(|_| segments));
         let read = read.map(|segments| self.segments = Some(segments));
         let read = read.and(orders.map(|orders| self.orders = orders));

@@ -324,7 +324,7 @@ fn device_at<'a>(
         }
         return Err(invalid(format!(
             "--box needs an edge or group with exactly one device, and {} are assigned to this \
-             one; see `ward route list`",
+             one; `ward device move DEVICE --gateway {edge}` assigns one",
             own.len()
         )));
     };

@@ -24,6 +24,7 @@ impl Ward {
         let mut row = device("pump-1", |_| {});
         (row.address, row.what_source) = (ADDRESS.to_string(), Origin::Declared);
         row.declared.set(Field::Model, "P3");
+        row.criticality = "diagnostic".to_owned();
         site.snapshot.rows.push(row);
         let segment = Segment {
             networks: vec!["10.20.0.0/24".to_owned()],
@@ -233,4 +234,20 @@ fn a_device_outside_of_its_segment_and_an_unknown_host_inside_are_findings() {
     assert_unresolved(&ward.history());
     ward.watch(32);
     assert_resolved(&ward.history(), "30 days without it");
+}
+
+#[test]
+fn life_support_at_a_filtered_address_is_a_finding_until_it_is_included() {
+    let mut ward = Ward::new();
+    ward.site.snapshot.rows[0].criticality = "life-support".to_owned();
+    assert_eq!(ward.history(), "");
+
+    ward.segment.enforced_ms = ward.site.now_ms();
+    assert!(
+        ward.history()
+            .contains("opened: Found: pump-1 is at 10.20.0.7")
+    );
+
+    ward.segment.included.push("pump-1".to_owned());
+    assert!(ward.history().contains("resolved"));
 }

@@ -363,22 +363,15 @@ fn a_reverse_route_passes_from_its_edge_and_moves_only_to_a_known_address() {
 }
 
 #[test]
-fn a_restriction_keeps_a_reverse_route_open_until_each_host_of_a_group_is_declared() {
+fn a_restriction_keeps_a_reverse_route_open_until_its_edge_is_declared() {
     let mut hospital = Hospital::new();
-    let group = ward_proto::v1::EdgeGroup {
-        name: "edge-1".into(),
-        gateway_ids: vec!["a".into(), "b".into()],
-        has_ungrouped: false,
-    };
-    hospital.declarations.declared.to_mut().groups = [group].into_iter().collect();
-
     hospital.add("vent", "10.3.0.2", "life-support");
     hospital
-        .change(Change::PutReverseRoute(&reverse_route("vent", 2, "edge-1")))
+        .change(Change::PutReverseRoute(&reverse_route("vent", 2, "edge-2")))
         .unwrap();
     hospital.order("vent", Restrict, &[]);
 
-    for (gateway, is_open_to_all) in [(EDGE, true), ("10.4.0.11", true), ("10.4.0.12", false)] {
+    for (gateway, is_open_to_all) in [(EDGE, true), ("10.4.0.12", false)] {
         hospital
             .edit_segment(|segment| segment.gateways.push(gateway.into()))
             .unwrap();
@@ -459,4 +452,64 @@ fn no_second_device_opens_the_port_of_a_contained_one() {
 
     hospital.order("ecg", ContainLevel::None, &[]);
     hospital.put_route(route("new", "10.3.0.2")).unwrap();
+}
+
+#[test]
+fn a_station_that_only_receives_needs_a_lasting_entry_for_the_alarms_of_life_support() {
+    let mut hospital = Hospital::new();
+    hospital.add("remote-vent", STATION, "life-support");
+    let destination = (Transport::Tcp, (address(9), alarms(9).port).into(), NOW_MS);
+    hospital
+        .sightings
+        .destinations
+        .insert("remote-vent".into(), vec![destination]);
+    assert!(matches!(
+        causes(hospital.enforce(&[]))[..],
+        [Cause::Peer { .. }]
+    ));
+
+    hospital.allow(&[]).unwrap();
+    for (until_ms, is_accepted) in [(NOW_MS + DAY_MS, false), (0, true)] {
+        hospital
+            .edit_segment(|segment| {
+                segment.entries[0].direction = "in".into();
+                segment.entries[0].until_ms = until_ms;
+            })
+            .unwrap();
+        assert_eq!(hospital.enforce(&[]).is_ok(), is_accepted);
+    }
+    assert!(hospital.cut_off().is_empty());
+
+    hospital.add("station", "10.3.0.9", "diagnostic");
+    hospital.order("station", Isolate, &[]);
+    assert_eq!(hospital.cut_off(), ["remote-vent"]);
+}
+
+#[test]
+fn without_the_collector_no_address_in_the_pool_of_life_support_becomes_filtered() {
+    for lacks_collector in [false, true] {
+        let mut hospital = enforced();
+        hospital.put_route(route("vent", POOL)).unwrap();
+        hospital.sightings.lacks_collector = lacks_collector;
+
+        hospital.add("cart", "10.3.0.9", "diagnostic");
+        assert_eq!(hospital.sends_alarms(9), lacks_collector);
+    }
+}
+
+#[test]
+fn a_change_says_when_life_support_needs_new_rules_or_a_restriction_ends() {
+    let mut hospital = enforced();
+
+    hospital.put_route(route("vent", "10.3.0.7")).unwrap();
+    assert!(hospital.warnings[0].contains("needs the new rules"));
+
+    hospital.order("ecg", Restrict, &[]);
+    hospital
+        .edit_segment(|segment| segment.gateways.push("10.3.0.1".into()))
+        .unwrap();
+    assert_eq!(
+        hospital.warnings,
+        ["firewalls no longer restrict ecg at 10.3.0.1"]
+    );
 }

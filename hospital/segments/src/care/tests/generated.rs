@@ -83,7 +83,7 @@ fn run_sequence(random: &mut Rng) -> usize {
 
         let may_end_orders = matches!(step, Step::Order(_) | Step::Retire);
         assert!(
-            may_end_orders || keeps_orders(&before, &after),
+            may_end_orders || retains_orders(&before, &after),
             "an order is weaker: {steps:?}"
         );
         before = after;
@@ -162,7 +162,7 @@ fn is_filtered_by_name(hospital: &Hospital, id: &str) -> bool {
         || segment.included.iter().any(|included| included == id)
 }
 
-fn keeps_orders(before: &Plan, after: &Plan) -> bool {
+fn retains_orders(before: &Plan, after: &Plan) -> bool {
     before.isolated.is_subset(&after.isolated)
         && before.segments[0]
             .restricted
