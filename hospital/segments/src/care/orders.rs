@@ -248,13 +248,17 @@ pub(super) fn decide(
     let with_included = with_orders(site, &named, request.level).plan()?;
     for id in request.ids {
         for address in after.addresses(id) {
-            if after.is_ordered(address, id) {
+            // The order of another device with this address may have waited for this one.
+            let is_newly_ordered =
+                before.ordered_for(address).is_none() && after.ordered_for(address).is_some();
+            if after.is_ordered(address, id) || is_newly_ordered {
                 decision
                     .filtered
                     .entry(id.clone())
                     .or_default()
                     .insert(address);
-            } else if with_included.is_ordered(address, id) {
+            }
+            if !after.is_ordered(address, id) && with_included.is_ordered(address, id) {
                 decision
                     .forced
                     .entry(id.clone())

@@ -16,6 +16,7 @@ use super::loss::{Cause, Loss};
 use super::losses::{Comparison, present_losses};
 use super::sightings::Sightings;
 use crate::plan::{OrderDocuments, Plan, declared_criticality, document_of, is_contained};
+use crate::rules::Rules;
 use crate::sources::{network_name, single};
 
 /// The guard's decision on a change.
@@ -70,6 +71,7 @@ pub(super) fn review(
         reviewer.forget_choices(change, &named),
         reviewer.retain_addresses(&named),
         reviewer.retain_orders(),
+        reviewer.prepare_releases(),
     ];
     if has_amended.contains(&true) {
         reviewer.plan = reviewer.after.plan()?;
@@ -233,9 +235,8 @@ impl Reviewer<'_> {
                     let is_known = single(source).is_some()
                         || (declared_criticality(device) == MOST_CRITICAL
                             && rules.encloses(&source));
-                    let is_filtered_by_class = declared_criticality(device).is_empty()
-                        && rules.document.value.less_critical.contains(id);
-                    rules.is_enforced() && is_known && !is_filtered_by_class
+
+                    rules.is_enforced() && is_known && !is_filtered_by_class(device, rules)
                 });
 
                 let segments = &mut self.after.documents.segments;
@@ -279,6 +280,38 @@ impl Reviewer<'_> {
                     "firewalls go on filtering {address}, whoever has it, until {id} is released \
                      or retired"
                 ));
+            }
+        }
+        has_amended
+    }
+
+    /// A release passes no guard, and ends what the order has retained. So an enforced
+    /// segment retains those of a critical device too.
+    fn prepare_releases(&mut self) -> bool {
+        let Documents {
+            segments, orders, ..
+        } = &mut self.after.documents;
+        let mut has_amended = false;
+
+        for device in &self.after.declared.devices {
+            let document = document_of(orders, device)
+                .filter(|_| needs_naming(criticality(device, self.sightings)));
+
+            for text in document.into_iter().flat_map(|document| &document.blocked) {
+                let rules = text
+                    .parse()
+                    .ok()
+                    .and_then(|address| self.plan.segment_of(address));
+                let rules = rules
+                    .filter(|rules| rules.is_enforced() && !is_filtered_by_class(device, rules));
+
+                if let Some(stored) = rules.and_then(|rules| segments.get_mut(&rules.name)) {
+                    let addresses = &mut stored.value.left_out_addresses;
+                    addresses
+                        .entry(text.clone())
+                        .or_insert_with(|| device.id.clone());
+                    has_amended = true;
+                }
             }
         }
         has_amended
@@ -382,6 +415,11 @@ impl Declarations<'_> {
             .find(|device| device.id == id)?;
         is_contained(device).then(|| current_document(&mut self.documents.orders, device))
     }
+}
+
+fn is_filtered_by_class(device: &Device, rules: &Rules) -> bool {
+    declared_criticality(device).is_empty()
+        && rules.document.value.less_critical.contains(&device.id)
 }
 
 /// Replaces the document of an earlier order by an empty one.

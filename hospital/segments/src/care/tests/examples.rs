@@ -513,3 +513,27 @@ fn a_change_says_when_life_support_needs_new_rules_or_a_restriction_ends() {
         ["firewalls no longer restrict ecg at 10.3.0.1"]
     );
 }
+
+#[test]
+fn an_order_does_not_bring_another_into_effect_at_the_address_of_life_support() {
+    for first in [Restrict, Isolate] {
+        let mut hospital = after_dhcp();
+        hospital.add("cart", "10.3.0.1", "diagnostic");
+
+        hospital.order("cart", first, &[]);
+        hospital.order("ecg", Isolate, &[]);
+        assert!(hospital.sends_alarms(1), "{first}");
+    }
+}
+
+#[test]
+fn life_support_that_has_lost_its_route_under_an_order_is_left_out_after_its_release() {
+    let mut hospital = Hospital::new();
+    hospital.add("vent", "10.3.0.2", "life-support");
+    hospital.order("vent", Isolate, &[]);
+    hospital.remove_route("vent").unwrap();
+    hospital.enforce(&[]).unwrap();
+
+    hospital.order("vent", ContainLevel::None, &[]);
+    assert!(hospital.sends_alarms(2));
+}

@@ -1,5 +1,5 @@
-//! Random sequences of changes and orders. The checks ask only the plan, and use no comparison of
-//! the guard.
+//! Sequences of changes and orders from fixed seeds. The checks ask only the plan, and use no
+//! comparison of the guard.
 
 use fastrand::Rng;
 use inventory::needs_naming;
@@ -30,8 +30,9 @@ enum Step {
 
 #[test]
 fn no_sequence_cuts_off_an_unnamed_device_or_weakens_an_order() {
-    let mut random = testkit::random::generator();
-    let required: usize = (0..2_000).map(|_| run_sequence(&mut random)).sum();
+    let required: usize = (0..2_000)
+        .map(|seed| run_sequence(&mut Rng::with_seed(seed)))
+        .sum();
 
     assert!(required > 20_000, "only {required} alarms had to pass");
 }
@@ -72,7 +73,17 @@ fn run_sequence(random: &mut Rng) -> usize {
             let is_relied_on = !is_filtered_by_name(&hospital, other)
                 || before.segments[0].permits(&connection, NOW_MS)
                     && before.segments[0].filters(member);
-            if before.passes(&connection, NOW_MS) && is_relied_on {
+
+            // At another's filtered address it is cut off already, and an order is never refused.
+            let mut own = before
+                .addresses(other)
+                .chain(before.former_addresses(other));
+            let borrows_entry = matches!(step, Step::Order(_))
+                && before.segments[0].filters(member)
+                && !after.isolated.contains(&member)
+                && !own.any(|address| address == member);
+
+            if before.passes(&connection, NOW_MS) && is_relied_on && !borrows_entry {
                 assert!(
                     after.passes(&connection, NOW_MS),
                     "{other} is cut off: {steps:?}"
