@@ -22,7 +22,7 @@ use super::read::Site;
 use super::review::{Review, review};
 use super::sightings::Sightings;
 use crate::document::{load_named, store_segment};
-use crate::limits::GUARD_ATTEMPTS_MAX;
+use crate::limits::{GUARD_ATTEMPTS_MAX, GUARD_DEVICES_MAX};
 use crate::plan::{OrderDocuments, Segments};
 
 /// Sentences for whoever makes a change.
@@ -82,6 +82,12 @@ async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<R
     contained.retain(|device| !device.is_retired());
     if contained.is_empty() && !documents.is_any_enforced() {
         return Ok(None);
+    }
+
+    // Such a change only ends filtering, and needs its devices for warnings alone.
+    if matches!(change, Change::CriticalClass { .. }) && named.len() > GUARD_DEVICES_MAX {
+        let site = Site::load(client, documents, BTreeSet::new()).await?;
+        return review(&site.declarations, change, &site.sightings).map(Some);
     }
 
     let mut ids = named.clone();
