@@ -112,6 +112,12 @@ def frames(name, text):
         fragments(ip_id, 9, unrouted, b"")
         fragments(ip_id, 2575, routed, text.encode())
 
+    # Two datagrams with one id are interleaved, whichever fragment of the route's comes first.
+    for ip_id, first, rest in [(3, [0], [1, 2]), (4, [2], [1, 0])]:
+        fragments(ip_id, 2575, first, text.encode())
+        fragments(ip_id, 9, [0], b"")
+        fragments(ip_id, 2575, rest, text.encode())
+
     send("0180c2000003", b"\x88\x8eframe-eapol")
     send("0180c2000000", b"\x00\x2eframe-stp")
     send("01000ccccccc", b"\x00\x2eframe-cdp")

@@ -90,6 +90,7 @@ pub mod firewall;
 pub mod flow;
 pub mod host_address;
 pub mod limits;
+pub mod marks;
 pub mod memory;
 pub mod port;
 mod process;

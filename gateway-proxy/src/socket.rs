@@ -2,6 +2,7 @@
 //! ended cleanly, reads and writes that cost one system call. Used by the edge, the core and the
 //! tunnel.
 
+mod device_port;
 pub mod linger;
 mod transparent;
 

@@ -8,9 +8,11 @@
 //!
 //! Servers answer with the address that they see, which is the core's if the tunnel was used.
 
+mod backstop;
 mod host;
 mod lab;
 mod moves;
+mod reverse;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -53,6 +55,7 @@ fn one_command_makes_a_box(lab: &Lab) {
 }
 
 fn nothing_is_bridged_before_the_rules(lab: &mut Lab) {
+    lab.sh("box", REVERSE_BOUNDS);
     lab.sh("box", "sh root/etc/ward-gateway-rules.sh");
     lab.make_bridge();
     lab.start("follow", "box", FOLLOW);
@@ -143,7 +146,11 @@ fn the_device_waits_while_a_part_is_missing(lab: &mut Lab) {
         "\"$WARD\" gateway upgrade --config \"$BOX/gateway.toml\"",
     );
     lab.assert_all_served();
-    for damage in ["ip rule del fwmark 0x57", "ip route flush table 158"] {
+    for damage in [
+        "ip rule del fwmark 0x57",
+        "ip route flush table 158",
+        "nft flush ruleset",
+    ] {
         lab.kill("follow");
         lab.sh("box", damage);
         lab.assert_unanswered();
@@ -312,6 +319,7 @@ fn a_box_protects_its_device_and_leaks_nothing() {
     a_host_on_the_uplink_is_not_the_device(&lab);
     host::a_new_route_resets_an_idle_connection_on_both_sides(&mut lab);
     host::the_rules_outlast_a_stop_of_nftables(&mut lab);
+    reverse::only_the_device_gets_what_a_reverse_route_decrypts(&mut lab);
     host::what_another_firewall_drops_is_reported(&mut lab);
     the_device_changes_its_address(&mut lab);
     let stream = format!("python3 \"$CABLE\" stream 2575 {PLANTED} {SERVER} {SERVER_V6}");
@@ -387,8 +395,13 @@ fn a_router_intercepts_datagrams_with_their_fragments() {
 
 /// The device's address in another subnet than that of the box.
 const MOVED: &str = "10.4.0.64";
-/// With the user and the capability of its unit.
+const REVERSE_BOUNDS: &str = r#"cat >> "$BOX/gateway.toml" <<END
+[reverse_bounds]
+connect = ["10.1.0.0/24"]
+ports = ["2600"]
+END"#;
 const POWER_CUT: &str = r#"ip link set eth1 down
 ip link del ward0
+for port in eth0 eth1; do tc qdisc del dev $port clsact; done
 nft flush ruleset
 sed -i "s/$(cat /proc/sys/kernel/random/boot_id)/former/" "$BOX"/state/containment.toml"#;

@@ -21,7 +21,8 @@ use crate::host_address;
 pub struct ClusterSettings {
     /// `None` where the gateway takes nothing from the cluster.
     pub bounds: Option<Bounds>,
-    is_box: bool,
+    /// That of a box.
+    bridge: Option<String>,
     cores: Cores,
     tls: BTreeMap<String, Arc<TlsProfile>>,
     route_profiles: BTreeMap<String, RouteProfile>,
@@ -48,7 +49,7 @@ impl ClusterSettings {
         };
         let settings = Self {
             bounds,
-            is_box: written.inline.is_some(),
+            bridge: written.inline.as_ref().map(|it| it.bridge.clone()),
             cores: Cores::check(&written.cores)?,
             tls: tls::segments(written)?,
             route_profiles: written.route_profiles.clone(),
@@ -78,7 +79,7 @@ impl ClusterSettings {
             .profile
             .as_ref()
             .and_then(|name| self.route_profiles.get(name));
-        self.is_box || profile.is_some_and(|profile| profile.transparent)
+        self.bridge.is_some() || profile.is_some_and(|profile| profile.transparent)
     }
 
     /// A route at an edge. `cores` are those of its service; all when empty.
@@ -133,7 +134,8 @@ impl ClusterSettings {
             tcp_user_timeout_seconds: route.tcp_user_timeout_seconds,
             max_delay_ms: None,
         };
-        Ok(reverse::route((0, &written), &self.cores)?)
+        let bridge = self.bridge.as_deref();
+        Ok(reverse::route((0, &written), &self.cores, bridge)?)
     }
 
     /// A service at a core, without devices.
@@ -156,7 +158,7 @@ impl ClusterSettings {
 
     fn route_profile(&self, route: &routes::Route) -> Result<RouteProfile, Refusal> {
         // Its rules would cut the box itself off from the network.
-        if self.is_box && host_address::is_present(route.listen.ip()) {
+        if self.bridge.is_some() && host_address::is_present(route.listen.ip()) {
             let message = "listen: that is the box's own address; give that of the server";
             return Err(Refusal::new(message));
         }
@@ -164,7 +166,7 @@ impl ClusterSettings {
         if name.is_none_or(|name| name != INLINE || self.route_profiles.contains_key(name)) {
             return profile(&self.route_profiles, "route", name);
         }
-        if !self.is_box {
+        if self.bridge.is_none() {
             return Err(Refusal::new(
                 "this edge is no box; give the route one of its addresses as `listen`, and remove \
                  the profile",

@@ -39,7 +39,8 @@ pub(super) fn check(written: &ConfigFile) -> Result<EdgeConfig, ConfigError> {
     refuse_other_role(of_core, "reverse_listener", "core")?;
     at_most(written.routes.len(), "route")?;
     let cores = Cores::check(&written.cores)?;
-    let reverse = reverse::routes(&written.reverse_routes, &cores)?;
+    let bridge = written.inline.as_ref().map(|it| it.bridge.as_str());
+    let reverse = reverse::routes(&written.reverse_routes, &cores, bridge)?;
     let routes = written.routes.iter().enumerate();
     let mut routes = routes
         .map(|entry| Ok((entry.0, route(entry, &cores)?)))

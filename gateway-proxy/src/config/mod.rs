@@ -97,6 +97,8 @@ pub struct ReverseRoute {
     pub device: DeviceId,
     pub protocol: Protocol,
     pub target: HostPort,
+    /// That of a box, whose target must be at the device's port.
+    pub bridge: Option<String>,
     /// The core gateway in front of the server. Where there are several, each has an entry.
     pub core: Core,
     /// What edge and core call the device's server.

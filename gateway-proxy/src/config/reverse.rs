@@ -14,6 +14,7 @@ use super::{
 pub(super) fn routes(
     written: &[file::ReverseRoute],
     cores: &Cores,
+    bridge: Option<&str>,
 ) -> Result<Vec<ReverseRoute>, ConfigError> {
     at_most(written.len(), "reverse_route")?;
     let mut routes = Vec::new();
@@ -24,7 +25,7 @@ pub(super) fn routes(
             let field = format!("reverse_route[{index}].service");
             return twice(field, &written.service);
         }
-        routes.extend(route(entry, cores)?);
+        routes.extend(route(entry, cores, bridge)?);
     }
     Ok(routes)
 }
@@ -33,6 +34,7 @@ pub(super) fn routes(
 pub(super) fn route(
     (index, written): (usize, &file::ReverseRoute),
     cores: &Cores,
+    bridge: Option<&str>,
 ) -> Result<Vec<ReverseRoute>, ConfigError> {
     let field = |name: &str| format!("reverse_route[{index}].{name}");
     let device = parse(&field("device"), &written.device)?;
@@ -59,6 +61,7 @@ pub(super) fn route(
         device: device.clone(),
         protocol,
         target: target.clone(),
+        bridge: bridge.map(str::to_owned),
         core,
         service: service.clone(),
         user_timeout,

@@ -93,7 +93,8 @@ impl Config {
                     let wrong = forward.filter_map(|entry| edge::route(entry, &cores).err());
                     problems.extend(wrong);
                     let reversed = written.reverse_routes.iter().enumerate();
-                    let wrong = reversed.filter_map(|entry| reverse::route(entry, &cores).err());
+                    let wrong =
+                        reversed.filter_map(|entry| reverse::route(entry, &cores, None).err());
                     problems.extend(wrong);
                     problems.extend(ClusterSettings::check(&written).err());
                 }

@@ -197,6 +197,7 @@ impl OfferedTunnel {
         let loop_check = loops::check(&route.device, &route.service, opened.open.source);
         let timeout = self.pool.timeouts().device_connect;
         let target = ConnectTarget {
+            bridge: route.bridge.as_deref(),
             udp: route.protocol.is_udp().then(|| SessionOptions {
                 device: route.device.clone(),
                 service: route.service.clone(),

@@ -213,6 +213,7 @@ mod tests {
     fn after_a_success_the_retry_interval_is_short_again() {
         let health = ReverseRouteStatus::default();
         let route = ReverseRoute {
+            bridge: None,
             device: "ct-1".parse().unwrap(),
             protocol: "dicom".parse().unwrap(),
             target: "127.0.0.1:1".parse().unwrap(),

@@ -263,6 +263,8 @@ pub(crate) struct ConnectTarget<'a> {
     pub(crate) bounds: Option<&'a Bounds>,
     /// The device's address, where the connection is to come from it; this host's own otherwise.
     pub(crate) source: Option<IpAddr>,
+    /// That of a box, where the connection is for its device.
+    pub(crate) bridge: Option<&'a str>,
     /// Sent before the flow's first byte.
     pub(crate) header: Vec<u8>,
     /// How the server is verified, where it speaks TLS.
@@ -286,6 +288,7 @@ impl<'a> ConnectTarget<'a> {
             address,
             bounds: None,
             source: None,
+            bridge: None,
             header: Vec::new(),
             tls: None,
             options,
@@ -408,6 +411,9 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
         addresses = within(bounds, target.address, addresses)?;
     }
     let connected = first(addresses, async |address| {
+        if let Some(bridge) = target.bridge {
+            return connect_to_device(target, bridge, address).await;
+        }
         if let Some(options) = &target.udp {
             return connect_udp(target, address, options).map(LocalConnection::udp);
         }
@@ -432,6 +438,26 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
         }
     }
     connected
+}
+
+async fn connect_to_device(
+    target: &ConnectTarget<'_>,
+    bridge: &str,
+    address: SocketAddr,
+) -> io::Result<LocalConnection> {
+    if let Some(options) = &target.udp {
+        let session = connect_udp(target, address, options)?;
+        session.restrict_to_device(bridge)?;
+        return Ok(LocalConnection::udp(session));
+    }
+
+    if let LoopCheck::Trace(port) = target.loop_check {
+        match LocalConnection::connect_to_device(bridge, port, address).await {
+            Err(error) if is_port_taken(&error) => {}
+            connected => return connected,
+        }
+    }
+    LocalConnection::connect_to_device(bridge, 0, address).await
 }
 
 fn connect_udp(

@@ -14,8 +14,8 @@ use tokio::io::Interest;
 use tokio::net::{TcpSocket, TcpStream};
 
 use super::{
-    DeliveryState, ReadMode, SocketKind, end_cleanly, error_of, keepalive, new_socket, peek,
-    rehomed, set_options, transparent, unread,
+    DeliveryState, ReadMode, SocketKind, device_port, end_cleanly, error_of, keepalive, new_socket,
+    peek, rehomed, set_options, transparent, unread,
 };
 use crate::limits::LOCAL_USER_TIMEOUT;
 use crate::socket::filter::FilteredReader;
@@ -160,6 +160,22 @@ impl LocalConnection {
         Self::connect_with(socket, address).await
     }
 
+    /// Connects a box to its device, and to no other host. `port` is its own, or 0 for any.
+    pub(crate) async fn connect_to_device(
+        bridge: &str,
+        port: u16,
+        address: SocketAddr,
+    ) -> io::Result<Self> {
+        let socket = new_socket(address)?;
+        device_port::restrict(&socket, bridge)?;
+
+        if port != 0 {
+            socket.set_reuseaddr(true)?;
+            socket.bind(SocketAddr::new(any_address(address), port))?;
+        }
+        Self::connect_with(socket, address).await
+    }
+
     /// Connects from this port, of the device's address or else of this host's.
     pub(crate) async fn connect_from_port(
         source: Option<IpAddr>,
@@ -171,10 +187,7 @@ impl LocalConnection {
         if let Some(source) = source {
             transparent::allow(&SockRef::from(&socket), source.is_ipv4())?;
         }
-        let own = match address {
-            SocketAddr::V4(_) => IpAddr::from([0_u8; 4]),
-            SocketAddr::V6(_) => IpAddr::from([0_u8; 16]),
-        };
+        let own = any_address(address);
         socket.bind(SocketAddr::new(source.unwrap_or(own), port))?;
         Self::connect_with(socket, address).await
     }
@@ -276,6 +289,14 @@ impl LocalConnection {
     /// The socket refuses the option; it is reset then.
     pub fn close(self) -> io::Result<()> {
         self.transport.tcp().map_or(Ok(()), end_cleanly)
+    }
+}
+
+/// The unspecified address of the peer's family.
+fn any_address(peer: SocketAddr) -> IpAddr {
+    match peer {
+        SocketAddr::V4(_) => IpAddr::from([0_u8; 4]),
+        SocketAddr::V6(_) => IpAddr::from([0_u8; 16]),
     }
 }
 

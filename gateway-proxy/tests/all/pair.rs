@@ -538,6 +538,7 @@ fn start_edge(
     let timeouts = setup.timeouts;
     let reach = CoreConnector::new(&route.device, credentials, health, timeouts);
     let reverse = target.map(|target| ReverseRoute {
+        bridge: None,
         device: route.device.clone(),
         protocol: route.protocol,
         target: target.to_string().parse().unwrap(),

@@ -39,6 +39,17 @@ impl PortFilter {
         Self { mode, rules }
     }
 
+    /// The hosts that are open to the device while the port is enforced.
+    pub fn gateways(&self) -> impl Iterator<Item = IpAddr> {
+        self.rules.gateways.iter().copied()
+    }
+
+    /// The entries that apply to the device.
+    #[must_use]
+    pub fn entries(&self) -> &[Permit] {
+        &self.rules.permits
+    }
+
     /// Whether enforcing lets all packets of this flow pass.
     #[must_use]
     pub fn permits(&self, flow: &PortFlow, time_ms: u64) -> bool {

@@ -55,8 +55,10 @@ pub(crate) fn system_files(inline: &Inline, uplink: &Uplink) -> Vec<SystemFile> 
         (
             "etc/systemd/system/ward-gateway-rules.service.d/box.conf",
             format!(
-                "# When nftables.service restarts, its file may remove all rules.\n\
-                 [Service]\nExecStop=-ip link set dev {port} nomaster down\n"
+                "# When nftables.service restarts, its file may remove all rules. Without the\n\
+                 # filters of tc, the device would then pass.\n[Service]\n\
+                 ExecStop=-/bin/sh -c 'tc filter show dev {port} egress | \
+                 grep -q \"pref 1 bpf .*handle 0x57\" || ip link set dev {port} nomaster down'\n"
             ),
         ),
         (

@@ -270,6 +270,9 @@ const CORE_BOUNDS: &str = r#"cat >> core/gateway.toml <<END
 [bounds]
 connect = ["10.0.0.0/8", "fd00::/16"]
 ports = ["2575", "2577"]
+[reverse_bounds]
+listen = ["10.3.0.7"]
+ports = ["2600"]
 END"#;
 
 const BRIDGE: &str = r#"files=root/etc/systemd/network/05-ward-bridge

@@ -80,6 +80,11 @@ fn a_box_audits_its_port_enforces_the_segment_within_the_subnet_and_isolates() {
         drop((gateway, follower));
         let saved = path_text(&ward.home.join("rules.port.nft"));
         network.shell("box", "nft delete table bridge ward-port");
+        assert!(connect(&network, "mon-1", ALARMS, NO_ANSWER_WAIT).is_none());
+        network.shell(
+            "box",
+            "for port in eth0 eth1; do tc qdisc del dev $port clsact; done",
+        );
         assert!(ward.reaches(ALARMS));
         network.shell("box", &format!("nft -f {saved}"));
         assert!(connect(&network, "mon-1", ALARMS, NO_ANSWER_WAIT).is_none());

@@ -27,6 +27,7 @@ async fn on_offer(drain: Drain) -> (OfferedTunnel, Box<Tunnel>, Box<Tunnel>) {
     let core_tls = server_config(&core, devices, ExpiryCheck::Checked, ALPN_TUNNEL).unwrap();
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let route = ReverseRoute {
+        bridge: None,
         device: "ct-1".parse().unwrap(),
         protocol: "dicom".parse().unwrap(),
         target: "127.0.0.1:1".parse().unwrap(),

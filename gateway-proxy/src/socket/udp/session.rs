@@ -105,6 +105,14 @@ impl Session {
         })
     }
 
+    /// Lets a box's session reach its device, and no other host. Call it before the first datagram.
+    pub(crate) fn restrict_to_device(&self, bridge: &str) -> io::Result<()> {
+        let SessionSocket::Connected { socket, .. } = &self.socket else {
+            return Err(io::ErrorKind::NotConnected.into());
+        };
+        crate::socket::device_port::restrict(socket, bridge)
+    }
+
     pub(crate) fn peer(&self) -> SocketAddr {
         self.peer
     }

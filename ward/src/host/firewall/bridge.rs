@@ -6,8 +6,8 @@
 //!                         gateway
 //! ```
 //!
-//! Only this script adds the device's port to the bridge, after nft has taken the rules. So the
-//! bridge forwards nothing at a boot until they are loaded, nor at all if nft fails.
+//! Only this script adds the device's port to the bridge, after nft has taken the rules and tc the
+//! backstop. So the bridge forwards nothing at a boot until they are loaded, nor if nft fails.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -15,7 +15,9 @@ use std::net::IpAddr;
 use common::ids::GatewayId;
 use gateway_proxy::config::Inline;
 use gateway_proxy::firewall::{RuleSet, Transport};
+use gateway_proxy::marks::{DECRYPTED, RECEIVED, UNROUTED};
 
+use super::backstop;
 use super::script::{FAMILIES, Family, MARK, set_rule, table};
 
 /// The script that replaces a box's rules by these.
@@ -23,7 +25,8 @@ pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String
     let table = table(id);
     let bridge = &inline.bridge;
     let port = &inline.device_port;
-    let tables = tables(&table, port, rules);
+    let tables = host_table(&table, bridge, rules) + &bridge_table(&table, port, rules);
+    let backstop = backstop::for_routes(inline, rules);
     let fragments: String = servers(&rules.only(Transport::Udp))
         .map(|(family, _)| unrouted_fragments(&table, port, family))
         .collect();
@@ -49,6 +52,7 @@ pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String
 # Its routes are in force only while ward-gateway-rules-follow runs this and checks the bridge.
 set -eu
 
+{backstop}
 # Until the bridge exists, frames for the gateway get an address that nobody has.
 set -- $(ip -br link show dev {bridge} 2> /dev/null || true)
 mac=${{3:-02:00:00:00:00:00}}
@@ -56,15 +60,20 @@ mac=${{3:-02:00:00:00:00:00}}
 if ! nft -f - <<END
 {tables}END
 then
-    # Without rules, the device must not pass.
-    nft list table bridge {table} 2> /dev/null | grep -q drop ||
+    # Without rules or their backstop, the device must not pass.
+    backstop load_filters || nft list table bridge {table} 2> /dev/null | grep -q drop ||
         ip link set dev {port} nomaster down
     exit 1
 fi
 {fragments}
 # Answers have the server's address, and go straight to the device, whatever its subnet.
 {routing}
-if {{ ip link show dev {bridge} up | grep -q . && ip link show dev {port}; }} > /dev/null 2>&1; then
+# Without it the rules still work, and the gateway reports a fault.
+backstop load_filters || true
+
+if [ -n \"$uplinks\" ] &&
+    {{ ip link show dev {bridge} up | grep -q . && ip link show dev {port}; }} > /dev/null 2>&1
+then
     # 802.1X and LLDP pass.
     ip link set dev {bridge} type bridge group_fwd_mask {GROUP_FORWARD_MASK:#x}
 {answers}    # A port that is in the bridge may be off because the uplink is.
@@ -75,7 +84,8 @@ fi
     )
 }
 
-/// Commands that list the bridge's table, and print [`COMPLETE`] if the bridge has all it needs.
+/// Commands that list the bridge's table. They print [`COMPLETE`] if the bridge has all it needs,
+/// and [`HAS_BACKSTOP`].
 pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String {
     let table = table(id);
     let bridge = &inline.bridge;
@@ -89,9 +99,13 @@ pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> 
         }
     }
 
+    let backstop = backstop::for_routes(inline, rules);
+
     // Traffic changes the named sets, and a changed listing would reload the rules.
     format!(
-        "listed=$(nft -n list table bridge {table} | sed '/^\tset /,/^\t}}/d')\n\
+        "{backstop}if backstop has_filters; then echo {HAS_BACKSTOP}; fi\n\
+         echo \"$uplinks\"\n\
+         listed=$(nft -n list table bridge {table} | sed '/^\tset /,/^\t}}/d')\n\
          echo \"$listed\"\n\
          set -- $(ip -br link show dev {bridge} up || true)\n\
          if echo \"$listed\" | grep -q \"ether daddr set ${{3:-none}}\" &&\n{routing}\
@@ -99,22 +113,10 @@ pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> 
     )
 }
 
-fn tables(table: &str, port: &str, rules: &RuleSet) -> String {
-    let from_device = format!("iifname \"{port}\" ");
-    let taken = requests(rules, &from_device, &format!("meta mark set {MARK}"));
-    let dropped = requests(rules, "", "drop");
-    // With swapped cables, a reset for a server might be in the name of another host.
-    let resets = format!("oifname \"{port}\" tcp flags & rst != 0 ");
-    let misdirected = requests(&rules.only(Transport::Tcp), &resets, "drop");
-    let mut answers = String::new();
-    let mut errors = String::new();
-    for (family, servers) in servers(rules) {
-        let servers: Vec<_> = servers.iter().map(ToString::to_string).collect();
-        let ip = family.nft;
-        answers += &set_rule(&format!("{ip} saddr"), &servers, "drop");
-        // The device's errors quote the gateway's answers.
-        errors += &set_rule(&format!("{} {ip} daddr", family.errors), &servers, "drop");
-    }
+/// The table for what the box's own IP stack routes and sends.
+fn host_table(table: &str, bridge: &str, rules: &RuleSet) -> String {
+    let answers = server_rules(rules, |family| format!("{} saddr", family.nft), "drop");
+
     format!(
         "\
 table inet {table}
@@ -123,9 +125,37 @@ table inet {table} {{
     # Should the routing rule be missing: nothing that is the gateway's goes on in clear.
     chain kept {{
         type filter hook forward priority filter; policy accept;
-        meta mark {{ {MARK}, {NOT_ROUTED} }} drop
+        meta mark {{ {MARK}, {RECEIVED:#x} }} drop
     }}
+    # Nor do its answers take another interface, such as a radio.
+    chain answers {{
+        type filter hook output priority filter; policy accept;
+        oifname {{ \"{bridge}\", \"lo\" }} accept
+{answers}    }}
 }}
+"
+    )
+}
+
+fn bridge_table(table: &str, port: &str, rules: &RuleSet) -> String {
+    let from_device = format!("iifname \"{port}\" ");
+    let taken = requests(rules, &from_device, &format!("meta mark set {MARK}"));
+    let dropped = requests(rules, "", "drop");
+    // With swapped cables, a reset for a server might be in the name of another host.
+    let resets = format!("oifname \"{port}\" tcp flags & rst != 0 ");
+    let misdirected = requests(&rules.only(Transport::Tcp), &resets, "drop");
+
+    let to_servers = |family: Family| format!("{} daddr", family.nft);
+    let unrouted = server_rules(rules, to_servers, &format!("meta mark set {UNROUTED:#x}"));
+    let answers = server_rules(rules, |family| format!("{} saddr", family.nft), "drop");
+    // The device's errors quote the gateway's answers.
+    // Without `meta protocol`, nft would not match those with a VLAN tag.
+    let quoting = |it: Family| format!("meta protocol {0} {1} {0} daddr", it.nft, it.errors);
+    let errors = server_rules(rules, quoting, "drop");
+    let reverse = reverse_chains(port);
+
+    format!(
+        "\
 table bridge {table}
 delete table bridge {table}
 table bridge {table} {{
@@ -140,12 +170,12 @@ table bridge {table} {{
     # In either direction, since the cables may be swapped.
     chain bridged {{
         type filter hook forward priority filter - 2; policy accept;
-{dropped}{errors}    }}
+{dropped}{errors}{unrouted}    }}
     # What the box routed would evade the filter of the port. That filter runs first, and takes
     # any mark for a route's.
     chain received {{
         type filter hook input priority filter + 1; policy accept;
-        meta mark != {MARK} meta mark set {NOT_ROUTED}
+        meta mark != {MARK} meta mark set {RECEIVED:#x}
     }}
     # Answers, and errors that quote a packet, leave by the device's port only.
     chain answers {{
@@ -154,9 +184,42 @@ table bridge {table} {{
         icmp type {{ destination-unreachable, redirect, time-exceeded, parameter-problem }} drop
         icmpv6 type {{ 1-4, nd-redirect }} drop
 {answers}    }}
-}}
+{reverse}}}
 "
     )
+}
+
+/// What a reverse route sends leaves by the device's port only. Its answers do not pass either: the
+/// device may send them to its router, or to a host that has the box's former address.
+fn reverse_chains(port: &str) -> String {
+    format!(
+        "    set own_ip {{ type ipv4_addr; size 256; flags dynamic, timeout; timeout 15m; }}
+    set own_ip6 {{ type ipv6_addr; size 256; flags dynamic, timeout; timeout 15m; }}
+    chain decrypted {{
+        type filter hook output priority filter; policy accept;
+        meta mark != {DECRYPTED:#x} accept
+        oifname != \"{port}\" drop
+        update @own_ip {{ ip saddr }}
+        update @own_ip6 {{ ip6 saddr }}
+        # The backstop drops what still has the mark.
+        meta mark set 0
+    }}
+    chain answered {{
+        type filter hook forward priority filter - 2; policy accept;
+        iifname \"{port}\" ip daddr @own_ip update @own_ip {{ ip daddr }} drop
+        iifname \"{port}\" ip6 daddr @own_ip6 update @own_ip6 {{ ip6 daddr }} drop
+    }}
+"
+    )
+}
+
+/// For each family, a rule for packets whose `field` has the address of a server.
+fn server_rules(rules: &RuleSet, field: impl Fn(Family) -> String, action: &str) -> String {
+    let rules = servers(rules).map(|(family, servers)| {
+        let servers: Vec<_> = servers.iter().map(ToString::to_string).collect();
+        set_rule(&field(family), &servers, action)
+    });
+    rules.collect()
 }
 
 /// Rules for what is sent to the servers, and for all later fragments: those have no ports.
@@ -186,10 +249,12 @@ fn requests(rules: &RuleSet, condition: &str, action: &str) -> String {
 /// A command that lets a datagram's later fragments pass if its first one was not for a route.
 ///
 /// An id may next be that of a route's datagram. So it is removed with the last fragment, with any
-/// other first fragment, and after a second. Whatever is not in the set stays in the box.
+/// other first fragment, and after a second; and it is not added while a route's datagram with that
+/// id may be unfinished. Whatever is not in the set stays in the box.
 fn unrouted_fragments(table: &str, port: &str, family: Family) -> String {
     let ip = family.nft;
     let set = format!("unrouted_{ip}");
+    let routed = format!("routed_{ip}");
     // With the id first, no release reads an element as a route's rule.
     let key = format!("{} . {ip} saddr . {ip} daddr", family.fragment_id);
 
@@ -198,18 +263,24 @@ fn unrouted_fragments(table: &str, port: &str, family: Family) -> String {
     let later = format!("{from_device} {} {key} @{set}", family.later_fragment);
     let last = family.last_fragment;
     // A fragment that is too short to have a port has no mark either.
-    let is_unrouted = format!("meta mark != {MARK} udp dport != 0");
+    let is_unrouted = format!("meta mark != {MARK} udp dport != 0 {key} != @{routed}");
+    let taken = format!("meta mark {MARK} update @{routed} {{ {key} }}");
+    let any_later = family.later_fragment;
+    let pass = format!("meta mark set {UNROUTED:#x} accept");
 
     format!(
         "
 # Fragments to a server's other ports pass. If nft is too old for this, all else still works.
 nft -f - <<END || true
 add set bridge {table} {set} {{ typeof {key}; flags dynamic, timeout; timeout 1s; size 65535; }}
+add set bridge {table} {routed} {{ typeof {key}; flags dynamic, timeout; timeout 1s; size 262144; }}
 insert rule bridge {table} requests {later} accept
+add rule bridge {table} requests {first} {taken}
+add rule bridge {table} requests {from_device} {any_later} {taken}
 add rule bridge {table} requests {first} delete @{set} {{ {key} }}
 add rule bridge {table} requests {first} {is_unrouted} update @{set} {{ {key} }}
-insert rule bridge {table} bridged {later} accept
-insert rule bridge {table} bridged {later} {last} delete @{set} {{ {key} }} accept
+insert rule bridge {table} bridged {later} {pass}
+insert rule bridge {table} bridged {later} {last} delete @{set} {{ {key} }} {pass}
 END
 "
     )
@@ -232,8 +303,6 @@ fn has_rule(family: Family, server: IpAddr) -> String {
 /// The bits of the group addresses of 802.1X and LLDP, which a bridge drops by default.
 pub(crate) const GROUP_FORWARD_MASK: u16 = 0x4008;
 pub(super) const COMPLETE: &str = "bridge-is-complete";
-/// The mark of other frames to the box. The interface does not identify them: with `br_netfilter`,
-/// bridged frames pass the same hook.
-const NOT_ROUTED: &str = "0x58";
+pub(super) const HAS_BACKSTOP: &str = "backstop-is-loaded";
 /// The routing table for answers. `kernel`: systemd-networkd removes what others have made.
 const IN_TABLE: &str = "table 158 protocol kernel";

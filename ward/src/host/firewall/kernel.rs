@@ -72,6 +72,11 @@ impl Listing {
         self.owner.inline.is_some() && !self.table.lines().any(|line| line == bridge::COMPLETE)
     }
 
+    /// Whether it is of a box that passes no plain text even without its tables.
+    pub(super) fn has_backstop(&self) -> bool {
+        self.table.lines().any(|line| line == bridge::HAS_BACKSTOP)
+    }
+
     fn has(&self, rules: &RuleSet) -> bool {
         let listed = self.edge_rules();
         let has_marks = self.table.contains("mark set");

@@ -1,6 +1,7 @@
 //! The firewall rules of a gateway's host: as a script, in the kernel, and loaded as routes change
 //! (ADR 0030). And those of a router that follows the segments.
 
+mod backstop;
 mod bridge;
 mod cables;
 mod delivery;

@@ -4,13 +4,14 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use gateway_proxy::config::Config;
+use gateway_proxy::config::{Config, Inline};
 use gateway_proxy::port::{LoadedPort, PortFiles};
 use inventory::PortMode;
 use segments::port::PortFilter;
 use segments::port_nft::{TABLE, script};
 
-use super::kernel::{run_nft, shell};
+use super::backstop;
+use super::kernel::{run, run_nft, shell};
 use super::port_audit::Auditor;
 use crate::error::{Failure, Reason};
 
@@ -73,7 +74,7 @@ impl PortTable {
         };
         let filter = PortFilter::new(&rules);
         self.is_isolated = filter.mode == PortMode::Isolate;
-        self.load(script(&filter, &inline.device_port))?;
+        self.load(&filter, inline)?;
         let now_s = sys::clock::boottime().as_secs();
         let loaded = LoadedPort {
             boot_id: sys::clock::boot_id(),
@@ -93,9 +94,12 @@ impl PortTable {
         Ok(())
     }
 
-    fn load(&mut self, script: String) -> Result<(), Failure> {
+    fn load(&mut self, filter: &PortFilter, inline: &Inline) -> Result<(), Failure> {
+        let script = script(filter, &inline.device_port);
+        let backstop = backstop::port_check_script(inline);
         // Without the elements of sets and the values of counters.
-        let list = || shell(&format!("nft -s -t list table {TABLE}\n")).map(|it| it.stdout);
+        let check = format!("nft -s -t list table {TABLE} || exit\n{backstop}");
+        let list = || shell(&check).map(|it| it.stdout);
         if let Some((loaded, listing)) = &self.loaded
             && *loaded == script
             && *listing == list()?
@@ -105,6 +109,7 @@ impl PortTable {
         }
         self.state = PortState::Failed;
         run_nft(&script)?;
+        run(&backstop::port_script(inline, filter))?;
         let listing = list()?;
         if listing.is_empty() {
             let sentence = "the rules of the port were removed as soon as they were loaded";

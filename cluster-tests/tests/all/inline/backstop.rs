@@ -1,0 +1,167 @@
+//! The same frames through a box with all its rules, with nftables alone, and with tc alone.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use cluster_tests::process::programs::script;
+use serde_json::{Value, json};
+
+use super::lab::Lab;
+
+/// The frames that have passed, as `frames.py` prints them.
+struct Passed {
+    both: BTreeSet<String>,
+    nftables: BTreeSet<String>,
+    backstop: BTreeSet<String>,
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn without_its_tables_a_box_drops_routed_frames_and_still_filters_its_port() {
+    let Some(mut lab) = Lab::new(&[("box", "10.1.0.9")], "tc") else {
+        return;
+    };
+    lab.sh("box", CABLES);
+    fs::write(lab.dir.path().join("box.toml"), settings()).expect("a file");
+
+    let alarm = "out 10.3.0.7 udp 40000>2576 plain";
+    let forbidden = "out 10.3.0.7 udp 40000>2581 plain";
+
+    // Each mode replaces the filters of the one before.
+    for (mode, expected) in [
+        ("isolate", [false, false]),
+        ("enforce", [true, false]),
+        ("audit", [true, true]),
+    ] {
+        let passed = send_frames(&mut lab, mode);
+        let found = [alarm, forbidden].map(|frame| passed.backstop.contains(frame));
+        assert_eq!(found, expected, "{mode}");
+
+        let all = passed.nftables.union(&passed.backstop);
+        let leaked: Vec<_> = all.filter(|frame| may_be_routed(frame)).collect();
+        assert!(leaked.is_empty(), "{mode}: {leaked:#?}");
+
+        let lost = passed.nftables.difference(&passed.both);
+        let lost: Vec<_> = lost.filter(|it| !is_upkeep_with_options(it)).collect();
+        assert!(lost.is_empty(), "{mode}: only tc drops {lost:#?}");
+
+        let changed = passed.both.symmetric_difference(&passed.backstop);
+        let changed: Vec<_> = changed.filter(|frame| has_ports(frame)).collect();
+        assert!(changed.is_empty(), "{mode}: a flush changes {changed:#?}");
+    }
+}
+
+fn send_frames(lab: &mut Lab, mode: &str) -> Passed {
+    let rules = lab.dir.path().join("s/port-rules.json");
+    fs::write(rules, port_rules(mode).to_string()).expect("a file");
+
+    let send = |lab: &Lab| {
+        let command = format!("python3 '{}'", script("frames.py").display());
+        lab.sh("box", &command).lines().map(str::to_owned).collect()
+    };
+
+    load_rules(lab);
+    let both = send(lab);
+
+    lab.sh(
+        "box",
+        "tc qdisc del dev up0 clsact; tc qdisc del dev eth1 clsact",
+    );
+    let nftables = send(lab);
+
+    load_rules(lab);
+    lab.sh("box", "nft flush ruleset");
+    let backstop = send(lab);
+
+    Passed {
+        both,
+        nftables,
+        backstop,
+    }
+}
+
+fn load_rules(lab: &mut Lab) {
+    let follow = "\"$WARD\" gateway firewall-rules --config box.toml --follow";
+    lab.sh("box", "rm -f s/firewall.json");
+    lab.start("follow", "box", follow);
+    lab.until("box", "ls s", "firewall.json\n");
+    lab.until("box", "bridge link | grep -c forwarding", "2");
+    lab.kill("follow");
+}
+
+fn may_be_routed(frame: &str) -> bool {
+    let fields: Vec<_> = frame.split(' ').collect();
+    match fields[..] {
+        [_, peer, ..] if !["10.3.0.7", "fd00:3::7"].contains(&peer) => false,
+        ["out", _, "icmp", kind, form] => form != "fragment" && ICMP_ERRORS.contains(&kind),
+        ["out", _, "udp" | "syn" | "ack", ports, form] => {
+            ports.ends_with(">2575") || form == "fragment"
+        }
+        _ => false,
+    }
+}
+
+/// Whether the ports of TCP or UDP follow its IP header.
+fn has_ports(frame: &str) -> bool {
+    frame.contains('>') && !frame.ends_with("fragment") && !has_ipv6_options(frame)
+}
+
+/// No host sends ICMPv6 or DHCPv6 with destination options, and a filtered port drops that.
+fn is_upkeep_with_options(frame: &str) -> bool {
+    has_ipv6_options(frame) && (frame.contains("icmp") || frame.contains("546"))
+}
+
+fn has_ipv6_options(frame: &str) -> bool {
+    frame.contains("fd00") && frame.ends_with("options")
+}
+
+fn settings() -> String {
+    let mut text = "id = 'box'\nrole = 'edge'\nidentity_dir = 'i'\nstate_dir = 's'\n\
+                    ops = { listen = '127.0.0.1:7203' }\n\
+                    inline = { bridge = 'ward0', device_port = 'eth1' }\n"
+        .to_owned();
+
+    for (version, server, from) in [
+        (4, "10.3.0.7", "10.1.0.0/24"),
+        (6, "[fd00:3::7]", "fd00:1::/64"),
+    ] {
+        for protocol in ["tcp", "udp"] {
+            text += &format!(
+                "[[route]]\ndevice = 'mon-1'\nprotocol = '{protocol}'\nlisten = '{server}:2575'\n\
+                 from = ['{from}']\nservice = '{protocol}{version}'\n\
+                 core = '10.2.0.2:7200'\ncore_id = 'core'\n"
+            );
+        }
+    }
+    text
+}
+
+fn port_rules(mode: &str) -> Value {
+    let entry = |direction: &str, transport: &str, peer: &str, ports: &[&str]| json!({"direction": direction, "transport": transport, "peer": peer, "ports": ports});
+
+    // More than one program of tc holds.
+    let hosts = (1..100).map(|host| format!("fd00:9::{host}"));
+    let mut entries: Vec<_> = hosts.map(|it| entry("in", "tcp", &it, &["80"])).collect();
+    for peer in ["10.3.0.0/24", "fd00:3::/64"] {
+        entries.extend([
+            entry("out", "udp", peer, &["2575-2580"]),
+            entry("in", "tcp", peer, &["2574", "2576"]),
+            entry("in", "icmp", peer, &[]),
+        ]);
+    }
+
+    json!({
+        "devices": ["mon-1"],
+        "is_enforced": mode != "audit",
+        "is_isolated": mode == "isolate",
+        "segment": {"gateways": ["10.1.0.4"], "entries": entries},
+    })
+}
+
+/// Those that `frames.py` sends, of both versions.
+const ICMP_ERRORS: [&str; 4] = ["1", "2", "3", "11"];
+const CABLES: &str = "mkdir s
+ip link add ward0 up address 02:00:00:00:00:09 type bridge mcast_snooping 0
+ip link add wall up type veth peer name up0
+ip link add device up type veth peer name eth1
+ip link set up0 master ward0 up";
