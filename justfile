@@ -27,7 +27,7 @@ quick:
 test-all:
     .ci/test
 
-# What needs another build or a campaign: all, or one of versions, fuzz, planted and measurements.
+# What needs another build or a campaign: all, or versions, fuzz, planted, measurements or systemd.
 release-check *args:
     .ci/release-check {{ args }}
 

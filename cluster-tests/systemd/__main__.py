@@ -1,0 +1,121 @@
+"""Tests and measures a box under systemd. Needs root; see docs/reference/testing.md."""
+
+import argparse
+import os
+import shutil
+import sys
+from pathlib import Path
+from random import Random
+
+from faults import run_faults, run_upgrade
+from hospital import Bed, Hospital
+from hosts import debian_image
+from measurements import run_idle, run_throughput
+from package import REPOSITORY, build_package
+from processes import Failure, confine, run
+
+# Programs, and the Debian packages that have them.
+TOOLS = {
+    "mmdebstrap": "mmdebstrap",
+    "systemd-nspawn": "systemd-container",
+    "mkfs.ext4": "e2fsprogs",
+    "nft": "nftables",
+    "tc": "iproute2",
+    "strip": "binutils",
+}
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    if os.geteuid() != 0:
+        raise Failure("run this as root")
+    if missing := [package for tool, package in TOOLS.items() if not shutil.which(tool)]:
+        raise Failure(f"programs are missing: apt-get install {' '.join(missing)}")
+
+    cache = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")).resolve() / "systemd"
+    image = debian_image(cache)
+    confine()
+
+    try:
+        has_passed = run_mode(arguments, Hospital(arguments.program, image))
+    finally:
+        save_logs(cache / f"logs-{arguments.mode}")
+
+    print("passed" if has_passed else "FAILED")
+    return 0 if has_passed else 1
+
+
+def run_mode(arguments: argparse.Namespace, hospital: Hospital) -> bool:
+    package = build_package(arguments.program, arguments.commit)
+    if arguments.mode == "faults":
+        return run_faults(Bed(hospital, package), seeded(), arguments.actions, arguments.boots)
+    if arguments.mode == "idle":
+        return run_idle(Bed(hospital, package), arguments.minutes)
+
+    former = Bed(hospital, build_package(arguments.former_program, arguments.former_commit))
+    if arguments.mode == "upgrade":
+        return run_upgrade(former, seeded(), package)
+
+    run_throughput(Bed(hospital, package), former, arguments.rounds)
+    return True
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="cluster-tests/systemd", description=__doc__)
+    modes = parser.add_subparsers(dest="mode", required=True)
+    faults = modes.add_parser("faults", help="flushes, restarts, kills and boots under traffic")
+    upgrade = modes.add_parser("upgrade", help="a box of a release gets the package")
+    idle = modes.add_parser("idle", help="CPU, writes and processes of an idle box")
+    throughput = modes.add_parser("throughput", help="two boxes in alternation")
+
+    for mode in (faults, upgrade, idle, throughput):
+        mode.add_argument("program", type=program, help="a build of ward")
+        mode.add_argument("--commit", help="of its units [default: the working tree]")
+    for mode in (upgrade, throughput):
+        mode.add_argument("former_program", type=program, help="an earlier build")
+        mode.add_argument("former_commit", help="of that build's units")
+
+    default = "[default: %(default)s]"
+    faults.add_argument("--actions", type=int, default=100, help=default)
+    faults.add_argument("--boots", type=int, default=5, help=default)
+    idle.add_argument("--minutes", type=int, default=10, help=default)
+    throughput.add_argument("--rounds", type=int, default=10, help=default)
+
+    arguments = parser.parse_args()
+    for name, least in {"actions": 2, "boots": 0, "minutes": 1, "rounds": 1}.items():
+        if getattr(arguments, name, least) < least:
+            parser.error(f"--{name} must be at least {least}")
+    return arguments
+
+
+def program(text: str) -> Path:
+    path = Path(text).resolve()
+    if not path.is_file():
+        raise argparse.ArgumentTypeError(f"{text} is not a file: build it first")
+    return path
+
+
+def seeded() -> Random:
+    seed = int(os.environ.get("WARD_SEED", Random().getrandbits(32)))
+    print(f"to repeat this run, set WARD_SEED={seed}")
+    return Random(seed)
+
+
+def save_logs(folder: Path) -> None:
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+
+    for log in Path.cwd().glob("*.log"):
+        shutil.copy(log, folder)
+    for root in Path.cwd().glob("*/root"):
+        journal = run("journalctl", "--root", root, "--output=short-precise")
+        (folder / f"{root.parent.name}.journal.log").write_text(journal)
+
+    print(f"logs and journals are in {folder}")
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except Failure as failure:
+        sys.exit(f"error: {failure}")
