@@ -172,6 +172,7 @@ class Campaign:
             yield
             self._wait_for_units()
             self._wait_for_traffic()
+            wait_until("the routes are in force", self._bed.hospital.are_routes_in_force, 1)
             self._uplink.check_complete()
         except Failure as failure:
             raise Failure(f"{name}: {failure}") from failure

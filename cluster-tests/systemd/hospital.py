@@ -59,6 +59,9 @@ class Hospital:
         """Runs a command as the first operator, and returns its JSON."""
         return self._run(f"--data-dir node --output json {arguments}")
 
+    def are_routes_in_force(self) -> bool:
+        return {route["state"] for route in json.loads(self.ward("route list"))} == {"in-force"}
+
     def invite(self, name: str, role: str, options: str = "") -> str:
         """Returns the arguments with which the invited host enrols."""
         token = json.loads(self.ward(f"token add {name} --role {role} {options}"))
@@ -132,8 +135,11 @@ class Bed:
         ward = self.hospital.ward
         add = f"route add {self.device.name} --wait=60"
 
+        # On a busy machine, the box may report that a new route's rules are not yet loaded.
         for service in SERVICES:
-            ward(f"{add} --edge {self.name} --service {service} --from {DEVICES}")
+            route = f"{add} --edge {self.name} --service {service} --from {DEVICES}"
+            wait_until("the route is in force", partial(ward, route), 1)
+
         ward(
             f"{add} --reverse --service orders --protocol hl7 --from {SERVER} "
             f"--target {self.address}:{ORDERS_PORT} --listen core-1={CORE}:{self.reverse_port}"
