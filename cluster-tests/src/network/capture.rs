@@ -47,14 +47,7 @@ impl Capture {
     /// # Errors
     /// Without CAP_NET_RAW.
     pub fn start(planted: &[u8]) -> io::Result<Self> {
-        // The kernel expects the protocol in network order.
-        let received = i32::from(RECEIVED_IPV4.to_be());
-        let socket = Socket::new(Domain::PACKET, Type::DGRAM, Some(Protocol::from(received)))?;
-        // Beyond the system's limit, where that is allowed: segments that do not fit are lost.
-        if set_socket_recv_buffer_size_force(&socket, BUFFER_BYTES).is_err() {
-            socket.set_recv_buffer_size(BUFFER_BYTES)?;
-        }
-        socket.set_read_timeout(Some(POLL))?;
+        let socket = packet_socket(RECEIVED_IPV4)?;
         let stop = Arc::new(AtomicBool::new(false));
         let stopped = stop.clone();
         let planted = planted.to_vec();
@@ -70,6 +63,19 @@ impl Capture {
         self.stop.store(true, Ordering::Relaxed);
         self.thread.join().expect("the capture does not panic")
     }
+}
+
+/// Receives the packets of one protocol on all interfaces. Its reads have a short timeout.
+pub(crate) fn packet_socket(ethertype: u16) -> io::Result<Socket> {
+    // The kernel expects the protocol in network order.
+    let received = i32::from(ethertype.to_be());
+    let socket = Socket::new(Domain::PACKET, Type::DGRAM, Some(Protocol::from(received)))?;
+    // Beyond the system's limit, where that is allowed: segments that do not fit are lost.
+    if set_socket_recv_buffer_size_force(&socket, BUFFER_BYTES).is_err() {
+        socket.set_recv_buffer_size(BUFFER_BYTES)?;
+    }
+    socket.set_read_timeout(Some(POLL))?;
+    Ok(socket)
 }
 
 fn capture(mut socket: Socket, planted: &[u8], stop: &AtomicBool) -> Vec<Segment> {

@@ -72,6 +72,18 @@ impl Network {
         }
     }
 
+    /// Makes `new_host`, and cables it to `host` without a switch. Both ends are down.
+    ///
+    /// # Panics
+    /// When the kernel refuses.
+    pub fn direct_cable(&mut self, interface: &str, host: &str, new_host: &str) {
+        let name = self.add(new_host);
+        let cable = format!("ip link add {interface} type veth peer name {interface} netns {name}");
+
+        self.shell(host, &cable);
+        ip(&["-n", &name, "link", "set", "lo", "up"]);
+    }
+
     /// A command that runs `program` on `host`; the process is the program itself.
     pub fn on(&self, host: &str, program: impl AsRef<Path>) -> Command {
         let mut command = Command::new("ip");
@@ -164,4 +176,4 @@ fn quietly(arguments: &[&str]) -> bool {
 
 const PREFIX: &str = "wardtest-";
 /// The namespace of all switches.
-const SWITCHES: &str = "switches";
+pub const SWITCHES: &str = "switches";

@@ -7,6 +7,8 @@ use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::Child;
 
+use rustix::process::Pid;
+
 use crate::process::{files, wait};
 
 /// The socket, which NOTIFY_SOCKET names to one service.
@@ -23,6 +25,20 @@ impl Ready {
         socket.set_nonblocking(true).expect("a socket");
         fs::set_permissions(path, fs::Permissions::from_mode(0o777)).expect("its mode");
         Self(socket)
+    }
+
+    /// The next process that the service has named as its main one, if it has named one.
+    pub fn main_process(&self) -> Option<Pid> {
+        let mut datagram = [0; 64];
+
+        loop {
+            let count = self.0.recv(&mut datagram).ok()?;
+            let text = String::from_utf8_lossy(&datagram[..count]);
+
+            if let Some(id) = text.strip_prefix("MAINPID=") {
+                return Pid::from_raw(id.parse().ok()?);
+            }
+        }
     }
 
     /// Waits until the service reports READY=1.

@@ -2,10 +2,12 @@
 
 use std::fs;
 use std::io::Write;
+use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use rustix::process::{Pid, Signal};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
 use crate::process::readiness::Ready;
 use crate::process::wait;
@@ -29,6 +31,8 @@ pub struct Running {
     log: PathBuf,
     child: Child,
     ready: Ready,
+    /// The processes of its upgrades. They are not our children, so their ids could be reused.
+    successors: Vec<OwnedFd>,
 }
 
 impl Service {
@@ -67,6 +71,7 @@ impl Service {
             log: self.log(),
             child: command.spawn().expect("the tool can be started"),
             ready,
+            successors: Vec::new(),
         }
     }
 }
@@ -101,13 +106,34 @@ impl Running {
         wait::until(&format!("{name} ends"), || self.exit_status())
     }
 
+    /// After `ward gateway upgrade`: the new process ends with this one, as in a unit of systemd.
+    ///
+    /// # Panics
+    /// When there is no new process.
+    pub fn adopt_successor(&mut self) {
+        let pid = wait::until("the successor is named", || self.ready.main_process());
+        let successor = pidfd_open(pid, PidfdFlags::empty()).expect("the successor runs");
+
+        self.successors.push(successor);
+    }
+
+    /// Asks it and its successors to end, and waits for that.
+    ///
+    /// # Panics
+    /// When one does not end.
+    pub fn terminate(&mut self) -> ExitStatus {
+        signal(self.pid(), Signal::TERM);
+        self.end_successors(Signal::TERM);
+
+        self.wait_exit()
+    }
+
     /// Asks it to end.
     ///
     /// # Panics
     /// When it does not, or not with success.
     pub fn stop(mut self) {
-        signal(self.pid(), Signal::TERM);
-        let status = self.wait_exit();
+        let status = self.terminate();
         let log_text = || fs::read_to_string(&self.log).expect("a log");
         let name = &self.name;
         assert!(
@@ -116,10 +142,25 @@ impl Running {
             log_text()
         );
     }
+
+    fn end_successors(&self, signal: Signal) {
+        for successor in &self.successors {
+            if pidfd_send_signal(successor, signal).is_err() {
+                continue;
+            }
+
+            wait::until("a successor ends", || {
+                let mut ended = [PollFd::new(successor, PollFlags::IN)];
+                (poll(&mut ended, Some(&Timespec::default())) == Ok(1)).then_some(())
+            });
+        }
+    }
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
+        self.end_successors(Signal::KILL);
+
         // A process that was waited for gets no signal: its id may have been reused.
         self.child.kill().expect("our own child");
         self.child.wait().expect("our own child");

@@ -57,6 +57,17 @@ impl Tool {
     /// # Panics
     /// When either half fails.
     pub fn enroll(&self, invited: &[&str], more: &[&str]) {
+        let enroll = self.invite(invited);
+        let enroll: Vec<_> = enroll.iter().map(String::as_str).collect();
+
+        self.run(&[&enroll, more].concat());
+    }
+
+    /// Creates a token with these options, and returns the arguments of the command that uses it.
+    ///
+    /// # Panics
+    /// When it is refused.
+    pub fn invite(&self, invited: &[&str]) -> [String; 7] {
         let token = self.json(&[&["token", "create"], invited].concat());
         let field = |name: &str| token[name].as_str().expect("a word").to_owned();
         let endpoint = field("endpoint");
@@ -71,7 +82,7 @@ impl Tool {
             "--token",
             &secret,
         ];
-        self.run(&[&enroll, more].concat());
+        enroll.map(str::to_owned)
     }
 
     fn run_once(&self, arguments: &[&str], done: Option<Reason>) -> Vec<u8> {

@@ -14,7 +14,7 @@ use cluster_tests::scenario::sequences::{
 pub(super) struct Arguments {
     /// How many sequences, with consecutive seeds.
     #[arg(default_value_t = 20)]
-    sequences: u64,
+    sequences: usize,
     /// Begin no further sequence after so many minutes.
     #[arg(long)]
     minutes: Option<u64>,
@@ -24,6 +24,9 @@ pub(super) struct Arguments {
     /// The first seed; by default WARD_SEED, or a random one.
     #[arg(long)]
     seed: Option<u64>,
+    /// Skip the even seeds, whose sequences have no box and no check of plain text.
+    #[arg(long, conflicts_with = "replay")]
+    only_boxes: bool,
     /// Run the steps of this file instead.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["sequences", "minutes", "steps", "seed"])]
     replay: Option<PathBuf>,
@@ -58,8 +61,12 @@ fn campaign(setup: &Setup, arguments: &Arguments) {
     let begun = sys::clock::monotonic();
     let mut results = Results::default();
 
-    for number in (0..arguments.sequences).take_while(|_| begun.elapsed() < duration) {
-        let seed = first_seed.wrapping_add(number);
+    let seeds = (0..)
+        .map(|number| first_seed.wrapping_add(number))
+        .filter(|seed| !arguments.only_boxes || sequences::has_box(*seed))
+        .take(arguments.sequences);
+
+    for seed in seeds.take_while(|_| begun.elapsed() < duration) {
         let observer = |record: &Record| print_step(arguments, record);
 
         println!("seed {seed} begins after {:.0?}", begun.elapsed());
@@ -73,7 +80,9 @@ fn campaign(setup: &Setup, arguments: &Arguments) {
 
     // A single sequence lacks some kinds by design.
     if arguments.sequences > 1 {
-        let never_done = results.counts.never_done();
+        let mut never_done = results.counts.never_done();
+        never_done.retain(|kind| !arguments.only_boxes || kind.is_inline());
+
         assert!(
             never_done.is_empty(),
             "these kinds never succeeded: {never_done:?}"
@@ -122,6 +131,10 @@ impl Results {
             "{origin}: {steps} steps, {} messages had to arrive",
             report.required_flows
         );
+
+        if report.plain_text.controls > 0 {
+            println!("{origin}: {}", report.plain_text);
+        }
 
         if let Some(Inconclusive(reason)) = &report.inconclusive {
             println!("{origin} is inconclusive {reason}");

@@ -2,22 +2,28 @@
 //!
 //! They find the faults that arise where two features meet. `draw` makes a `step` from a seed,
 //! `world` runs it with real processes, `model` notes what people have chosen, and `care` checks
-//! from outside which messages still arrive. `shorten` reduces a failure to the necessary steps.
+//! from outside which messages still arrive. At the bed with a box, which `inline` describes,
+//! `plain_text` checks which names are on the wire. `shorten` reduces a failure to the necessary
+//! steps.
 //!
 //! A new kind of step is a variant of [`Kind`]; the compiler then demands its weight, its arguments
 //! and its effect on the model. A new check is a module like `care`, which `run` calls.
 
 mod care;
 mod draw;
+mod inline;
 mod layout;
 mod model;
+mod plain_text;
 mod report;
 mod run;
 mod shorten;
 mod step;
 mod world;
 
-pub use report::{Counts, Failure, Inconclusive, Record, Report, Violation};
+pub use draw::has_box;
+pub use inline::Action;
+pub use report::{Counts, Evidence, Failure, Inconclusive, Record, Report, Violation};
 pub use run::{generate, replay};
 pub use shorten::shorten;
 pub use step::{Kind, Step};

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use strum::{Display, IntoEnumIterator};
+use strum::Display;
 
+use super::inline::DEVICE;
 use super::layout::Flow;
 use super::step::{Kind, Step};
 
@@ -14,6 +15,7 @@ pub struct Report {
     pub records: Vec<Record>,
     /// How often a flow had to arrive.
     pub required_flows: usize,
+    pub plain_text: Evidence,
     /// Why it has ended early.
     pub inconclusive: Option<Inconclusive>,
 }
@@ -33,6 +35,36 @@ impl Report {
             }));
         }
         failures
+    }
+}
+
+/// What the check *plain text* has tested. Each figure is a sum over the steps.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Evidence {
+    /// The streams that were answered on a route.
+    pub routed_streams: usize,
+    /// The kinds of their messages that the tap has seen.
+    pub leaked_names: usize,
+    /// The streams without a route that the tap has seen in both directions.
+    pub unrouted_streams: usize,
+    /// How often the tap has seen its control, without having dropped a frame.
+    pub controls: usize,
+    /// How often Ward has called the device protected while it had no stream past Ward.
+    pub protected_verdicts: usize,
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            out,
+            "the tap saw {} names of {} routed streams, {} unrouted streams and {} controls; \
+             the device was called protected {} times",
+            self.leaked_names,
+            self.routed_streams,
+            self.unrouted_streams,
+            self.controls,
+            self.protected_verdicts,
+        )
     }
 }
 
@@ -56,6 +88,8 @@ pub struct Inconclusive(pub String);
 pub struct Violation {
     pub(super) symptom: Symptom,
     pub(super) flows: Vec<Flow>,
+    /// What is affected of the box's device.
+    pub(super) streams: Vec<String>,
 }
 
 impl Violation {
@@ -64,13 +98,26 @@ impl Violation {
         Some(Self {
             symptom: flows.iter().map(symptom).min()?,
             flows: flows.to_vec(),
+            streams: Vec::new(),
+        })
+    }
+
+    /// `None` without a stream.
+    pub(super) fn at_box(symptom: Symptom, streams: &[impl ToString]) -> Option<Self> {
+        (!streams.is_empty()).then(|| Self {
+            symptom,
+            flows: Vec::new(),
+            streams: streams.iter().map(ToString::to_string).collect(),
         })
     }
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let flows: Vec<_> = self.flows.iter().map(Flow::to_string).collect();
+        let mut flows: Vec<_> = self.flows.iter().map(Flow::to_string).collect();
+        if !self.streams.is_empty() {
+            flows.push(format!("{} of {DEVICE}", self.streams.join(", ")));
+        }
 
         write!(out, "{}: {}", self.symptom, flows.join(", "))
     }
@@ -97,6 +144,18 @@ pub(super) enum Symptom {
     NoRecovery,
     #[strum(serialize = "the status is good while the pair serves nothing")]
     StatusGood,
+    #[strum(serialize = "a route of the box is not served although all parts work")]
+    BoxRouteLost,
+    #[strum(serialize = "the status is good while a route of the box is not served")]
+    StatusGoodAtBox,
+    #[strum(serialize = "a route's requests are in plain text")]
+    RequestsLeak,
+    #[strum(serialize = "a route's answers are in plain text")]
+    AnswersLeak,
+    #[strum(serialize = "a reverse route is in plain text")]
+    ReverseRouteLeaks,
+    #[strum(serialize = "a device is called protected while its names are in plain text")]
+    CalledProtected,
 }
 
 /// A violation with the steps that lead to it. Its text can be replayed.
@@ -148,7 +207,7 @@ impl Counts {
 
     /// The kinds that the campaign has not tested: always refused, or never drawn.
     pub fn never_done(&self) -> Vec<Kind> {
-        Kind::iter()
+        Kind::all()
             .filter(|kind| !self.done.contains_key(kind))
             .collect()
     }
@@ -156,12 +215,12 @@ impl Counts {
 
 impl fmt::Display for Counts {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(out, "{:18}{:>6}{:>9}", "STEP", "DONE", "REFUSED")?;
+        writeln!(out, "{:28}{:>6}{:>9}", "STEP", "DONE", "REFUSED")?;
 
-        for kind in Kind::iter() {
+        for kind in Kind::all() {
             let done = self.done.get(&kind).unwrap_or(&0);
             let refused = self.refused.get(&kind).unwrap_or(&0);
-            writeln!(out, "{kind:18}{done:6}{refused:9}")?;
+            writeln!(out, "{:28}{done:6}{refused:9}", kind.to_string())?;
         }
         Ok(())
     }
@@ -185,7 +244,7 @@ mod tests {
     fn a_kind_that_is_only_refused_or_never_drawn_is_named() {
         let mut counts = Counts::default();
 
-        for kind in Kind::iter().filter(|kind| *kind != Kind::Outage) {
+        for kind in Kind::all().filter(|kind| *kind != Kind::Outage) {
             counts.add(&record(kind, false));
             counts.add(&record(kind, kind != Kind::RouteEdit));
         }

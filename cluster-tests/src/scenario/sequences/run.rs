@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use super::care::{Care, Change};
+use super::care::{Care, Change, wait_for_good_status};
 use super::draw::Generator;
 use super::layout::{Device, Traffic};
 use super::model::Model;
-use super::report::{Inconclusive, Record, Report};
+use super::plain_text::PlainText;
+use super::report::{Inconclusive, Record, Report, Violation};
 use super::step::{Kind, Step};
 use super::world::{Outcome, Setup, World};
 use crate::process::wait;
@@ -48,6 +49,7 @@ fn run(
         world: World::start(setup),
         model: Model::new(),
         care: Care::default(),
+        plain_text: PlainText::default(),
         awaited: BTreeMap::new(),
     };
 
@@ -65,6 +67,7 @@ fn run(
     }
 
     report.required_flows = sequence.care.required_count;
+    report.plain_text = sequence.plain_text.evidence;
     report
 }
 
@@ -72,6 +75,7 @@ struct Sequence {
     world: World,
     model: Model,
     care: Care,
+    plain_text: PlainText,
     /// The address at which the report of each flow was last awaited.
     awaited: BTreeMap<(Device, Traffic), Ipv4Addr>,
 }
@@ -79,14 +83,18 @@ struct Sequence {
 impl Sequence {
     fn advance(&mut self, step: &Step) -> Result<Record, Inconclusive> {
         let mut violations = Vec::new();
-        let mut outcome = Outcome {
-            is_done: true,
-            text: String::new(),
-        };
+        let mut outcome = Outcome::DONE;
+
+        if step.kind.is_inline() && !self.world.has_box() {
+            self.world.add_box();
+            wait_for_good_status(&self.world)?;
+        }
 
         // A new address needs no action here: each probe takes its source from the model.
         if step.kind.is_command() {
             outcome = self.world.execute(step)?;
+        } else if let Kind::Inline(action) = step.kind {
+            outcome = self.world.act(action, step)?;
         } else if step.kind == Kind::Outage {
             let parts = step
                 .arguments
@@ -100,6 +108,10 @@ impl Sequence {
             self.model.apply(step);
         } else {
             self.model.apply_refused(step);
+        }
+
+        if self.world.has_box() {
+            violations.extend(self.check_box()?);
         }
 
         let change = Change {
@@ -116,6 +128,15 @@ impl Sequence {
             output: outcome.text,
             violations,
         })
+    }
+
+    fn check_box(&mut self) -> Result<Vec<Violation>, Inconclusive> {
+        let state = &self.model.inline;
+        self.world.streams().begin_epoch(state);
+
+        let mut violations = self.care.check_inline(&self.world, state)?;
+        violations.extend(self.plain_text.check(&self.world, state)?);
+        Ok(violations)
     }
 
     /// People are slower than gateways' reports. Without this wait, the speed of the machine would

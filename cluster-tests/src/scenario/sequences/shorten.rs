@@ -39,6 +39,10 @@ impl<R: FnMut(&[Step]) -> Vec<Failure>> Search<R> {
             self.try_only(|_, _| false);
         }
 
+        // The box seldom matters to the other devices, nor they to the box.
+        let is_at_box = !self.shortest.violation.streams.is_empty();
+        self.try_only(|_, step| step.kind.is_inline() == is_at_box);
+
         let mut concerned = last.devices();
         let first_lost = self.shortest.violation.flows.first();
         concerned.extend(first_lost.map(|flow| flow.device.id));
@@ -126,6 +130,7 @@ mod tests {
             violation: Violation {
                 symptom,
                 flows: Vec::new(),
+                streams: Vec::new(),
             },
             steps: steps.to_vec(),
         }

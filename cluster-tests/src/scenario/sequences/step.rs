@@ -4,6 +4,7 @@
 //! route edit mon-1 --service lab --from 10.21.0.0/24
 //! device import < Device,Risk Category,Life Support; mon-1,Diagnostic,No
 //! outage core-1
+//! inline flush box-1
 //! ```
 //!
 //! What follows `<` is a file, with `;` between its lines.
@@ -11,8 +12,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use strum::{Display, EnumIter, IntoEnumIterator};
+use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
+use super::inline::{self, Action};
 use super::layout::DEVICES;
 
 /// One action of a person or of the surroundings.
@@ -25,7 +27,7 @@ pub struct Step {
 }
 
 /// The kinds of step. Each is shown as the beginning of its line.
-#[derive(Clone, Copy, Debug, Display, EnumIter, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, EnumIter, IntoStaticStr, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     #[strum(serialize = "route add")]
     RouteAdd,
@@ -91,12 +93,48 @@ pub enum Kind {
     /// Parts of the hospital fail together, and are repaired.
     #[strum(serialize = "outage")]
     Outage,
+    /// A step at the bed with a box.
+    #[strum(serialize = "inline")]
+    Inline(Action),
 }
 
 impl Kind {
-    /// Whether it is a command of `ward`, and no event of the surroundings.
+    /// With one kind for each [`Action`].
+    pub fn all() -> impl Iterator<Item = Self> {
+        let others = Self::iter().filter(|kind| !kind.is_inline());
+
+        others.chain(Action::iter().map(Self::Inline))
+    }
+
+    /// Whether its line is a command of `ward`, as it stands.
     pub fn is_command(self) -> bool {
-        !matches!(self, Self::Address | Self::Outage)
+        !matches!(self, Self::Address | Self::Outage | Self::Inline(_))
+    }
+
+    pub fn is_inline(self) -> bool {
+        matches!(self, Self::Inline(_))
+    }
+
+    /// For a command of the operator at the box, the same command elsewhere; otherwise itself.
+    pub(super) fn without_prefix(self) -> Self {
+        let Self::Inline(action) = self else {
+            return self;
+        };
+
+        Self::iter()
+            .find(|kind| kind.to_string() == action.to_string())
+            .unwrap_or(self)
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(self.into())?;
+
+        if let Self::Inline(action) = self {
+            write!(out, " {action}")?;
+        }
+        Ok(())
     }
 }
 
@@ -137,12 +175,30 @@ impl Step {
             .filter(|line| !line.contains(is_placeholder) && !line.contains("control-"))
             .filter_map(|line| line.parse::<Self>().ok())
             .filter(|step| !step.arguments.is_empty())
+            .filter(|step| {
+                !step.has_argument(inline::DEVICE) && !step.has_argument(inline::SEGMENT)
+            })
             .collect()
     }
 
     /// The argument at a position; empty if there is none.
     pub(super) fn argument(&self, position: usize) -> &str {
         self.arguments.get(position).map_or("", String::as_str)
+    }
+
+    /// # Panics
+    /// When a replayed line has something else at this position.
+    pub(super) fn parsed<T: FromStr>(&self, position: usize) -> T {
+        let value = self.argument(position).parse();
+
+        value.unwrap_or_else(|_| panic!("correct argument {} of `{self}`", position + 1))
+    }
+
+    pub(super) fn without_prefix(&self) -> Self {
+        Self {
+            kind: self.kind.without_prefix(),
+            ..self.clone()
+        }
     }
 
     /// The values of an option that may be repeated.
@@ -183,7 +239,7 @@ impl FromStr for Step {
     type Err = String;
 
     fn from_str(line: &str) -> Result<Self, String> {
-        let step = Kind::iter().find_map(|kind| {
+        let step = Kind::all().find_map(|kind| {
             let rest = line.strip_prefix(&kind.to_string())?;
             let is_whole_name = rest.is_empty() || rest.starts_with(' ');
 

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use cluster_tests::process::keepalived;
-use cluster_tests::scenario::sequences::{self, Report, Setup, Step};
+use cluster_tests::scenario::sequences::{self, Step};
 
-const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
+use super::check;
+
 const LISTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/sequences");
 
 #[test]
@@ -13,6 +13,10 @@ const LISTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/sequences");
 fn no_list_of_a_former_fault_cuts_off_life_support() {
     for entry in fs::read_dir(LISTS).unwrap() {
         let path = entry.unwrap().path();
+        if path.is_dir() {
+            continue;
+        }
+
         let steps = Step::parse_all(&fs::read_to_string(&path).unwrap()).unwrap();
 
         check(&path.display().to_string(), |setup| {
@@ -29,27 +33,4 @@ fn no_fixed_seed_cuts_off_life_support() {
             sequences::generate(setup, seed, 25, &|_| {})
         });
     }
-}
-
-fn check(origin: &str, run: impl FnOnce(&Setup) -> Report) {
-    if !Setup::is_possible() {
-        testkit::skip(&format!("generated sequences ({})", Setup::NEEDS));
-        return;
-    }
-
-    let dir = tempfile::tempdir().unwrap();
-    let report = run(&Setup {
-        ward: WARD.into(),
-        keepalived_file: keepalived::SHIPPED_FILE.into(),
-        dir: dir.path().to_owned(),
-    });
-
-    if let Some(failure) = report.failures().first() {
-        panic!("{origin}:\n{failure}");
-    }
-    assert!(
-        report.inconclusive.is_none(),
-        "{origin}: {:?}",
-        report.inconclusive
-    );
 }

@@ -3,19 +3,20 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod care;
+mod plain_text;
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use cluster_tests::scenario::sequences::Kind;
-use strum::IntoEnumIterator;
+use cluster_tests::process::keepalived;
+use cluster_tests::scenario::sequences::{Kind, Report, Setup};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
 #[test]
 fn each_command_is_a_step_or_has_a_reason_why_not() {
-    let steps = Kind::iter().filter(|kind| kind.is_command());
+    let steps = Kind::all().filter(|kind| kind.is_command());
     let mut listed: Vec<_> = steps.map(|kind| kind.to_string()).collect();
     listed.extend(commands_with_reason());
 
@@ -40,6 +41,31 @@ fn each_command_is_a_step_or_has_a_reason_why_not() {
         unlisted.is_empty(),
         "add a kind of step, or a line to commands.txt: {unlisted:?}"
     );
+}
+
+/// Runs a sequence, in which all checks must hold. `None` if it is skipped.
+fn check(origin: &str, run: impl FnOnce(&Setup) -> Report) -> Option<Report> {
+    if !Setup::is_possible() {
+        testkit::skip(&format!("generated sequences ({})", Setup::NEEDS));
+        return None;
+    }
+
+    let dir = tempfile::tempdir().unwrap();
+    let report = run(&Setup {
+        ward: WARD.into(),
+        keepalived_file: keepalived::SHIPPED_FILE.into(),
+        dir: dir.path().to_owned(),
+    });
+
+    if let Some(failure) = report.failures().first() {
+        panic!("{origin}:\n{failure}");
+    }
+    assert!(
+        report.inconclusive.is_none(),
+        "{origin}: {:?}",
+        report.inconclusive
+    );
+    Some(report)
 }
 
 fn commands_with_reason() -> Vec<String> {

@@ -61,6 +61,7 @@ impl Change<'_> {
             && !flow.traffic.is_routed()
             && after.declares(flow.address)
             && !is_contained
+            && !self.after.is_included_in_order(flow.device.id)
             && !self.is_filtered_by_choice(after)
     }
 
@@ -68,6 +69,10 @@ impl Change<'_> {
     fn is_chosen(&self, flow: &Flow) -> bool {
         let step = self.step;
         let is_named = step.has_argument(flow.device.id);
+
+        if self.after.is_included_in_order(flow.device.id) {
+            return true;
+        }
 
         if flow.traffic.is_routed() {
             let enforces_rules = step.value("--allow-mode") == Some("enforce");
@@ -82,7 +87,14 @@ impl Change<'_> {
         let was_permitted = segment.is_some_and(|segment| segment.permits(flow));
         let is_chosen_now = is_named && FILTERING_KINDS.contains(&step.kind);
 
-        self.is_filtered_by_choice(after) && (is_chosen_now || !was_permitted)
+        let is_permitted = self
+            .after
+            .segment
+            .as_ref()
+            .is_some_and(|segment| segment.permits(flow));
+        let is_ended_anyway = step.has_argument("--anyway") && !is_permitted;
+
+        self.is_filtered_by_choice(after) && (is_chosen_now || is_ended_anyway || !was_permitted)
     }
 
     fn is_filtered_by_choice(&self, state: &DeviceState) -> bool {
@@ -201,6 +213,19 @@ mod tests {
             "vitals",
         );
         check(&[RESTRICT, "device release mon-1", "segment edit icu"], ALL);
+    }
+
+    #[test]
+    fn the_options_that_state_an_intent_count_as_a_choice() {
+        let include = "device contain mon-2 --level isolate --include mon-1";
+
+        check(&[include], "");
+        check(&[include, "device release mon-2"], ALL);
+        check(
+            &[ALLOW, RESTRICT, "segment disallow icu 1 --anyway"],
+            "vitals",
+        );
+        check(&[ALLOW, "segment disallow icu 1 --anyway"], ALL);
     }
 
     #[test]

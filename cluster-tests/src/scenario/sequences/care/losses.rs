@@ -6,22 +6,21 @@
 use std::time::Duration;
 
 use crate::process::wait;
-use crate::scenario::sequences::layout::Flow;
 use crate::scenario::sequences::report::Inconclusive;
 
 /// Returns the `suspects` that get no answer for at least `period`, while the `controls` do.
 /// `probe` returns those of the given flows that are answered within a timeout.
-pub(super) fn confirm(
-    mut probe: impl FnMut(&[Flow], Duration) -> Vec<Flow>,
-    mut suspects: Vec<Flow>,
-    controls: &[Flow],
+pub(super) fn confirm<F: Clone + PartialEq>(
+    mut probe: impl FnMut(&[F], Duration) -> Vec<F>,
+    mut suspects: Vec<F>,
+    controls: &[F],
     period: Duration,
-) -> Result<Vec<Flow>, Inconclusive> {
+) -> Result<Vec<F>, Inconclusive> {
     if suspects.is_empty() {
         return Ok(suspects);
     }
 
-    let has_controls = |answered: &[Flow]| controls.iter().all(|flow| answered.contains(flow));
+    let has_controls = |answered: &[F]| controls.iter().all(|flow| answered.contains(flow));
     let begun = sys::clock::monotonic();
     let mut valid_rounds = 0;
 
@@ -66,7 +65,7 @@ pub(super) const CONTROL_DEADLINE: Duration = Duration::from_secs(120);
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::sequences::layout::{Edge, Traffic};
+    use crate::scenario::sequences::layout::{Edge, Flow, Traffic};
 
     /// Each letter is one probe: `c` answers the control, `b` both flows, and `-` neither.
     fn is_lost(script: &str) -> bool {

@@ -2,6 +2,7 @@
 //! has chosen that for this device, and a pair of edges is no worse than one edge.
 
 mod expected;
+mod inline;
 mod losses;
 mod outage;
 
@@ -10,6 +11,8 @@ use std::time::Duration;
 
 pub(super) use self::expected::Change;
 use self::expected::possible_flows;
+pub(super) use self::outage::wait_for_good_status;
+use super::inline::Stream;
 use super::layout::{Edge, Flow};
 use super::report::{Inconclusive, Symptom, Violation};
 use super::world::World;
@@ -20,6 +23,8 @@ pub(super) struct Care {
     pub(super) arriving: Vec<Flow>,
     /// How often a flow had to arrive, which shows that the check has tested something.
     pub(super) required_count: usize,
+    /// The box's streams whose loss was reported. They count again once they have arrived.
+    lost_streams: Vec<Stream>,
 }
 
 impl Care {

@@ -141,7 +141,7 @@ fn check_status(world: &World) -> Option<Violation> {
 }
 
 /// Also the positive control of [`check_status`], which a status that is never good would pass.
-fn wait_for_good_status(world: &World) -> Result<(), Inconclusive> {
+pub(crate) fn wait_for_good_status(world: &World) -> Result<(), Inconclusive> {
     let good = wait::within(wait::DEADLINE, || world.is_status_good().then_some(()));
 
     good.ok_or_else(|| Inconclusive("the status is not good although all parts work".to_owned()))

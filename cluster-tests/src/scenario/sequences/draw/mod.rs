@@ -6,9 +6,9 @@
 mod arguments;
 
 use fastrand::Rng;
-use strum::IntoEnumIterator;
 
 use self::arguments::Arguments;
+use super::inline::Action;
 use super::model::Model;
 use super::step::{Kind, Step};
 
@@ -16,7 +16,8 @@ pub(super) struct Generator {
     random: Rng,
     /// Each enabled kind, as often as its weight.
     kinds: Vec<Kind>,
-    drawn_count: usize,
+    /// Without traffic nothing can be lost or leak, so a sequence begins with some routes.
+    first_kinds: Vec<Kind>,
 }
 
 impl Generator {
@@ -25,13 +26,19 @@ impl Generator {
 
         let is_enabled =
             |kind: &Kind| PREREQUISITES.contains(kind) || random.u8(..100) < ENABLED_PERCENT;
-        let enabled = Kind::iter().filter(is_enabled);
+        let possible = Kind::all().filter(|kind| has_box(seed) || !kind.is_inline());
+        let enabled = possible.filter(is_enabled);
         let kinds = enabled.flat_map(|kind| vec![kind; weight(kind)]).collect();
+
+        let mut first_kinds = vec![Kind::RouteImport; FIRST_IMPORTS];
+        if has_box(seed) {
+            first_kinds.extend([Kind::Inline(Action::RouteAdd); FIRST_INLINE_ROUTES]);
+        }
 
         Self {
             random,
             kinds,
-            drawn_count: 0,
+            first_kinds,
         }
     }
 
@@ -45,24 +52,32 @@ impl Generator {
             return step.clone();
         }
 
-        // Without traffic nothing can be lost, so a sequence begins by connecting some devices.
-        self.drawn_count += 1;
-        let is_beginning = self.drawn_count <= FIRST_IMPORTS;
-        if is_beginning
-            && let Some(file) = Arguments::new(&mut random, model).draw(Kind::RouteImport)
+        if let Some(kind) = self.first_kinds.pop()
+            && let Some(arguments) = Arguments::new(&mut random, model).draw(kind)
         {
-            return Step::new(Kind::RouteImport, &file);
+            return Step::new(kind, &arguments);
         }
 
-        // This ends, since each device can either be added or be in a case.
+        // This ends, since each device can either be added or be in a case, and each failure at
+        // the box can be repaired.
         loop {
             let kind = self.kinds[random.usize(..self.kinds.len())];
+
+            // A command would wait for a gateway that cannot apply it, and end undecided.
+            if !model.inline.is_intact() && !kind.without_prefix().is_inline() {
+                continue;
+            }
 
             if let Some(arguments) = Arguments::new(&mut random, model).draw(kind) {
                 return Step::new(kind, &arguments);
             }
         }
     }
+}
+
+/// Whether the sequence of this seed has the bed with a box. Each second one does.
+pub fn has_box(seed: u64) -> bool {
+    seed % 2 == 1
 }
 
 /// Kinds that decide about traffic are frequent. Those that undo much or take long are rare.
@@ -78,21 +93,43 @@ fn weight(kind: Kind) -> usize {
         Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => 1,
         Kind::DeviceAdd | Kind::DeviceRevoke | Kind::DeviceRetire => 1,
         Kind::SegmentRemove | Kind::SegmentAudit => 1,
+        Kind::Inline(action) => INLINE_FACTOR * inline_weight(action),
     }
 }
 
-/// Always enabled, since most other kinds need what these create.
-const PREREQUISITES: [Kind; 4] = [
+fn inline_weight(action: Action) -> usize {
+    match action {
+        Action::Start => 10,
+        Action::Stop | Action::Begin | Action::Allow | Action::Release => 6,
+        Action::Flush | Action::DeleteTable | Action::UnloadFirewall | Action::Enforce => 4,
+        Action::RouteAdd | Action::Restart | Action::Addresses | Action::Answers => 3,
+        Action::DeleteRoutingRule | Action::LoadFirewall | Action::Upgrade | Action::Prune => 2,
+        Action::RouteEdit | Action::RouteRemove | Action::Contain | Action::Audit => 2,
+        Action::Unplug | Action::End => 1,
+    }
+}
+
+/// Where there is a box, about four in five steps concern it.
+const INLINE_FACTOR: usize = 4;
+
+/// Always enabled, since most other kinds need what these create or repair.
+const PREREQUISITES: [Kind; 9] = [
     Kind::DeviceAdd,
     Kind::RouteAdd,
     Kind::SegmentAdd,
     Kind::CaseOpen,
+    Kind::Inline(Action::RouteAdd),
+    Kind::Inline(Action::Begin),
+    Kind::Inline(Action::Release),
+    Kind::Inline(Action::Start),
+    Kind::Inline(Action::UnloadFirewall),
 ];
 
 /// More than half, because a fault often needs three or four kinds together.
 const ENABLED_PERCENT: u8 = 65;
 
 const FIRST_IMPORTS: usize = 2;
+const FIRST_INLINE_ROUTES: usize = 4;
 
 /// One in so many suggestions is followed.
 const SUGGESTION_ODDS: usize = 5;
@@ -124,7 +161,7 @@ mod tests {
 
     #[test]
     fn each_sequence_disables_some_kinds_and_together_they_draw_all() {
-        let all: BTreeSet<_> = Kind::iter().collect();
+        let all: BTreeSet<_> = Kind::all().collect();
         let mut drawn = BTreeSet::new();
 
         for seed in 0..100 {
@@ -133,6 +170,14 @@ mod tests {
         }
 
         assert_eq!(drawn, all);
+    }
+
+    #[test]
+    fn only_a_sequence_with_a_box_has_steps_there() {
+        for seed in 0..10 {
+            let has_step = sequence(seed, &[]).iter().any(|step| step.kind.is_inline());
+            assert_eq!(has_step, has_box(seed));
+        }
     }
 
     #[test]

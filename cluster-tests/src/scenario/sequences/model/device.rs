@@ -17,6 +17,8 @@ pub(crate) struct DeviceState {
     pub(crate) routes: BTreeMap<Traffic, String>,
     /// The order that it may be under, if that blocks traffic.
     pub(crate) order: Option<Order>,
+    /// The other devices that its orders may cut off at a shared address.
+    pub(crate) included: Vec<String>,
     /// Whether Ward's inventory has shown it at its present address.
     pub(crate) is_observed: bool,
 }
@@ -46,6 +48,7 @@ impl DeviceState {
             criticality: None,
             routes: BTreeMap::new(),
             order: None,
+            included: Vec::new(),
             is_observed: false,
         }
     }
@@ -94,6 +97,17 @@ impl DeviceState {
         if self.enrolment == Enrolment::InService {
             self.criticality = Some(criticality.to_owned());
         }
+    }
+
+    pub(super) fn contain(&mut self, step: &Step) {
+        self.order = Order::of(step);
+        self.included
+            .extend(step.values("--include").map(str::to_owned));
+    }
+
+    pub(super) fn release(&mut self) {
+        self.order = None;
+        self.included.clear();
     }
 
     pub(super) fn end(&mut self, step: &Step) {

@@ -4,12 +4,14 @@
 //! reads it to find useful arguments, and the checks to know what was intended.
 
 mod device;
+mod inline;
 mod segment;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 pub(crate) use self::device::{DeviceState, Enrolment, Order};
+pub(crate) use self::inline::InlineState;
 use self::segment::Segment;
 use super::layout::{DEVICES, addresses};
 use super::step::{Kind, Step};
@@ -25,6 +27,7 @@ pub(crate) struct Model {
     pub(crate) case_has_orders: bool,
     /// The addresses that a device under an order has declared at any time.
     pub(crate) contained_addresses: BTreeSet<Ipv4Addr>,
+    pub(crate) inline: InlineState,
 }
 
 impl Model {
@@ -41,6 +44,7 @@ impl Model {
             case: BTreeSet::new(),
             case_has_orders: false,
             contained_addresses: BTreeSet::new(),
+            inline: InlineState::new(),
         }
     }
 
@@ -63,6 +67,13 @@ impl Model {
         self.criticality(state) == Some(MOST_CRITICAL)
     }
 
+    /// Whether the order of another device names this one with `--include`.
+    pub(crate) fn is_included_in_order(&self, id: &str) -> bool {
+        let mut included = self.devices.iter().flat_map(|state| &state.included);
+
+        included.any(|named| named == id)
+    }
+
     /// Follows a step that was done.
     pub(crate) fn apply(&mut self, step: &Step) {
         let id = step.argument(0);
@@ -76,8 +87,8 @@ impl Model {
             Kind::DeviceEdit => self.update(id, |state| state.edit(step)),
             Kind::DeviceImport => self.import_devices(step),
             Kind::DeviceMove => self.update(id, |state| state.move_to_edge(step)),
-            Kind::DeviceContain => self.update(id, |state| state.order = Order::of(step)),
-            Kind::DeviceRelease => self.update(id, |state| state.order = None),
+            Kind::DeviceContain => self.update(id, |state| state.contain(step)),
+            Kind::DeviceRelease => self.update(id, DeviceState::release),
             Kind::DeviceRevoke | Kind::DeviceRetire => self.update(id, |state| state.end(step)),
             Kind::ClassEdit | Kind::ClassRemove => self.change_class(step),
 
@@ -97,6 +108,7 @@ impl Model {
             // It ends only some orders. To leave them all on the devices demands less of Ward.
             Kind::CaseRelease => self.case_has_orders = false,
 
+            Kind::Inline(action) => self.inline.apply(action, step),
             Kind::Address => self.change_address(step),
             Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => {}
             Kind::SegmentEdit | Kind::DiscoveryImport | Kind::Outage => {}

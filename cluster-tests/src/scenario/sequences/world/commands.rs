@@ -7,23 +7,49 @@ use serde_json::Value;
 
 use super::World;
 use crate::process::tool::{reason, refusal};
+use crate::process::wait;
+use crate::scenario::sequences::inline;
 use crate::scenario::sequences::layout::{Flow, Traffic};
 use crate::scenario::sequences::report::Inconclusive;
 use crate::scenario::sequences::step::{Kind, NEWEST_CASE, Step};
 
 /// How a command has ended.
+#[derive(Default)]
 pub(crate) struct Outcome {
     pub(crate) is_done: bool,
     /// Its standard output, followed by its standard error.
     pub(crate) text: String,
 }
 
+impl Outcome {
+    /// Of a step that prints nothing, and that nobody can refuse.
+    pub(crate) const DONE: Self = Self {
+        is_done: true,
+        text: String::new(),
+    };
+
+    pub(super) fn of(output: &Output) -> Self {
+        let text = [&output.stdout[..], &output.stderr].concat();
+
+        Self {
+            is_done: output.status.success(),
+            text: String::from_utf8_lossy(&text).into_owned(),
+        }
+    }
+}
+
 impl World {
     /// Runs a command. When this returns, the gateways and the router have applied its change.
     pub(crate) fn execute(&mut self, step: &Step) -> Result<Outcome, Inconclusive> {
-        let output = self.run_once(&self.command_line(step));
-        let text = [&output.stdout[..], &output.stderr].concat();
-        let text = String::from_utf8_lossy(&text).into_owned();
+        let line = self.command_line(step);
+        let needs_rules = matches!(step.kind, Kind::RouteAdd | Kind::DeviceRelease)
+            && step.has_argument(inline::DEVICE);
+        let output = if needs_rules {
+            self.run_until_applied(&line)
+        } else {
+            self.run_once(&line)
+        };
+        let Outcome { is_done, text } = Outcome::of(&output);
 
         if may_be_stored(&output) {
             return Err(Inconclusive(format!(
@@ -31,7 +57,6 @@ impl World {
             )));
         }
 
-        let is_done = output.status.success();
         if is_done && step.kind == Kind::CaseOpen {
             let case: Value = serde_json::from_slice(&output.stdout).expect("JSON");
             self.newest_case = Some(case["id"].as_str().expect("an id").to_owned());
@@ -49,6 +74,13 @@ impl World {
         let lacks_class = flow.traffic == Traffic::Lab && observed["fingerprint"] == "";
 
         observed["address"] == flow.address.to_string() && !lacks_class
+    }
+
+    pub(crate) fn is_called_protected(&self, id: &str) -> bool {
+        let devices = self.read_json(&format!("device list --search {id}"));
+        let protection = &devices[0]["observed"]["protection"];
+
+        protection == "all_but_last_metre" || protection == "all_the_way"
     }
 
     /// Whether `ward cluster status` has only good news of nodes, gateways and routes.
@@ -104,6 +136,16 @@ impl World {
         let output = self.run_once(&format!("{line} --output json"));
 
         serde_json::from_slice(&output.stdout).unwrap_or_default()
+    }
+
+    /// A command ends with an error if a host takes more than a few seconds to load new rules, as
+    /// a busy machine does. `line` must be harmless to repeat.
+    pub(super) fn run_until_applied(&self, line: &str) -> Output {
+        let decided = wait::within(wait::DEADLINE, || {
+            Some(self.run_once(line)).filter(|output| !may_be_stored(output))
+        });
+
+        decided.unwrap_or_else(|| self.run_once(line))
     }
 
     fn run_once(&self, line: &str) -> Output {

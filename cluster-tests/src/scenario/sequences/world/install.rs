@@ -48,14 +48,16 @@ impl World {
         self.write("collector/collector.toml", settings);
     }
 
+    /// The profile and the further addresses are for the server of the box's device.
     fn enroll_core(&self) {
         let bounds = format!(
-            "[bounds]\nconnect = ['{SERVER}']\n{PORTS}\n\
+            "[bounds]\nconnect = ['{SERVER}', '10.31.0.7', 'fd00:31::7']\n{PORTS}\n\
+             [service_profile.unchanged]\nkeep_source = true\n\
              [reverse_bounds]\nlisten = ['{CENTER}']\n{PORTS}\n"
         );
 
         self.enroll(CORE, "core", &[], &[]);
-        self.add_gateway_settings(CORE, &bounds);
+        self.add_gateway_settings(CORE, &bounds, "");
     }
 
     fn enroll_edges(&self) {
@@ -68,7 +70,7 @@ impl World {
         self.enroll(MEMBERS[0], "edge", &[], &floating);
         self.enroll(MEMBERS[1], "edge", &["--group", MEMBERS[0]], &floating);
         for member in MEMBERS {
-            self.add_gateway_settings(member, &common);
+            self.add_gateway_settings(member, &common, "");
         }
 
         let single = Edge::Single.to_string();
@@ -77,7 +79,7 @@ impl World {
             Edge::Single.address()
         );
         self.enroll(&single, "edge", &[], &[]);
-        self.add_gateway_settings(&single, &(common + &bounds));
+        self.add_gateway_settings(&single, &(common + &bounds), "");
     }
 
     fn enroll(&self, id: &str, role: &str, token_options: &[&str], enroll_options: &[&str]) {
@@ -89,13 +91,14 @@ impl World {
             .within("center", || self.tool.enroll(&invited, &options));
     }
 
-    fn add_gateway_settings(&self, id: &str, tables: &str) {
-        let name = format!("{id}/gateway.toml");
+    /// `reporting` are further lines of `[collector]`.
+    pub(super) fn add_gateway_settings(&self, folder: &str, tables: &str, reporting: &str) {
+        let name = format!("{folder}/gateway.toml");
         let written = fs::read_to_string(self.path(&name)).expect("its settings");
 
         self.write(
             &name,
-            format!("{written}\n{tables}[collector]\naddress = '{CENTER}:7300'\n"),
+            format!("{written}\n{tables}[collector]\naddress = '{CENTER}:7300'\n{reporting}"),
         );
     }
 

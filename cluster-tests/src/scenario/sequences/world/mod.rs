@@ -1,6 +1,7 @@
 //! The running hospital of one sequence: its hosts, Ward's processes, and the devices' traffic.
 
 mod commands;
+mod inline;
 mod install;
 mod network;
 mod probes;
@@ -13,6 +14,7 @@ use std::process::Command;
 use tempfile::TempDir;
 
 pub(super) use self::commands::Outcome;
+use self::inline::Bed;
 use self::receivers::Receivers;
 use super::layout::{MEMBERS, Part};
 use crate::network::namespaces::Network;
@@ -31,12 +33,12 @@ pub struct Setup {
 
 impl Setup {
     /// What [`Self::is_possible`] tests.
-    pub const NEEDS: &str = "root, iproute2, nftables, keepalived and curl";
+    pub const NEEDS: &str = "root, iproute2, nftables, keepalived, curl and systemctl";
 
     pub fn is_possible() -> bool {
-        let has_nftables = Command::new("nft").arg("--version").output().is_ok();
+        let has = |program| Command::new(program).arg("--version").output().is_ok();
 
-        has_nftables && keepalived::is_installed() && Network::is_possible()
+        has("nft") && has("systemctl") && keepalived::is_installed() && Network::is_possible()
     }
 }
 
@@ -45,6 +47,8 @@ pub(super) struct World {
     /// By the name of their log.
     processes: BTreeMap<String, Running>,
     receivers: Receivers,
+    /// From the first step at the box on.
+    bed: Option<Bed>,
     network: Network,
     tool: Tool,
     keepalived_file: PathBuf,
@@ -61,6 +65,7 @@ impl World {
         let mut world = Self {
             processes: BTreeMap::new(),
             receivers: Receivers::start(&network),
+            bed: None,
             network,
             tool: Tool {
                 program: std::path::absolute(&setup.ward).expect("a path"),

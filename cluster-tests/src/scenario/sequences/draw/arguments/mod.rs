@@ -1,5 +1,7 @@
 //! Draws the arguments of each kind of step: what a person might type in the present state.
 
+mod inline;
+
 use fastrand::Rng;
 use strum::IntoEnumIterator;
 
@@ -40,7 +42,7 @@ impl<'a> Arguments<'a> {
             Kind::DeviceEdit => Some(format!("{} {}", self.id(|_| true)?, self.criticality()?)),
             Kind::DeviceImport => self.device_import(),
             Kind::DeviceMove => self.device_move(),
-            Kind::DeviceContain => Some(format!("{} {}", self.id(|_| true)?, self.level()?)),
+            Kind::DeviceContain => self.device_contain(),
             Kind::DeviceRelease => self.id(|state| state.order.is_some()),
             Kind::DeviceRevoke | Kind::DeviceRetire => self.id(|_| true),
             Kind::ClassEdit => self.class_edit(),
@@ -66,6 +68,7 @@ impl<'a> Arguments<'a> {
                 self.one_of(addresses())?
             )),
             Kind::Outage => Some(self.outage()),
+            Kind::Inline(action) => self.inline(action),
         }
     }
 
@@ -207,6 +210,23 @@ impl<'a> Arguments<'a> {
         Some(format!("{} --gateway {edge}", state.device.id))
     }
 
+    fn device_contain(&mut self) -> Option<String> {
+        let state = self.one_of(self.model.in_service())?;
+        let level = self.level()?;
+
+        let shares_address = |other: &DeviceState| {
+            let is_shared = state.declares(other.address) || other.declares(state.address);
+            is_shared && other.device != state.device
+        };
+        let included = self.id(shares_address).filter(|_| self.one_in(2));
+
+        Some(format!(
+            "{} {level}{}",
+            state.device.id,
+            repeated("--include", included)
+        ))
+    }
+
     fn level(&mut self) -> Option<String> {
         let level = self.one_of(["observe", "restrict", "restrict", "isolate", "isolate"])?;
 
@@ -250,8 +270,9 @@ impl<'a> Arguments<'a> {
     fn segment_disallow(&mut self) -> Option<String> {
         let entries = (1_usize..).zip(&self.model.segment.as_ref()?.entries);
         let (number, _) = self.one_of(entries.filter(|(_, entry)| entry.is_some()))?;
+        let intent = self.one_of(["", "", "--anyway"])?;
 
-        Some(format!("{SEGMENT} {number}"))
+        Some(format!("{SEGMENT} {number} {intent}"))
     }
 
     /// Always with `--anyway`, since no sequence observes its segment for 14 days.
