@@ -22,6 +22,7 @@ declare namespace documents {
     left_out_addresses: Record<string, string>;
     less_critical: string[];
     postponed: Record<string, string>;
+    edge_addresses: Record<string, string>;
   }
   interface OrderAddresses {
     ordered_ms: number;

@@ -9900,6 +9900,12 @@ pub struct ListRoutesRequest {
     /// From the previous page; empty for the first.
     #[prost(string, tag = "2")]
     pub page_token: ::prost::alloc::string::String,
+    /// Only the routes of these devices; empty means all. Nodes before 0.4.0 ignore it.
+    #[prost(string, repeated, tag = "3")]
+    pub device_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Only the routes at these edges or groups; empty means all. Nodes before 0.4.0 ignore it.
+    #[prost(string, repeated, tag = "4")]
+    pub edges: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Routes ordered by device and service, and services ordered by name.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -74,6 +74,13 @@ pub struct Segment {
         ::prost::alloc::string::String,
         ::prost::alloc::string::String,
     >,
+    /// The addresses that routes no longer show for an edge, each with that edge. Its reverse routes
+    /// are still permitted from them.
+    #[prost(btree_map = "string, string", tag = "13")]
+    pub edge_addresses: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 /// Where firewalls apply a containment order otherwise than the routes say: a document of the kind
 /// `order`, named by the contained device.

@@ -294,7 +294,9 @@ impl<'a> Site<'a> {
             // The entry that has permitted an older one may be forgotten.
             let is_current = self.is_current(crossing.last_seen_ms);
             group.passed_firewall |= is_current && crossing.has_passed_firewall(self.rules);
-            group.is_route |= is_current && crossing.is_forwarded;
+            // A route that an order has closed lacks no gateway.
+            group.is_route |=
+                is_current && crossing.is_forwarded && !self.rules.is_routed(&crossing.connection);
         }
         let mut blocked: Vec<_> = groups.into_values().collect();
         blocked.sort_by_key(|group| {

@@ -120,7 +120,7 @@ impl Crossing {
         let is_forbidden = rules.is_enforced()
             && time_ms >= rules.document.value.enforced_ms
             && rules.filters(member)
-            && !rules.permits(&self.connection, time_ms);
+            && !rules.has_permitted(&self.connection, time_ms);
         is_forbidden || rules.isolated.get(&member).is_some_and(|it| time_ms >= *it)
     }
 

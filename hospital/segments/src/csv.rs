@@ -44,11 +44,12 @@ fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
     for gateway in rules.gateways.iter().filter(|it| !rules.contains(**it)) {
         add(format!("permit,both,any,{all},{gateway},,"), "gateway");
     }
-    for (transport, listener) in &rules.listeners {
+    let unrestricted = joined(&rules.unrestricted());
+    for (transport, listener) in rules.listeners.iter().filter(|_| !unrestricted.is_empty()) {
         let peer = listener.ip();
         let port = listener.port();
         add(
-            format!("permit,out,{transport},{all},{peer},{port},"),
+            format!("permit,out,{transport},{unrestricted},{peer},{port},"),
             "route",
         );
     }
@@ -62,7 +63,7 @@ fn rows(rules: &Rules, now_ms: u64) -> Vec<Vec<String>> {
     for (permit, entry) in entries.filter(|(it, _)| it.is_exported(now_ms)) {
         add(permit_cells(permit, &all, &entry.peer), &entry.reason);
     }
-    for member in &rules.restricted {
+    for member in rules.restricted.keys() {
         add(format!("deny,both,any,{member},any,,"), "restricted");
     }
     let action = if rules.is_enforced() {

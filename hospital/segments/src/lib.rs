@@ -8,7 +8,8 @@
 //! * The decision on a connection: `rules.rs`
 //! * What containment orders cut off: `plan/orders.rs`
 //! * Which devices a segment leaves out: `plan/left_out.rs`
-//! * What it permits for routes: `plan/routes.rs`
+//! * What it permits for routes: `plan/routes.rs`, `plan/reverse.rs`
+//! * Which routes a restricted address has: `plan/restrictions.rs`
 //! * The guard that keeps changes and orders from cutting off life support: `care/`
 //! * What enforcing a segment would block: `check.rs`
 //! * Whether observed traffic shows that the firewall holds: `crossing.rs`, `check.rs`
@@ -42,4 +43,4 @@ pub use entry::{Direction, Permit, Transport, describe_entry};
 pub use firewall::{FirewallEffect, FirewallState, containment_effect, firewall_warning};
 pub use kms_client::documents::{Segment, SegmentEntry};
 pub use plan::{OrderDocuments, Plan, Segments};
-pub use rules::{Connection, RouteEnd, Rules};
+pub use rules::{Connection, ReverseEnd, RouteEnd, Rules};

@@ -134,7 +134,7 @@ impl Family {
         }
         let permits = rules.permits.iter().chain(&rules.route_permits);
         let permits = permits.filter(|it| it.is_exported(now_ms) && self.has_any(&[it.peer]));
-        let routes = |port| self.routes(rules, &peer, port).into_iter();
+        let routes = |port| self.routes(rules, (&member, &peer), port).into_iter();
         let rule = |permit, port| self.permit(permit, (&member, &peer), port);
         let own = permits.clone().filter(|it| it.direction == direction);
         lines.extend(routes(SERVER_PORT).filter(|_| direction == Direction::Out));
@@ -179,13 +179,16 @@ impl Family {
     }
 
     /// A rule for the routes of each transport.
-    fn routes(self, rules: &Rules, peer: &str, port: &str) -> Vec<String> {
+    fn routes(self, rules: &Rules, (member, peer): (&str, &str), port: &str) -> Vec<String> {
+        let restricted = self.select(rules.restricted.keys().copied().map(IpNet::from));
+        let unrestricted = test(&format!("{member} !="), &restricted);
+
         let used = ROUTED
             .into_iter()
             .filter(|it| !self.listeners(rules, *it).is_empty());
         let rule = |transport| {
             let set = self.listeners_name(rules, transport);
-            format!("meta l4proto {transport} {peer} . {port} @{set} return")
+            format!("meta l4proto {transport} {unrestricted}{peer} . {port} @{set} return")
         };
         used.map(rule).collect()
     }

@@ -16,10 +16,12 @@ pub struct Rules {
     pub networks: Vec<IpNet>,
     /// All traffic from and to them is permitted.
     pub gateways: BTreeSet<IpAddr>,
-    /// Where its devices' routes listen, beyond its boundary.
+    /// Where its devices' routes listen, beyond its boundary. Not for restricted members.
     pub listeners: BTreeSet<(Transport, SocketAddr)>,
-    /// What other routes need, each for one member. They have no number.
+    /// What reverse routes and those of restricted members need. They have no number.
     pub route_permits: Vec<Permit>,
+    /// The reverse routes to its members, permitted or not.
+    pub reverse_routes: Vec<ReverseEnd>,
     /// The routes that no rule permits, since their edge's address is not known.
     pub unpermitted_routes: Vec<RouteEnd>,
     /// With those that have ended.
@@ -32,8 +34,8 @@ pub struct Rules {
     pub filtered_devices: BTreeSet<IpAddr>,
     /// The critical devices that a person has named for it.
     pub included: BTreeSet<String>,
-    /// The members that are filtered in any case, by an order.
-    pub restricted: BTreeSet<IpAddr>,
+    /// The members that are filtered in any case, each with the time of its order.
+    pub restricted: BTreeMap<IpAddr, u64>,
     /// The members whose traffic is dropped, each with the time of its order.
     pub isolated: BTreeMap<IpAddr, u64>,
 }
@@ -49,6 +51,26 @@ pub struct RouteEnd {
     pub(crate) member: IpAddr,
     /// The one that is connected to.
     pub(crate) port: u16,
+}
+
+/// A reverse route, and what is known of the address that its edge connects from.
+#[derive(Clone, Debug)]
+pub struct ReverseEnd {
+    pub(crate) route: RouteEnd,
+    /// Those that routes show, or have shown.
+    pub(crate) sources: BTreeSet<IpAddr>,
+    pub(crate) edge_address: EdgeAddress,
+    /// Whether the restriction of its member closes it.
+    pub(crate) is_closed: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EdgeAddress {
+    /// The edge binds it, or is a box and needs none.
+    Known,
+    /// It is taken to be a declared gateway, one within the segment, or a stored one.
+    Assumed,
+    Unknown,
 }
 
 /// A connection between a member and a peer.
@@ -102,14 +124,57 @@ impl Rules {
     #[must_use]
     pub fn permits(&self, connection: &Connection, time_ms: u64) -> bool {
         let Connection { member, peer, .. } = *connection;
-        let listener = (connection.transport, SocketAddr::new(peer, connection.port));
-        let is_route = connection.direction == Direction::Out && self.listeners.contains(&listener);
+        let is_route = self.is_to_listener(connection) && !self.is_restricted(member);
         let mut permits = self.permits.iter().chain(&self.route_permits);
 
         is_route
             || self.is_open_to(peer)
-            || self.gateways.contains(&member)
+            || self.is_unfiltered_gateway(member)
             || permits.any(|permit| permit.is_in_force(time_ms) && permit.covers(connection))
+    }
+
+    /// As [`Self::permits`], for an observed connection: it may be older than a restriction.
+    #[must_use]
+    pub fn has_permitted(&self, connection: &Connection, time_ms: u64) -> bool {
+        let ordered_ms = self.restricted.get(&connection.member);
+        let is_before_order = ordered_ms.is_some_and(|ordered_ms| time_ms < *ordered_ms);
+
+        self.permits(connection, time_ms) || (is_before_order && self.is_routed(connection))
+    }
+
+    /// Whether routes permit a connection while its member is not restricted.
+    pub(crate) fn is_routed(&self, connection: &Connection) -> bool {
+        let is_of = |end: &ReverseEnd| {
+            end.sources.contains(&connection.peer)
+                && end.route.permit(connection.peer.into()).covers(connection)
+        };
+
+        self.is_to_listener(connection) || self.reverse_routes.iter().any(is_of)
+    }
+
+    fn is_to_listener(&self, connection: &Connection) -> bool {
+        let listener = SocketAddr::new(connection.peer, connection.port);
+
+        connection.direction == Direction::Out
+            && self.listeners.contains(&(connection.transport, listener))
+    }
+
+    pub(crate) fn is_restricted(&self, member: IpAddr) -> bool {
+        self.restricted.contains_key(&member)
+    }
+
+    /// An address that was restricted before it was declared a gateway stays so.
+    pub(crate) fn is_unfiltered_gateway(&self, member: IpAddr) -> bool {
+        self.gateways.contains(&member) && !self.is_restricted(member)
+    }
+
+    /// Its networks without the restricted members.
+    pub(crate) fn unrestricted(&self) -> Vec<IpNet> {
+        let restricted = self.restricted.keys().copied().collect();
+        let networks = self.networks.iter();
+        networks
+            .flat_map(|network| without(*network, &restricted))
+            .collect()
     }
 
     /// The entries in force that are meant for a device, whatever its address.
@@ -148,7 +213,7 @@ impl Rules {
     /// Whether a firewall drops the connections of this member that are not permitted.
     #[must_use]
     pub fn filters(&self, member: IpAddr) -> bool {
-        self.restricted.contains(&member) || self.is_enforced_for(member)
+        self.is_restricted(member) || self.is_enforced_for(member)
     }
 
     /// Whether it filters a member also without an order.
@@ -170,18 +235,18 @@ impl Rules {
         if self.is_enforced() {
             return self.networks.clone();
         }
-        self.restricted.iter().copied().map(IpNet::from).collect()
+        self.restricted.keys().copied().map(IpNet::from).collect()
     }
 
     pub(super) fn unfiltered(&self) -> impl Iterator<Item = IpNet> {
         let left_out = self.left_out.keys();
-        let left_out = left_out.filter(|address| !self.restricted.contains(address));
         let gateways = self.gateways.iter().filter(|it| self.contains(**it));
-        let addresses = Vec::from_iter(left_out.chain(gateways).copied());
+        let mut addresses = Vec::from_iter(left_out.chain(gateways).copied());
+        addresses.retain(|address| !self.is_restricted(*address));
 
         // nft refuses a set whose elements overlap.
-        let mut holes = &self.filtered_devices | &self.restricted;
-        holes.extend(&addresses);
+        let mut holes = self.filtered_devices.clone();
+        holes.extend(self.restricted.keys().chain(&addresses));
         let pools = IpNet::aggregate(&self.left_out_pools.keys().copied().collect());
         let parts = pools
             .into_iter()
@@ -192,7 +257,7 @@ impl Rules {
 }
 
 /// The largest networks that have all addresses of `network` except for `holes`.
-pub(crate) fn without(network: IpNet, holes: &BTreeSet<IpAddr>) -> Vec<IpNet> {
+fn without(network: IpNet, holes: &BTreeSet<IpAddr>) -> Vec<IpNet> {
     if holes
         .range(network.network()..=network.broadcast())
         .next()
@@ -207,6 +272,20 @@ pub(crate) fn without(network: IpNet, holes: &BTreeSet<IpAddr>) -> Vec<IpNet> {
         .into_iter()
         .flatten();
     halves.flat_map(|half| without(half, holes)).collect()
+}
+
+impl RouteEnd {
+    pub(crate) fn permit(&self, peer: IpNet) -> Permit {
+        Permit {
+            number: 0,
+            direction: self.direction,
+            transport: self.transport,
+            peer,
+            ports: vec![self.port..=self.port],
+            members: Some(vec![self.member]),
+            until_ms: 0,
+        }
+    }
 }
 
 impl Permit {

@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use common::networks::parse_network;
 use inventory::Declared;
 use ipnet::IpNet;
+use kms_client::model::Route;
+use routes::FROM_ANY;
 
 /// By device: the `from` of its routes, and the targets of its reverse routes.
 #[derive(Clone, Debug, Default)]
@@ -44,6 +46,15 @@ impl Sources {
     pub(crate) fn addresses(&self, device_id: &str) -> impl Iterator<Item = IpAddr> + use<'_> {
         self.all(device_id).filter_map(single)
     }
+}
+
+/// Whether a host with this address can use a route.
+pub(crate) fn accepts(route: &Route, address: IpAddr) -> bool {
+    let has_address = |from: &String| {
+        from == FROM_ANY || parse_network(from).is_ok_and(|network| network.contains(&address))
+    };
+
+    route.listen.is_ipv4() == address.is_ipv4() && route.from.iter().any(has_address)
 }
 
 /// The address of a network that has only one.

@@ -1,5 +1,7 @@
 //! Reverse routes: operators change and list them.
 
+use std::collections::BTreeSet;
+
 use common::error::Error;
 use routes::{EntryName, ReverseRoute};
 use ward_proto::admin::v1 as admin;
@@ -69,11 +71,38 @@ impl Client {
         &self,
         device_id: Option<&str>,
     ) -> Result<(RouteList, Vec<StoredReverseRoute>, EdgeGroups), Error> {
-        let mut list = self.route_pages(device_id).await?;
-        let groups = list.groups.drain(..).collect();
-        let reverse = std::mem::take(&mut list.reverse_routes).into_iter();
-        let reverse = reverse.map(StoredReverseRoute::try_from);
-        Ok((list.try_into()?, reverse.collect::<Result<_, _>>()?, groups))
+        all_routes(self.route_pages(device_id).await?)
+    }
+
+    /// As [`Self::list_all_routes`], with only the routes of these devices at these edges. An empty
+    /// set stands for all.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub async fn list_selected_routes(
+        &self,
+        device_ids: &BTreeSet<&str>,
+        edges: &BTreeSet<&str>,
+    ) -> Result<(RouteList, Vec<StoredReverseRoute>, EdgeGroups), Error> {
+        let selection = admin::ListRoutesRequest {
+            device_ids: device_ids.iter().map(|id| (*id).to_owned()).collect(),
+            edges: edges.iter().map(|edge| (*edge).to_owned()).collect(),
+            ..admin::ListRoutesRequest::default()
+        };
+        let pages = self.selected_route_pages(&selection).await?;
+        let (mut list, mut reverse, groups) = all_routes(pages)?;
+
+        // Older nodes list all routes.
+        let is_selected = |device: &str, edge: &str| {
+            (device_ids.is_empty() || device_ids.contains(device))
+                && (edges.is_empty() || edges.contains(edge))
+        };
+        list.routes
+            .retain(|(route, _)| is_selected(&route.device, &route.edge));
+        reverse.retain(|stored| is_selected(&stored.route.device, &stored.route.edge));
+
+        Ok((list, reverse, groups))
     }
 
     async fn change_reverse_route(
@@ -86,4 +115,13 @@ impl Client {
             enrolled: response.enrolled,
         })
     }
+}
+
+fn all_routes(
+    mut list: admin::ListRoutesResponse,
+) -> Result<(RouteList, Vec<StoredReverseRoute>, EdgeGroups), Error> {
+    let groups = list.groups.drain(..).collect();
+    let reverse = std::mem::take(&mut list.reverse_routes).into_iter();
+    let reverse = reverse.map(StoredReverseRoute::try_from);
+    Ok((list.try_into()?, reverse.collect::<Result<_, _>>()?, groups))
 }

@@ -130,9 +130,20 @@ impl Client {
         &self,
         device_id: Option<&str>,
     ) -> Result<admin::ListRoutesResponse, Error> {
-        let request = |page_token| admin::ListRoutesRequest {
+        let selection = admin::ListRoutesRequest {
             device_id: device_id.unwrap_or_default().to_owned(),
+            ..admin::ListRoutesRequest::default()
+        };
+        self.selected_route_pages(&selection).await
+    }
+
+    pub(super) async fn selected_route_pages(
+        &self,
+        selection: &admin::ListRoutesRequest,
+    ) -> Result<admin::ListRoutesResponse, Error> {
+        let request = |page_token| admin::ListRoutesRequest {
             page_token,
+            ..selection.clone()
         };
         let mut list = self.call(request(String::new())).await?;
         while !list.next_page_token.is_empty() {

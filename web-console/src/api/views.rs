@@ -168,10 +168,13 @@ pub(super) async fn device(
         ),
         Box::pin(findings_of(collector, row)),
     );
-    let detail = match detail {
+    let mut detail = match detail {
         Ok(detail) if detail.is_observed => detail,
         Ok(_) | Err(_) => cached_detail(&current, row),
     };
+    let plan = current.controls.plan.as_ref();
+    segments::care::diagnose_by_plan(plan, &current.snapshot, &mut detail);
+
     let rows = current.snapshot.rows.iter();
     let is_sibling = |it: &&Row| it.is_in_service() && it.fingerprint() == row.fingerprint();
     let device = Device {

@@ -162,6 +162,7 @@ fn random_plan(rng: &mut Rng, now_ms: u64) -> Plan {
             (2 | 3, 1 | 2) => ContainLevel::Restrict,
             _ => ContainLevel::None,
         };
+        device.containment.services = Vec::from_iter((host == 1).then(|| "lab".to_owned()));
         for is_ipv6 in [false, true] {
             site.route(&id);
             let (route, _) = site.declared.routes.last_mut().unwrap();

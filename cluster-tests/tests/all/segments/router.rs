@@ -64,8 +64,10 @@ fn a_ward_is_observed_enforced_and_a_device_isolated_while_its_neighbour_goes_on
         server.set_read_timeout(Some(ANSWER_WAIT)).unwrap();
         server.read_exact(&mut [0]).unwrap();
         ward.isolate();
+        ward.restrict();
         ward.isolate_in_part();
         ward.change_addresses();
+        ward.change_around_a_restriction();
         ward.stack.stop();
         network.shell("router", "nft flush ruleset");
         until("the rules are back without the cluster", || {
@@ -254,6 +256,54 @@ impl Ward<'_> {
             self.order("device release pump-1");
             assert!(self.reaches("pump-1", LIBRARY) && self.reaches("pump-1", GATEWAY));
         });
+    }
+
+    /// A later route of its neighbour listens at a server.
+    fn restrict(&self) {
+        self.order("device contain pump-1 --level restrict --service lab --yes");
+        self.json("service add files --protocol tcp --upstream 127.0.0.1:2575");
+        // The edge cannot bind that address, so the command fails after it has stored the route.
+        self.run(&format!(
+            "route add pump-2 --service files --listen {SHARE} --from 10.20.0.12"
+        ));
+        self.json("segment edit icu --gateway 10.20.0.1 --gateway 10.20.0.11");
+
+        until("the neighbour reaches the server", || {
+            (!self.is_blocked("pump-2", SHARE)).then_some(())
+        });
+        assert!(self.is_blocked("pump-1", SHARE) && self.reaches("pump-1", LIBRARY));
+        self.json("route remove pump-2 --service files");
+    }
+
+    /// In a second segment, which has no hosts.
+    fn change_around_a_restriction(&self) {
+        self.json("segment add ct --network 10.21.0.0/24");
+        self.json("route add ct-1 --service lab --listen 10.8.0.254:2579 --from 10.21.0.1");
+        // The gateways have no bounds for it, so the command fails after it has stored the route.
+        self.run(
+            "route add ct-2 --reverse --service images --protocol dicom --target 10.21.0.2:104 \
+             --listen core=127.0.0.1:11113 --from 127.0.0.1",
+        );
+        self.json("device contain ct-2 --level restrict --service images --yes");
+
+        self.json("route remove ct-1 --service lab");
+        let table = String::from_utf8(self.run("segment export --format csv").stdout).unwrap();
+        assert!(
+            table.contains("permit,in,tcp,10.21.0.2,10.8.0.254,104"),
+            "{table}"
+        );
+
+        for (line, why) in [
+            (
+                "service edit lab --upstream 10.21.0.2:2575",
+                "the new server",
+            ),
+            ("segment edit ct --network 10.21.0.128/25", "restrict ct-2"),
+            ("segment remove ct", "restrict ct-2"),
+        ] {
+            assert_refused(&self.run(line), why);
+        }
+        self.json("segment remove ct --anyway");
     }
 
     /// No route names the device's second address.

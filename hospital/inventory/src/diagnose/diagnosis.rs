@@ -74,6 +74,19 @@ impl Diagnosis {
         Self::bad(Cause::CutOff, why, advice)
     }
 
+    /// Adds a check that could not be made. Bad news stays, and good news becomes unknown.
+    pub fn add_unknown(&mut self, note: &str, advice: &str) {
+        *self = if self.cause == Cause::None {
+            Self::unknown(
+                Cause::Unconfirmed,
+                format!("{} {note}", self.why),
+                advice.to_owned(),
+            )
+        } else {
+            self.clone().with_note(note, advice.to_owned())
+        };
+    }
+
     pub(super) fn bad(cause: Cause, why: impl Into<String>, advice: impl Into<Advice>) -> Self {
         let why = why.into();
         let advice = advice.into();

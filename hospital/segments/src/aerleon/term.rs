@@ -127,6 +127,12 @@ pub(super) fn permitted(rules: &Rules, direction: Direction) -> Vec<Term> {
 }
 
 fn routes(rules: &Rules) -> Vec<Term> {
+    // A term without sources would match all.
+    let sources = rules.unrestricted();
+    if sources.is_empty() {
+        return Vec::new();
+    }
+
     let mut hosts = BTreeMap::<(Transport, IpAddr), Vec<_>>::new();
     for (transport, listener) in &rules.listeners {
         let ports = hosts.entry((*transport, listener.ip())).or_default();
@@ -136,7 +142,7 @@ fn routes(rules: &Rules) -> Vec<Term> {
     let numbered = hosts.into_iter().zip(1..);
     let terms = numbered.map(|(((transport, host), ports), number)| Term {
         name: format!("routes-{number}"),
-        sources: rules.networks.clone(),
+        sources: sources.clone(),
         destinations: vec![host.into()],
         transport: Some(transport),
         ports,

@@ -10,7 +10,7 @@ use super::definitions::{ACCEPT, DENY, Definitions};
 use super::term::{Term, exceptions, isolated, permitted};
 use crate::entry::Direction;
 use crate::plan::Plan;
-use crate::rules::{Rules, without};
+use crate::rules::Rules;
 
 /// What becomes of the traffic of segments in audit mode at a firewall with zones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,8 +142,10 @@ struct Zone {
 impl Zone {
     fn of(plan: &Plan, rules: &Rules, direction: Direction) -> Self {
         let filtered = Term::of_members("restricted", direction, rules.filtered());
-        let audited = rules.networks.iter().filter(|_| !rules.is_enforced());
-        let other = audited.flat_map(|network| without(*network, &rules.restricted));
+        let other = rules
+            .unrestricted()
+            .into_iter()
+            .filter(|_| !rules.is_enforced());
 
         let passing = [exceptions(rules, direction), permitted(rules, direction)].concat();
         let passing = passing

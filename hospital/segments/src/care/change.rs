@@ -72,6 +72,16 @@ impl<'a> Change<'a> {
             Self::Segment { .. } => BTreeSet::new(),
         }
     }
+
+    /// The servers of services decide which routes count as transparent.
+    pub(super) fn has_services(self) -> bool {
+        let Self::Routes(changes) = self else {
+            return false;
+        };
+
+        let mut removed = changes.remove.iter();
+        !changes.services.is_empty() || removed.any(|name| matches!(name, EntryName::Service(_)))
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -182,6 +192,15 @@ fn change_routes(declared: &mut Declared, changes: &RouteChanges) {
         .routes
         .retain(|(route, _)| !replaced.contains(&route.name()));
 
+    declared.services.retain(|(service, _)| {
+        !replaced.contains(&EntryName::Service(service.name.clone()))
+            && changes.services.iter().all(|new| new.name != service.name)
+    });
+    let services = changes.services.iter();
+    declared
+        .services
+        .extend(services.map(|service| (service.clone(), new_status())));
+
     let routes = changes.routes.iter();
     declared
         .routes
@@ -270,10 +289,11 @@ fn new_device(id: &str, edge: Option<&str>) -> Device {
     }
 }
 
+/// The change is later than every order.
 fn new_status() -> EntryStatus {
     EntryStatus {
         revision: 0,
-        changed_ms: 0,
+        changed_ms: u64::MAX,
         changed_by: String::new(),
         pending: Vec::new(),
         errors: Vec::new(),

@@ -1,21 +1,22 @@
 //! What a person should know of a change that the guard accepts.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
-use inventory::Declared;
+use common::text::first_of;
+use ipnet::IpNet;
 
-use super::loss::Loss;
+use super::loss::{Loss, NAMES_SHOWN};
 use super::losses::{Protected, present_losses};
-use super::peers::servers;
 use super::sightings::Sightings;
+use crate::entry::Permit;
 use crate::plan::Plan;
 use crate::rules::Rules;
-use crate::sources::{overlap, single};
+use crate::sources::{network_name, overlap, single};
 
 pub(super) struct Effect<'a> {
     pub(super) before: &'a Plan,
     pub(super) after: &'a Plan,
-    pub(super) declared: &'a Declared,
     pub(super) devices: Vec<Protected<'a>>,
     pub(super) sightings: &'a Sightings,
     /// The devices that the change names.
@@ -130,28 +131,48 @@ impl Effect<'_> {
         warnings
     }
 
-    /// A restricted device has what its segment permits, so the segment's changes apply to it.
+    /// What restricted addresses gain: a route that is left open, a gateway or a network.
     fn of_restrictions(&self) -> Vec<String> {
-        let servers = BTreeSet::from_iter(servers(self.declared).into_values());
         let mut warnings = Vec::new();
 
         for former in &self.before.segments {
-            for &address in &former.restricted {
-                let id = self.before.ordered_for(address).unwrap_or_default();
+            for &address in former.restricted.keys() {
+                let rules = self.after.segment_of(address);
+                let rules = rules.filter(|rules| rules.is_restricted(address));
+                let peers = rules.map(|rules| new_peers(former, rules, address));
 
-                if let Some(rules) = self.after.filtering(address) {
-                    let new = rules.listeners.difference(&former.listeners);
-                    for (_, server) in new.filter(|listener| servers.contains(listener)) {
-                        warnings.push(format!(
-                            "{id} is restricted, and can reach {server} directly, since its \
-                             segment permits this route; isolate it to prevent that"
-                        ));
-                    }
-                } else if !self.named.contains(id) {
-                    warnings.push(format!("firewalls no longer restrict {id} at {address}"));
+                if let Some(peers) = peers.filter(|peers| !peers.is_empty()) {
+                    let id = self.before.ordered_for(address).unwrap_or_default();
+                    warnings.push(format!(
+                        "{id} is restricted, and firewalls now pass its traffic with {}; isolate \
+                         it to prevent that",
+                        first_of(&peers, NAMES_SHOWN)
+                    ));
                 }
             }
         }
         warnings
     }
+}
+
+fn new_peers(former: &Rules, rules: &Rules, member: IpAddr) -> Vec<String> {
+    let was_open = |network: &IpNet| former.open_networks().any(|open| open.contains(network));
+    let networks = rules.open_networks().filter(|network| !was_open(network));
+    let mut peers = Vec::from_iter(networks.map(network_name));
+
+    let known = Vec::from_iter(former.route_permits.iter().filter(|it| it.is_for(member)));
+    for permit in rules.route_permits.iter().filter(|it| it.is_for(member)) {
+        for port in permit.ports.iter().cloned().flatten() {
+            let single = Permit {
+                ports: vec![port..=port],
+                members: None,
+                ..*permit
+            };
+
+            if !was_open(&permit.peer) && !known.iter().any(|it| it.includes(&single)) {
+                peers.push(format!("{} on port {port}", network_name(permit.peer)));
+            }
+        }
+    }
+    peers
 }

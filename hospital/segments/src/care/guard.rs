@@ -73,7 +73,7 @@ const LASTING: [Reason; 3] = [
 /// `None` where nothing is filtered.
 async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<Review>, Error> {
     let named = change.devices();
-    if named.is_empty() {
+    if named.is_empty() && !change.has_services() {
         return Ok(None);
     }
 
@@ -90,9 +90,13 @@ async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<R
         return review(&site.declarations, change, &site.sightings).map(Some);
     }
 
-    let mut ids = named.clone();
-    ids.extend(contained.iter().map(|device| device.id.as_str()));
-    let mut site = Site::load(client, documents, ids).await?;
+    contained.retain(|device| !named.contains(device.id.as_str()));
+    let mut site = Site::load(client, documents, named).await?;
+    site.add_contained(client, contained).await?;
+    if change.has_services() {
+        site.add_services(client).await?;
+    }
+    Box::pin(site.add_dependents(client, change)).await?;
 
     let networks = site.declarations.networks_at_stake(change)?;
     Box::pin(site.observe(client, &networks)).await?;
@@ -116,7 +120,7 @@ async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<R
 }
 
 /// What firewalls drop of one critical device now, although nobody has chosen that.
-pub async fn lacking(client: &Client, id: &str) -> Result<Vec<Loss>, Error> {
+pub(super) async fn lacking(client: &Client, id: &str) -> Result<Vec<Loss>, Error> {
     let review = Box::pin(read_and_review(client, Change::None(id))).await?;
     Ok(review.unwrap_or_default().lacking)
 }

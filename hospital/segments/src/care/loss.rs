@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use common::error::Error;
 use common::text::first_of;
@@ -34,6 +34,10 @@ pub enum Cause {
     IsolatedPeer { address: IpAddr, device: String },
     /// The server of one of its routes is filtered.
     Server { address: IpAddr, service: String },
+    /// One of its services gets a server that is filtered.
+    NewServer { server: SocketAddr, service: String },
+    /// Its address is restricted for another device, and that order does not admit this route.
+    RestrictedRoute { service: String, device: String },
     /// The segment cannot permit one of its routes.
     Route { service: String, edge: String },
     /// It or its peer is filtered, and this entry no longer applies.
@@ -53,7 +57,7 @@ impl Loss {
         let include = format!("`ward segment enforce {segment} --include {id}`");
 
         match &self.cause {
-            Cause::Order { device, .. } => format!(
+            Cause::Order { device, .. } | Cause::RestrictedRoute { device, .. } => format!(
                 "Give {id} another address, or repeat the order for {device}, which then spares \
                  this one."
             ),
@@ -67,6 +71,11 @@ impl Loss {
             Cause::Peer { .. } | Cause::Server { .. } => format!(
                 "Permit that traffic with `ward segment allow {segment}` without --for; to cut \
                  it, run {include}."
+            ),
+            Cause::NewServer { server, .. } => format!(
+                "First permit the core gateways to reach its port {} with `ward segment allow \
+                 {segment} in`, or remove the route.",
+                server.port()
             ),
             Cause::Route { edge, .. } => format!(
                 "Declare the address of each host of {edge} with `ward segment edit {segment} \
@@ -113,6 +122,15 @@ impl fmt::Display for Loss {
             Cause::Server { address, service } => write!(
                 out,
                 "firewalls filter {address}, the server of route {id} → {service}"
+            ),
+            Cause::NewServer { server, service } => write!(
+                out,
+                "firewalls filter {server}, the new server of route {id} → {service}"
+            ),
+            Cause::RestrictedRoute { service, device } => write!(
+                out,
+                "firewalls drop route {id} → {service}, since {id} is at an address that is \
+                 restricted for {device}"
             ),
             Cause::Route { service, edge } => write!(
                 out,

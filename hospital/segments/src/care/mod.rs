@@ -1,14 +1,20 @@
 //! The guard for care: a device of life support or unknown criticality loses traffic only if a
 //! person has chosen that for it (ADR 0087).
 //!
-//! * What a device loses between two plans: `losses.rs`, `peers.rs`; its sentences: `loss.rs`
+//! * What a device loses between two plans: `losses.rs`, `peers.rs`, `routes.rs`
+//! * Its sentences: `loss.rs`; in the diagnosis of a device: `diagnosis.rs`
 //! * The kinds of change, and what each makes of the declarations: `change.rs`
-//! * What is stored to make a change harmless: `review.rs`; what is said of it: `effect.rs`
-//! * What is read for a change: `read.rs`; what counts of the observations: `sightings.rs`
+//! * What is stored to make a change harmless: `review.rs`, `edges.rs`
+//! * What is said of it: `effect.rs`
+//! * What is read for a change: `read.rs`, `dependents.rs`
+//! * What counts of the observations: `sightings.rs`
 //! * The calls with which the tool and the console change something: `guard.rs`
 //! * The addresses that a new order spares: `orders.rs`
 
 mod change;
+mod dependents;
+mod diagnosis;
+mod edges;
 mod effect;
 mod guard;
 mod loss;
@@ -17,14 +23,16 @@ mod orders;
 mod peers;
 mod read;
 mod review;
+mod routes;
 mod sightings;
 #[cfg(test)]
 mod tests;
 
 pub use change::Change;
+pub use diagnosis::{diagnose, diagnose_by_plan};
 pub use guard::{
-    Warnings, delete_class, edit_device, forget_revoked, guard, guard_import, lacking,
-    review_segment, set_class,
+    Warnings, delete_class, edit_device, forget_revoked, guard, guard_import, review_segment,
+    set_class,
 };
 pub use loss::{Cause, Loss, refusal};
 pub use losses::cut_off;

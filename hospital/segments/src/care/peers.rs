@@ -28,23 +28,28 @@ impl Comparison<'_> {
     }
 
     /// The cluster does not know a core's address, so any entry for the server's port counts.
-    fn at_servers(&self, devices: &[Protected<'_>], declared: &Declared) -> Vec<Loss> {
-        let is_reachable = |plan: &Plan, (transport, server): (Transport, SocketAddr)| {
-            let permits = |permit: &Permit| {
-                (permit.direction, permit.transport) == (Direction::In, transport)
-                    && permit.has_port(server.port())
-                    && permit.is_for(server.ip())
-                    && permit.is_in_force(self.sightings.now_ms)
-            };
-            !plan.isolated.contains(&server.ip())
-                && plan
-                    .filtering(server.ip())
-                    .is_none_or(|rules| rules.permits.iter().any(permits))
+    pub(super) fn is_reachable(
+        &self,
+        plan: &Plan,
+        (transport, server): (Transport, SocketAddr),
+    ) -> bool {
+        let permits = |permit: &Permit| {
+            (permit.direction, permit.transport) == (Direction::In, transport)
+                && permit.has_port(server.port())
+                && permit.is_for(server.ip())
+                && permit.is_in_force(self.sightings.now_ms)
         };
 
+        !plan.isolated.contains(&server.ip())
+            && plan
+                .filtering(server.ip())
+                .is_none_or(|rules| rules.permits.iter().any(permits))
+    }
+
+    fn at_servers(&self, devices: &[Protected<'_>], declared: &Declared) -> Vec<Loss> {
         let mut lost = servers(declared);
         lost.retain(|_, server| {
-            is_reachable(self.before, *server) && !is_reachable(self.after, *server)
+            self.is_reachable(self.before, *server) && !self.is_reachable(self.after, *server)
         });
         if lost.is_empty() {
             return Vec::new();

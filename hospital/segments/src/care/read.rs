@@ -16,6 +16,7 @@ use inventory::{
 };
 use ipnet::IpNet;
 use kms_client::Client;
+use kms_client::model::Device;
 
 use super::change::{Change, Declarations, Documents};
 use super::peers::servers;
@@ -33,6 +34,8 @@ pub(super) struct Site {
     pub(super) is_complete: bool,
     /// Why a registered collector has not answered.
     pub(super) collector_error: Option<Error>,
+    /// The devices that were read only for their orders, and need no observations.
+    only_ordered: BTreeSet<String>,
 }
 
 impl Documents {
@@ -70,10 +73,41 @@ impl Site {
             },
             is_complete: false,
             collector_error: None,
+            only_ordered: BTreeSet::new(),
         };
 
         site.add_devices(client, ids).await?;
         Ok(site)
+    }
+
+    /// Reads the routes of contained devices that it lacks, with one call for any number of them.
+    pub(super) async fn add_contained(
+        &mut self,
+        client: &Client,
+        devices: Vec<Device>,
+    ) -> Result<(), Error> {
+        if self.is_complete || devices.is_empty() {
+            return Ok(());
+        }
+
+        let ids = BTreeSet::from_iter(devices.iter().map(|device| device.id.as_str()));
+        let routes = client.list_selected_routes(&ids, &BTreeSet::new()).await?;
+
+        self.only_ordered = ids.into_iter().map(str::to_owned).collect();
+        self.extend(declared_of(devices, routes));
+        Ok(())
+    }
+
+    /// Reads the services, unless they have come with the routes of a device.
+    pub(super) async fn add_services(&mut self, client: &Client) -> Result<(), Error> {
+        if self.declarations.declared.services.is_empty() {
+            // No route has an empty device.
+            let routes = client
+                .list_selected_routes(&[""].into(), &BTreeSet::new())
+                .await?;
+            self.extend(declared_of(Vec::new(), routes));
+        }
+        Ok(())
     }
 
     /// Reads all other devices, without their observations.
@@ -182,7 +216,8 @@ impl Site {
                 .declared
                 .devices
                 .iter()
-                .map(|device| device.id.clone()),
+                .map(|device| device.id.clone())
+                .filter(|id| !self.only_ordered.contains(id)),
         );
         ids.remove("");
 
@@ -196,7 +231,11 @@ impl Site {
         Ok((observed, described.traffic))
     }
 
-    async fn add_devices(&mut self, client: &Client, mut ids: BTreeSet<&str>) -> Result<(), Error> {
+    pub(super) async fn add_devices(
+        &mut self,
+        client: &Client,
+        mut ids: BTreeSet<&str>,
+    ) -> Result<(), Error> {
         for device in &self.declarations.declared.devices {
             ids.remove(device.id.as_str());
         }
@@ -209,15 +248,20 @@ impl Site {
             calls.push(Box::pin(load_device(client, id)));
         }
 
-        let declared = self.declarations.declared.to_mut();
         for part in try_join_all(calls).await? {
-            declared.devices.extend(part.devices);
-            declared.routes.extend(part.routes);
-            declared.reverse_routes.extend(part.reverse_routes);
-            declared.services = part.services;
-            declared.groups = part.groups;
+            self.extend(part);
         }
         Ok(())
+    }
+
+    fn extend(&mut self, part: Declared) {
+        let declared = self.declarations.declared.to_mut();
+
+        declared.devices.extend(part.devices);
+        declared.routes.extend(part.routes);
+        declared.reverse_routes.extend(part.reverse_routes);
+        declared.services = part.services;
+        declared.groups = part.groups;
     }
 }
 

@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use common::error::Error;
-use inventory::{MOST_CRITICAL, needs_naming};
+use inventory::{Declared, MOST_CRITICAL, needs_naming};
 use kms_client::documents::OrderAddresses;
 use kms_client::model::Device;
 
 use super::change::{Change, Declarations, Documents, criticality};
+use super::edges::{forget_edges, retain_edges};
 use super::effect::Effect;
 use super::loss::{Cause, Loss};
 use super::losses::{Comparison, present_losses};
@@ -24,6 +25,8 @@ use crate::sources::{network_name, single};
 pub struct Review {
     /// What would be cut off although the documents are stored.
     pub losses: Vec<Loss>,
+    /// The addresses that firewalls would no longer restrict, with their devices.
+    pub lifted: BTreeMap<IpAddr, String>,
     /// What the named devices lack afterwards, whatever the cause.
     pub(super) lacking: Vec<Loss>,
     /// The segments whose new rules a critical device needs at once.
@@ -59,6 +62,7 @@ pub(super) fn review(
 
     let after = before.after(change);
     let mut reviewer = Reviewer {
+        former: &before.declared,
         former_plan: before.plan()?,
         plan: after.plan()?,
         after,
@@ -67,15 +71,7 @@ pub(super) fn review(
     };
 
     let named = change.devices();
-    let has_amended = [
-        reviewer.forget_choices(change, &named),
-        reviewer.retain_addresses(&named),
-        reviewer.retain_orders(),
-        reviewer.prepare_releases(),
-    ];
-    if has_amended.contains(&true) {
-        reviewer.plan = reviewer.after.plan()?;
-    }
+    reviewer.retain_rules(change, &named)?;
 
     // To spare an address from an order can reveal that its segment filters it too.
     let mut losses = reviewer.losses();
@@ -88,7 +84,6 @@ pub(super) fn review(
     let effect = Effect {
         before: &reviewer.former_plan,
         after: &reviewer.plan,
-        declared: &reviewer.after.declared,
         devices: reviewer.after.protected(&reviewer.plan, &sightings),
         sightings: &sightings,
         named: &named,
@@ -98,11 +93,12 @@ pub(super) fn review(
     let changes_orders = reviewer.after.documents.orders != before.documents.orders;
     Ok(Review {
         losses: Vec::from_iter(losses),
+        lifted: reviewer.former_plan.restrictions_lifted_by(&reviewer.plan),
         lacking: effect.lacking(),
         opened_segments: effect.opened_segments(),
         opened_port: opened_port(before, &reviewer.after),
-        depends_on_others: !named.is_empty()
-            && (had_losses || changes_orders || reviewer.may_lack_routes()),
+        depends_on_others: !matches!(change, Change::Segment { .. })
+            && (had_losses || changes_orders || reviewer.may_lack_routes(&effect)),
         warnings: reviewer.warnings,
         former: before.documents.clone(),
         documents: reviewer.after.documents,
@@ -120,6 +116,7 @@ fn opened_port(before: &Declarations<'_>, after: &Declarations<'_>) -> Option<St
 
 /// Its methods that return `bool` say whether they have changed a document.
 struct Reviewer<'a> {
+    former: &'a Declared,
     former_plan: Plan,
     after: Declarations<'a>,
     plan: Plan,
@@ -128,6 +125,30 @@ struct Reviewer<'a> {
 }
 
 impl Reviewer<'_> {
+    /// Amends the documents so that the present rules stay.
+    fn retain_rules(&mut self, change: Change<'_>, named: &BTreeSet<&str>) -> Result<(), Error> {
+        let has_amended = [
+            self.forget_choices(change, named),
+            self.retain_addresses(named),
+            self.retain_orders(),
+            self.prepare_releases(),
+        ];
+        if has_amended.contains(&true) {
+            self.plan = self.after.plan()?;
+        }
+
+        // This depends on which addresses stay restricted.
+        let segments = &mut self.after.documents.segments;
+        let has_forgotten = forget_edges(change, &self.plan, segments);
+        let retained = retain_edges(&self.former_plan, &self.plan, segments);
+        if has_forgotten || !retained.is_empty() {
+            self.plan = self.after.plan()?;
+        }
+
+        self.warnings.extend(retained);
+        Ok(())
+    }
+
     fn losses(&self) -> BTreeSet<Loss> {
         let mut devices = self.after.protected(&self.plan, self.sightings);
 
@@ -143,8 +164,10 @@ impl Reviewer<'_> {
             after: &self.plan,
             sightings: self.sightings,
         };
-        &comparison.at_devices(&devices, &self.after.ports())
-            | &comparison.at_peers(&devices, &self.after)
+        let mut losses = comparison.at_devices(&devices, &self.after.ports());
+        losses.extend(comparison.at_peers(&devices, &self.after));
+        losses.extend(comparison.of_routes(&devices, self.former, &self.after.declared));
+        losses
     }
 
     /// As for a new order, the peers of a contained device are not spared.
@@ -157,9 +180,10 @@ impl Reviewer<'_> {
                 return true;
             };
 
-            let is_by_order = self.plan.isolated.contains(&address)
+            let is_filtered_by_order = self.plan.isolated.contains(&address)
                 || (self.plan.ordered_for(address).is_some()
                     && self.former_plan.filtering(address).is_none());
+            let is_by_order = is_filtered_by_order && !self.former_plan.isolated.contains(&address);
             if is_by_order {
                 self.warnings.push(format!("under an order, {loss}"));
             }
@@ -168,23 +192,30 @@ impl Reviewer<'_> {
     }
 
     /// Routes of devices that were not read can leave out a pool, or show an edge's address.
-    fn may_lack_routes(&self) -> bool {
-        let devices = self.after.protected(&self.plan, self.sightings);
+    fn may_lack_routes(&self, effect: &Effect<'_>) -> bool {
+        let devices = &effect.devices;
         let without_rules = Comparison {
             before: &Plan::default(),
             after: &self.plan,
             sightings: self.sightings,
         };
 
-        let ids = BTreeSet::from_iter(devices.iter().map(|device| device.id));
         let has_filtered_target = self.after.declared.reverse_routes.iter().any(|stored| {
-            ids.contains(stored.route.device.as_str())
-                && self.plan.filtering(stored.route.target.ip()).is_some()
+            effect.named.contains(stored.route.device.as_str())
+                && self
+                    .plan
+                    .filters_by_name(&stored.route.device, stored.route.target.ip())
+        });
+
+        let mut segments = self.former_plan.segments.iter().zip(&self.plan.segments);
+        let retains_edge = segments.any(|(former, rules)| {
+            former.document.value.edge_addresses != rules.document.value.edge_addresses
         });
 
         has_filtered_target
-            || !present_losses(&self.plan, &devices, self.sightings).is_empty()
-            || !without_rules.at_peers(&devices, &self.after).is_empty()
+            || retains_edge
+            || !present_losses(&self.plan, devices, self.sightings).is_empty()
+            || !without_rules.at_peers(devices, &self.after).is_empty()
     }
 
     /// A device is no longer filtered for a class that it has lost, or by its predecessor's name.
@@ -257,12 +288,14 @@ impl Reviewer<'_> {
         let mut has_amended = false;
 
         for (address, devices) in &self.former_plan.ordered {
-            // A segment never filters its gateways, so only an isolation can stay.
+            // A restriction that has had no effect there does not begin to filter a gateway.
             let is_gateway = self
                 .plan
                 .segment_of(*address)
                 .is_some_and(|rules| rules.gateways.contains(address));
-            if is_gateway && !self.former_plan.isolated.contains(address) {
+            let was_filtered = self.former_plan.isolated.contains(address)
+                || self.former_plan.filtering(*address).is_some();
+            if is_gateway && !was_filtered {
                 continue;
             }
 
@@ -331,6 +364,8 @@ impl Reviewer<'_> {
                 | Cause::Peer { address, .. }
                 | Cause::Server { address, .. } => may_postpone && self.postpone(*address, loss),
                 Cause::Route { .. }
+                | Cause::RestrictedRoute { .. }
+                | Cause::NewServer { .. }
                 | Cause::Entry { .. }
                 | Cause::Network { .. }
                 | Cause::Expiry

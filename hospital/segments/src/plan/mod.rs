@@ -2,6 +2,8 @@
 
 mod left_out;
 mod orders;
+mod restrictions;
+mod reverse;
 mod routes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +22,7 @@ use self::left_out::{Devices, leave_out};
 pub use self::orders::OrderDocuments;
 use self::orders::{Ordered, apply_orders};
 pub(crate) use self::orders::{document_of, is_contained};
+use self::restrictions::Restrictions;
 use self::routes::{permit_open_services, permit_routes};
 use crate::entry::Permit;
 use crate::rules::{Connection, Rules};
@@ -72,8 +75,10 @@ impl Plan {
 
         let rules = &mut plan.segments;
         leave_out(rules, &devices, &plan.sources);
-        permit_routes(rules, declared, &plan.sources);
         (plan.orders, plan.ordered) = apply_orders(rules, declared, &plan.sources, orders);
+
+        let restrictions = Restrictions::of(&plan.ordered, &devices);
+        permit_routes(rules, declared, &plan.sources, &restrictions);
         permit_open_services(rules, &devices, &mut plan.orders);
 
         for device in orders.keys().filter_map(|id| devices.get(id.as_str())) {
@@ -120,7 +125,13 @@ impl Plan {
     /// The segment that filters an address.
     pub(crate) fn filtering(&self, address: IpAddr) -> Option<&Rules> {
         let rules = self.segment_of(address)?;
-        (rules.filters(address) && !rules.gateways.contains(&address)).then_some(rules)
+        (rules.filters(address) && !rules.is_unfiltered_gateway(address)).then_some(rules)
+    }
+
+    /// Whether a segment filters a device at an address even if it is life support.
+    pub(crate) fn filters_by_name(&self, device_id: &str, address: IpAddr) -> bool {
+        self.filtering(address)
+            .is_some_and(|it| it.is_restricted(address) || it.included.contains(device_id))
     }
 
     /// Whether firewalls let a connection pass at the end of its member.
@@ -137,6 +148,22 @@ impl Plan {
             && self
                 .filtering(member)
                 .is_none_or(|rules| rules.permits(connection, time_ms))
+    }
+
+    /// The addresses that firewalls restrict by this plan and not by `other`, with their devices.
+    #[must_use]
+    pub fn restrictions_lifted_by(&self, other: &Self) -> BTreeMap<IpAddr, String> {
+        let restricted = self.segments.iter().flat_map(|it| it.restricted.keys());
+        let is_lifted = |address: &IpAddr| {
+            let rules = other.segment_of(*address);
+            !self.isolated.contains(address) && rules.is_none_or(|it| !it.is_restricted(*address))
+        };
+
+        restricted
+            .copied()
+            .filter(is_lifted)
+            .filter_map(|address| Some((address, self.ordered_for(address)?.to_owned())))
+            .collect()
     }
 
     /// Whether a person has named a device with an order that applies at this address.
@@ -176,8 +203,7 @@ impl Plan {
             order.addresses.retain(|address| {
                 address.parse().is_ok_and(|address: IpAddr| {
                     let mut segments = self.segments.iter();
-                    self.isolated.contains(&address)
-                        || segments.any(|it| it.restricted.contains(&address))
+                    self.isolated.contains(&address) || segments.any(|it| it.is_restricted(address))
                 })
             });
         }

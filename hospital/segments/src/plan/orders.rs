@@ -140,7 +140,9 @@ impl Firewall<'_> {
                 .isolated
                 .insert(address, device.containment.ordered_ms);
         } else {
-            rules.restricted.insert(address);
+            let ordered_ms = device.containment.ordered_ms;
+            let first_ms = rules.restricted.entry(address).or_insert(ordered_ms);
+            *first_ms = ordered_ms.min(*first_ms);
         }
         true
     }

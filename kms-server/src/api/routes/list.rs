@@ -43,6 +43,7 @@ fn page(
     request: &ListRoutesRequest,
 ) -> Result<ListRoutesResponse, ApiError> {
     let absent = &outages.absent;
+    let is_selected = selection(request);
     let mut page = ListRoutesResponse::default();
     let mut services = BTreeMap::new();
     for (key, entry) in index.routes_of("") {
@@ -60,7 +61,7 @@ fn page(
         page.gateways = gateways(index).map(|it| report_of(index, it)).collect();
         page.groups = member_scope::groups(index);
         page.reverse_routes =
-            reverse_table::listed(index, &request.device_id, |key, entry, at| {
+            reverse_table::listed(index, &request.device_id, &is_selected, |key, entry, at| {
                 status(index, absent, entry, entry.revision, &[key], at)
             })?;
     }
@@ -77,7 +78,8 @@ fn page(
     let is_requested =
         |key: &RouteKey| request.device_id.is_empty() || key.device_id == request.device_id;
     let mut bytes = page.encoded_len();
-    for (key, entry) in routes.take_while(|(key, _)| is_requested(key)) {
+    let routes = routes.take_while(|(key, _)| is_requested(key));
+    for (key, entry) in routes.filter(|(key, entry)| is_selected(key, entry)) {
         if bytes > PAGE_BYTES_MAX {
             page.next_page_token = format!("{}/{}", key.device_id, key.service);
             break;
@@ -102,6 +104,17 @@ fn page(
         page.routes.push(route);
     }
     Ok(page)
+}
+
+/// Whether a route has one of the requested devices and edges.
+fn selection(request: &ListRoutesRequest) -> impl Fn(&RouteKey, &EntryRecord) -> bool {
+    let device_ids = BTreeSet::from_iter(&request.device_ids);
+    let edges = BTreeSet::from_iter(&request.edges);
+
+    move |key, entry| {
+        (device_ids.is_empty() || device_ids.contains(&key.device_id))
+            && (edges.is_empty() || edges.contains(&entry.edge))
+    }
 }
 
 /// The error of a route that listens on a floating address which none of its gateways has.

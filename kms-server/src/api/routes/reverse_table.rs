@@ -51,14 +51,20 @@ pub(super) fn add_upgrade_errors(
     Ok(())
 }
 
-/// Those of a device, or all for an empty id. `status` decides on a route at these gateways.
+/// The selected ones of a device, or of all for an empty id. `status` decides on a route at these
+/// gateways.
 pub(super) fn listed(
     index: &Index,
     device_id: &str,
+    is_selected: impl Fn(&RouteKey, &EntryRecord) -> bool,
     status: impl Fn(&RouteKey, &EntryRecord, &[String]) -> EntryStatus,
 ) -> Result<Vec<StoredReverseRoute>, ApiError> {
     let mut routes = Vec::new();
     for (key, entry) in index.reverse_routes((!device_id.is_empty()).then_some(device_id)) {
+        if !is_selected(key, entry) {
+            continue;
+        }
+
         let route = reverse_message(entry)?;
         let mut gateways = index.edges_named(&entry.edge);
         // A group without members must not count as having applied it.

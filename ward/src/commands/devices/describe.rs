@@ -124,14 +124,7 @@ pub(super) async fn diagnose(
     let mut detail = Box::pin(name.load(client)).await?;
     print_notices(&detail.notices, format);
 
-    // Its routes can work while its alarms are dropped.
-    if detail.row.is_in_service()
-        && detail.row.needs_naming()
-        && let Ok(losses) = segments::care::lacking(client, &detail.row.id).await
-        && let Some(loss) = losses.first()
-    {
-        detail.diagnosis = Diagnosis::cut_off(format!("cut off: {loss}."), loss.remedy());
-    }
+    Box::pin(segments::care::diagnose(client, &mut detail)).await;
     print(format, &DiagnosisView::from(&detail))?;
     // A host that is not enrolled has none.
     if let Ok(orders) = Box::pin(contain::describe(client, &detail.row.id)).await {

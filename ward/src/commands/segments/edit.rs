@@ -1,18 +1,21 @@
 //! `ward segment add`, `edit` and `remove`.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
 use clap::Args;
 use common::document::DocumentKind;
+use common::error::Error;
 use common::networks::parse_network;
-use common::text::counted_ungrouped;
+use common::reason::Reason;
+use common::text::{counted_ungrouped, first_of};
 use common::time::DAY_MS;
 use inventory::Stored;
 use inventory::limits::FIELD_BYTES_MAX;
 use ipnet::IpNet;
 use kms_client::Client;
-use segments::{Check, Plan, Segment, load_segments};
+use segments::{Check, Plan, Segment, Segments, load_declared, load_orders, load_segments};
 
 use super::port;
 use super::site::{Change, Site, accept_losses, find, invalid, rules};
@@ -48,7 +51,17 @@ pub(crate) struct EditArguments {
     /// Name no model.
     #[arg(long, conflicts_with = "model")]
     no_model: bool,
-    /// Change it although that blocks traffic of life support or unknown criticality.
+    /// Change it although that blocks traffic of life support or unknown criticality, or ends the
+    /// restriction of a device at firewalls.
+    #[arg(long)]
+    anyway: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct RemoveArguments {
+    /// The segment's name.
+    name: String,
+    /// Remove it although that ends the restriction of a device at firewalls.
     #[arg(long)]
     anyway: bool,
 }
@@ -153,6 +166,7 @@ pub(super) async fn edit(
     }
     let message = format!("{name} is changed, and has {}.", describe(&site, name)?);
     let mut review = site.review(client, name).await?;
+    accept_lifted(&review.lifted, arguments.anyway)?;
     accept_losses(&mut review, arguments.anyway)?;
     site.save(client, format, review, (name, message)).await
 }
@@ -163,7 +177,7 @@ fn describe(site: &Site, name: &str) -> Result<String, Failure> {
     let rules = rules(&plan, name)?;
     let check = Check::of(&plan, rules, &site.snapshot, &[]);
     check.errors.iter().for_each(print_plain);
-    for address in &rules.restricted {
+    for address in rules.restricted.keys() {
         print_plain(format!(
             "warning: {address} is restricted, so a firewall drops what {name} does not permit it"
         ));
@@ -182,20 +196,23 @@ fn describe(site: &Site, name: &str) -> Result<String, Failure> {
 }
 
 /// It also removes a segment that cannot be read, which stops every export.
-pub(super) async fn remove(client: &Client, format: Format, name: &str) -> Result<(), Failure> {
+pub(super) async fn remove(
+    client: &Client,
+    format: Format,
+    arguments: &RemoveArguments,
+) -> Result<(), Failure> {
+    let name = &*arguments.name;
     let Some(document) = client.document(DocumentKind::Segment, name).await? else {
         return find(&mut load_segments(client).await?, name).map(drop);
     };
+
     // `audit` stores no segment that is not valid.
-    let is_enforced = |value: Segment| {
-        let is_enforced = value.enforced_ms != 0;
-        let stored = Stored {
-            value,
-            ..Stored::default()
-        };
-        is_enforced && Plan::of_segments(&[(name.to_owned(), stored)].into()).is_ok()
-    };
-    if document.json().is_ok_and(is_enforced) {
+    let valid = Stored::parse(&document)
+        .ok()
+        .map(|stored| Segments::from([(name.to_owned(), stored)]))
+        .filter(|segments| Plan::of_segments(segments).is_ok())
+        .unwrap_or_default();
+    if valid.values().any(|stored| stored.value.enforced_ms != 0) {
         return Err(invalid(format!(
             "{name} is enforced; to open its firewall, run `ward segment audit {name}` first"
         )));
@@ -203,22 +220,19 @@ pub(super) async fn remove(client: &Client, format: Format, name: &str) -> Resul
     if let Some(sentence) = port::enforcing(client, name).await?.remedy() {
         return Err(invalid(sentence));
     }
-    let declared = segments::load_declared(client).await.unwrap_or_default();
-    let plan = segments::load_plan(client, &declared)
-        .await
-        .unwrap_or_default();
+
+    match Box::pin(restrictions(client, &valid)).await {
+        Ok(lifted) => accept_lifted(&lifted, arguments.anyway)?,
+        Err(error) if arguments.anyway || error.reason() == Reason::Denied => print_plain(format!(
+            "warning: whether this ends a restriction at firewalls is not known: {}",
+            error.message()
+        )),
+        Err(error) => return Err(error.into()),
+    }
+
     client
         .delete_document(DocumentKind::Segment, name, document.revision)
         .await?;
-    for address in plan
-        .segment(name)
-        .iter()
-        .flat_map(|rules| &rules.restricted)
-    {
-        print_plain(format!(
-            "warning: without a segment, firewalls no longer restrict {address}"
-        ));
-    }
     let message = format!("{name} is removed.");
     print(
         format,
@@ -228,6 +242,46 @@ pub(super) async fn remove(client: &Client, format: Format, name: &str) -> Resul
             message,
         },
     )
+}
+
+/// The addresses that these segments restrict, with their devices.
+async fn restrictions(
+    client: &Client,
+    segments: &Segments,
+) -> Result<BTreeMap<IpAddr, String>, Error> {
+    if client.list_contained_devices().await?.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+
+    let declared = load_declared(client).await?;
+    let orders = load_orders(client, &declared).await?;
+    Ok(Plan::new(segments, &orders, &declared)?.restrictions_lifted_by(&Plan::default()))
+}
+
+/// A restriction is what the segment permits, so nothing can retain it outside of all segments.
+fn accept_lifted(lifted: &BTreeMap<IpAddr, String>, anyway: bool) -> Result<(), Failure> {
+    if lifted.is_empty() {
+        return Ok(());
+    }
+
+    let devices = Vec::from_iter(
+        lifted
+            .iter()
+            .map(|(address, id)| format!("{id} at {address}")),
+    );
+    let devices = first_of(&devices, NAMES_SHOWN);
+    if !anyway {
+        return Err(invalid(format!(
+            "nothing was changed: without a segment, firewalls would no longer restrict {devices}. \
+             First release each device, or isolate it, which needs no segment. To do it all the \
+             same, add --anyway"
+        )));
+    }
+
+    print_plain(format!(
+        "warning: without a segment, firewalls no longer restrict {devices}"
+    ));
+    Ok(())
 }
 
 /// It becomes a part of names in firewalls, of which zones have the shortest.
@@ -248,4 +302,5 @@ fn model(text: &str) -> Result<String, &'static str> {
         .ok_or("write a name of at most 256 bytes")
 }
 
+const NAMES_SHOWN: usize = 10;
 const SCAN_EVERY_MS: u64 = 90 * DAY_MS;

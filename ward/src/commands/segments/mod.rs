@@ -12,7 +12,7 @@ mod site;
 
 use clap::{Args, Subcommand};
 
-use self::edit::{AddArguments, EditArguments};
+use self::edit::{AddArguments, EditArguments, RemoveArguments};
 use self::enforce::EnforceArguments;
 use self::entries::{AllowArguments, DisallowArguments};
 use self::export::ExportArguments;
@@ -33,7 +33,7 @@ pub(crate) enum SegmentVerb {
     /// Change a segment. An option that is given replaces all its former values.
     Edit(EditArguments),
     /// Remove a segment that is in audit mode.
-    Remove(SegmentName),
+    Remove(RemoveArguments),
     /// Show which observed traffic it blocks, or would block. Changes nothing.
     ///
     /// Exits with 1 if forbidden traffic has passed the firewall.
@@ -84,7 +84,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: SegmentVerb) -> Result<(),
         SegmentVerb::Show(it) => list::show(client, format, &it.name).await,
         SegmentVerb::Add(arguments) => edit::add(client, format, arguments).await,
         SegmentVerb::Edit(arguments) => edit::edit(client, format, arguments).await,
-        SegmentVerb::Remove(it) => edit::remove(client, format, &it.name).await,
+        SegmentVerb::Remove(arguments) => edit::remove(client, format, &arguments).await,
         SegmentVerb::Check(SegmentOrBox { name, edge }) => match edge {
             Some(edge) => Box::pin(port::check(client, format, &name, &edge)).await,
             None => check::run(client, format, &name).await,

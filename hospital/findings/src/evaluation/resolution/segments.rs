@@ -28,7 +28,7 @@ pub(super) fn violation(case: &Case<'_>, row: &Row) -> Status {
             return Status::observed_now("Its latest such connection got no answer.");
         }
         let is_permitted =
-            |it: &Crossing| it.is_forwarded || rules.permits(&it.connection, it.last_seen_ms);
+            |it: &Crossing| it.is_forwarded || rules.has_permitted(&it.connection, it.last_seen_ms);
         let (permitted, others): (Vec<_>, Vec<_>) = same
             .into_iter()
             .partition(|it| !is_isolated && is_permitted(it));

@@ -69,7 +69,7 @@ pub(in crate::evaluation) fn subject(rules: &Rules, crossing: &Crossing) -> Stri
 /// It is decided at its own time, so an entry that has ended makes no finding of what it permitted.
 fn rate(rules: &Rules, crossing: &Crossing) -> Option<Severity> {
     let connection = &crossing.connection;
-    if crossing.is_forwarded || rules.permits(connection, crossing.last_seen_ms) {
+    if crossing.is_forwarded || rules.has_permitted(connection, crossing.last_seen_ms) {
         return None;
     }
     let is_service = is_network_service(SocketAddr::new(connection.peer, connection.port));

@@ -8,12 +8,12 @@ use kms_client::model::ContainLevel::{self, Isolate, Restrict, Revoke};
 use kms_client::model::{Route, Service};
 
 use super::hospital::{
-    EDGE, Hospital, Outcome, POOL, STATION, address, alarms, reverse_route, route,
+    EDGE, Hospital, POOL, STATION, address, alarms, causes, images, reverse_route, route,
 };
 use crate::care::change::Change;
 use crate::care::loss::Cause;
 use crate::care::sightings::Sightings;
-use crate::entry::{Direction, Transport};
+use crate::entry::Transport;
 use crate::rules::Connection;
 
 /// With `ecg` at host 1 and `vent` at host 2, which were added after the segment was enforced.
@@ -32,14 +32,6 @@ fn after_dhcp() -> Hospital {
     hospital.add("vent", POOL, "life-support");
     hospital.see("vent", 1);
     hospital
-}
-
-fn causes(outcome: Outcome) -> Vec<Cause> {
-    outcome
-        .unwrap_err()
-        .into_iter()
-        .map(|loss| loss.cause)
-        .collect()
 }
 
 /// What a sensor has seen of a host for so many days: a connection with the station, or none.
@@ -326,13 +318,7 @@ fn a_route_is_permitted_by_its_own_transport_also_from_any_address() {
 }
 
 fn gets_images(hospital: &Hospital, from: &str) -> bool {
-    let connection = Connection {
-        direction: Direction::In,
-        peer: from.parse().unwrap(),
-        port: 104,
-        ..alarms(2)
-    };
-    hospital.plan().passes(&connection, NOW_MS)
+    hospital.passes(images(2, from))
 }
 
 #[test]
@@ -498,7 +484,7 @@ fn without_the_collector_no_address_in_the_pool_of_life_support_becomes_filtered
 }
 
 #[test]
-fn a_change_says_when_life_support_needs_new_rules_or_a_restriction_ends() {
+fn a_change_says_when_life_support_needs_new_rules_or_a_gateway_stays_restricted() {
     let mut hospital = enforced();
 
     hospital.put_route(route("vent", "10.3.0.7")).unwrap();
@@ -508,10 +494,7 @@ fn a_change_says_when_life_support_needs_new_rules_or_a_restriction_ends() {
     hospital
         .edit_segment(|segment| segment.gateways.push("10.3.0.1".into()))
         .unwrap();
-    assert_eq!(
-        hospital.warnings,
-        ["firewalls no longer restrict ecg at 10.3.0.1"]
-    );
+    assert!(hospital.warnings[0].contains("go on filtering 10.3.0.1"));
 }
 
 #[test]

@@ -4,11 +4,15 @@
 use fastrand::Rng;
 use inventory::needs_naming;
 use inventory::testing::NOW_MS;
-use kms_client::model::ContainLevel;
+use kms_client::model::{ContainLevel, Route};
 
-use super::hospital::{Hospital, Outcome, POOL, address, alarms, reverse_route, route};
+use super::hospital::{
+    EDGE, Hospital, Outcome, POOL, address, alarms, images, results, reverse_route, route,
+    route_at_station,
+};
 use crate::care::change::Change;
 use crate::plan::{Plan, declared_criticality};
+use crate::rules::Connection;
 
 const IDS: [&str; 4] = ["a", "b", "c", "d"];
 
@@ -20,12 +24,22 @@ enum Step {
     RemoveRoute,
     Declare(&'static str),
     Retire,
-    Enforce { includes: bool },
+    Enforce {
+        includes: bool,
+    },
     Audit,
-    Allow { is_for_all: bool },
+    Allow {
+        is_for_all: bool,
+    },
     Disallow,
     Order(ContainLevel),
     Address(u8),
+    TransparentRoute,
+    /// Of a further device, without a profile and yet at a server's address.
+    MistakenRoute,
+    Service(&'static str),
+    Gateway(u8),
+    Network(&'static str),
 }
 
 #[test]
@@ -37,8 +51,109 @@ fn no_sequence_cuts_off_an_unnamed_device_or_weakens_an_order() {
     assert!(required > 20_000, "only {required} alarms had to pass");
 }
 
-/// Returns how often alarms had to pass.
-fn run_sequence(random: &mut Rng) -> usize {
+#[test]
+fn no_sequence_opens_a_server_to_a_restricted_address_or_closes_a_route_of_life_support() {
+    let mut closed = 0;
+    let mut required = 0;
+
+    for seed in 0..400 {
+        let random = &mut Rng::with_seed(seed);
+        let mut hospital = with_devices();
+        let mut steps = Vec::new();
+
+        for _ in 0..20 {
+            let before = hospital.plan();
+            let routed = routed_connections(&hospital);
+            let id = random.choice(IDS).unwrap();
+            let step = draw_for_routes(random);
+            if hospital.device(id).is_retired() || run(&mut hospital, id, step).is_err() {
+                continue;
+            }
+            steps.push((id, step));
+
+            let after = hospital.plan();
+            for route in routed_connections(&hospital) {
+                // A release is never refused. The finding reports an order that remains there.
+                let is_left_under_order = matches!(step, Step::Order(ContainLevel::None))
+                    && after.ordered_for(route.1.member).is_some()
+                    && hospital.cut_off().iter().any(|id| id == route.0);
+
+                if routed.contains(&route)
+                    && before.passes(&route.1, NOW_MS)
+                    && !is_left_under_order
+                {
+                    assert!(
+                        after.passes(&route.1, NOW_MS),
+                        "{route:?} is cut: {steps:?}"
+                    );
+                    required += usize::from(after.filtering(route.1.member).is_some());
+                }
+            }
+
+            if matches!(step, Step::Order(_) | Step::Retire) {
+                continue;
+            }
+            assert!(
+                retains_orders(&before, &after),
+                "an order is weaker: {steps:?}"
+            );
+            for connection in closed_by_restrictions(&before) {
+                assert!(
+                    !after.passes(&connection, NOW_MS),
+                    "{connection:?} passes: {steps:?}"
+                );
+                closed += 1;
+            }
+        }
+    }
+    assert!(closed > 1_000 && required > 1_000, "{closed} {required}");
+}
+
+/// Those of the critical devices that are at an address which their route names.
+fn routed_connections(hospital: &Hospital) -> Vec<(&'static str, Connection)> {
+    let declared = &hospital.declarations.declared;
+    let mut connections = Vec::new();
+
+    for id in IDS.into_iter().filter(|id| is_protected(hospital, id)) {
+        let member = *hospital.sightings.addresses[id].first().unwrap();
+        let is_own = |route: &Route| {
+            let accepts = route.from == [POOL] || route.from == [member.to_string()];
+            route.device == id && route.service == "lab" && accepts
+        };
+        if declared.routes.iter().any(|(route, _)| is_own(route)) {
+            connections.push((
+                id,
+                Connection {
+                    member,
+                    ..results(0)
+                },
+            ));
+        }
+
+        let mut reverse = declared.reverse_routes.iter().map(|stored| &stored.route);
+        if reverse.any(|route| route.device == id && route.target.ip() == member) {
+            connections.push((
+                id,
+                Connection {
+                    member,
+                    ..images(0, EDGE)
+                },
+            ));
+        }
+    }
+    connections
+}
+
+fn closed_by_restrictions(plan: &Plan) -> impl Iterator<Item = Connection> {
+    let members = plan.segments[0].restricted.keys();
+    let connections = members.map(|&member| Connection {
+        member,
+        ..alarms(0)
+    });
+    connections.filter(|connection| !plan.passes(connection, NOW_MS))
+}
+
+fn with_devices() -> Hospital {
     let mut hospital = Hospital::new();
     for (id, host) in IDS.into_iter().zip(1..) {
         hospital
@@ -46,7 +161,12 @@ fn run_sequence(random: &mut Rng) -> usize {
             .unwrap();
         hospital.see(id, host);
     }
+    hospital
+}
 
+/// Returns how often alarms had to pass.
+fn run_sequence(random: &mut Rng) -> usize {
+    let mut hospital = with_devices();
     let mut steps = Vec::new();
     let mut required = 0;
     let mut before = hospital.plan();
@@ -64,7 +184,7 @@ fn run_sequence(random: &mut Rng) -> usize {
             .filter(|other| must_continue(&hospital, other, (id, step)))
         {
             let member = *hospital.sightings.addresses[other].first().unwrap();
-            let connection = crate::Connection {
+            let connection = Connection {
                 member,
                 ..alarms(0)
             };
@@ -133,6 +253,26 @@ fn draw(random: &mut Rng) -> Step {
     }
 }
 
+/// Without entries, which are meant to apply to restricted devices too.
+fn draw_for_routes(random: &mut Rng) -> Step {
+    match random.u8(..20) {
+        0 => Step::TransparentRoute,
+        1 => Step::MistakenRoute,
+        2 => Step::Service(
+            random
+                .choice(["10.4.0.4:2575", "lab.example:2575"])
+                .unwrap(),
+        ),
+        3 => Step::Gateway(random.u8(1..=5)),
+        4 => Step::Network(random.choice(["10.3.0.0/24", "10.3.0.0/30"]).unwrap()),
+        5..7 => Step::Order(ContainLevel::Restrict),
+        7..10 => Step::ReverseRoute(random.u8(1..=4)),
+        _ => Some(draw(random))
+            .filter(|step| !matches!(step, Step::Allow { .. }))
+            .unwrap_or(Step::RemoveRoute),
+    }
+}
+
 fn run(hospital: &mut Hospital, id: &str, step: Step) -> Outcome {
     match step {
         Step::Route(host) => hospital.put_route(route(id, &address(host).to_string()))?,
@@ -153,17 +293,31 @@ fn run(hospital: &mut Hospital, id: &str, step: Step) -> Outcome {
         Step::Disallow => hospital.disallow()?,
         Step::Order(level) => hospital.order(id, level, &[]),
         Step::Address(host) => hospital.see(id, host),
+        Step::TransparentRoute => {
+            hospital.put_route(route_at_station(id, POOL, Some("transparent")))?
+        }
+        Step::MistakenRoute => hospital.put_route(Route {
+            edge: "edge-2".into(),
+            ..route_at_station("e", POOL, None)
+        })?,
+        Step::Service(upstream) => hospital.put_service(upstream)?,
+        Step::Gateway(host) => hospital
+            .edit_segment(|it| it.gateways = vec![address(host).to_string(), EDGE.into()])?,
+        Step::Network(network) => hospital.edit_segment(|it| it.networks = vec![network.into()])?,
     }
     Ok(())
 }
 
 fn must_continue(hospital: &Hospital, id: &str, (named, step): (&str, Step)) -> bool {
-    let device = hospital.device(id);
     let is_ordered_now = id == named && matches!(step, Step::Order(ContainLevel::Restrict));
 
-    needs_naming(declared_criticality(device))
-        && device.containment.level < ContainLevel::Isolate
-        && !is_ordered_now
+    is_protected(hospital, id) && !is_ordered_now
+}
+
+fn is_protected(hospital: &Hospital, id: &str) -> bool {
+    let device = hospital.device(id);
+
+    needs_naming(declared_criticality(device)) && device.containment.level < ContainLevel::Isolate
 }
 
 fn is_filtered_by_name(hospital: &Hospital, id: &str) -> bool {
@@ -174,8 +328,11 @@ fn is_filtered_by_name(hospital: &Hospital, id: &str) -> bool {
 }
 
 fn retains_orders(before: &Plan, after: &Plan) -> bool {
+    let mut restricted = before.segments[0].restricted.keys();
+
     before.isolated.is_subset(&after.isolated)
-        && before.segments[0]
-            .restricted
-            .is_subset(&after.segments[0].restricted)
+        && restricted.all(|address| {
+            after.segments[0].is_restricted(*address)
+                || after.segment_of(*address).is_none() && after.isolated.contains(address)
+        })
 }

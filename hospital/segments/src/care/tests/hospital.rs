@@ -5,10 +5,12 @@ use std::net::IpAddr;
 
 use inventory::testing::{NOW_MS, Site};
 use kms_client::documents::{Segment, SegmentEntry};
-use kms_client::model::{ContainLevel, Containment, Device, ReverseRoute, Route, RouteChanges};
+use kms_client::model::{
+    ContainLevel, Containment, Device, ReverseRoute, Route, RouteChanges, Service,
+};
 
 use crate::care::change::{Change, Declarations};
-use crate::care::loss::Loss;
+use crate::care::loss::{Cause, Loss};
 use crate::care::losses::present_losses;
 use crate::care::orders::{Request, decide};
 use crate::care::review::review;
@@ -47,12 +49,22 @@ impl Hospital {
 
     pub(super) fn change(&mut self, change: Change<'_>) -> Outcome {
         let review = review(&self.declarations, change, &self.sightings).unwrap();
-        if !review.losses.is_empty() || review.opened_port.is_some() {
+        let lifts_order = !review.lifted.is_empty() && matches!(change, Change::Segment { .. });
+        if !review.losses.is_empty() || review.opened_port.is_some() || lifts_order {
             return Err(review.losses);
         }
 
+        // The cluster gives what it stores its time.
+        self.sightings.now_ms += 1;
+        let mut declared = self.declarations.after(change).declared.into_owned();
+        let forward = declared.routes.iter_mut().map(|(_, status)| status);
+        let reverse = declared.reverse_routes.iter_mut().map(|it| &mut it.status);
+        for status in forward.chain(reverse) {
+            status.changed_ms = status.changed_ms.min(self.sightings.now_ms);
+        }
+
         self.declarations = Declarations {
-            declared: Cow::Owned(self.declarations.after(change).declared.into_owned()),
+            declared: Cow::Owned(declared),
             documents: review.documents,
         };
         self.warnings = review.warnings;
@@ -74,6 +86,14 @@ impl Hospital {
     pub(super) fn remove_route(&mut self, id: &str) -> Outcome {
         self.change(Change::Routes(&RouteChanges {
             remove: vec![route(id, "any").name()],
+            ..RouteChanges::default()
+        }))
+    }
+
+    /// Adds or changes the service `lab`.
+    pub(super) fn put_service(&mut self, upstream: &str) -> Outcome {
+        self.change(Change::Routes(&RouteChanges {
+            services: vec![Service::new("lab", "hl7", upstream)],
             ..RouteChanges::default()
         }))
     }
@@ -123,7 +143,7 @@ impl Hospital {
         self.edit_segment(|segment| drop(segment.entries.pop()))
     }
 
-    /// A restriction leaves all routes open.
+    /// A restriction leaves the services `lab` and `images` open.
     pub(super) fn order(&mut self, id: &str, level: ContainLevel, included: &[&str]) {
         let included = owned(included);
         let request = Request {
@@ -179,7 +199,11 @@ impl Hospital {
     }
 
     pub(super) fn sends_alarms(&self, host: u8) -> bool {
-        self.plan().passes(&alarms(host), NOW_MS)
+        self.passes(alarms(host))
+    }
+
+    pub(super) fn passes(&self, connection: Connection) -> bool {
+        self.plan().passes(&connection, NOW_MS)
     }
 
     /// The devices that the finding `cut-off` would name.
@@ -202,6 +226,43 @@ pub(super) fn route(id: &str, from: &str) -> Route {
         from: vec![from.to_owned()],
         ..site.declared.routes.remove(0).0
     }
+}
+
+/// To a service that restrictions close. It listens where the alarms go.
+pub(super) fn route_at_station(id: &str, from: &str, profile: Option<&str>) -> Route {
+    Route {
+        service: "alarms".into(),
+        listen: format!("{STATION}:{ALARM_PORT}").parse().unwrap(),
+        profile: profile.map(str::to_owned),
+        ..route(id, from)
+    }
+}
+
+/// The connection of [`route`].
+pub(super) fn results(host: u8) -> Connection {
+    Connection {
+        peer: EDGE.parse().unwrap(),
+        port: 2575,
+        ..alarms(host)
+    }
+}
+
+/// The connection of [`reverse_route`].
+pub(super) fn images(host: u8, from: &str) -> Connection {
+    Connection {
+        direction: Direction::In,
+        peer: from.parse().unwrap(),
+        port: 104,
+        ..alarms(host)
+    }
+}
+
+pub(super) fn causes(outcome: Outcome) -> Vec<Cause> {
+    outcome
+        .unwrap_err()
+        .into_iter()
+        .map(|loss| loss.cause)
+        .collect()
 }
 
 pub(super) fn reverse_route(id: &str, host: u8, edge: &str) -> ReverseRoute {
