@@ -294,6 +294,17 @@ tests:
           - {labels: '{alertname="WardFloatingAddress",address="10.21.0.4"}', value: 1}
           - {labels: '{alertname="WardFloatingAddress",address="10.22.0.4"}', value: 1}
 
+  # The number of devices that are cut off is not known.
+  - interval: 1m
+    input_series:
+      - {series: 'ward_collector_devices_cut_off{instance="good"}', values: 0+0x10}
+      - {series: 'ward_collector_devices_cut_off{instance="bad"}', values: NaN NaN NaN NaN NaN NaN NaN}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertname=~".*CutOff.*",alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="WardCutOffUnknown",instance="bad"}', value: 1}
+
   # A deadline's alert has its time and its commands.
   - interval: 1m
     input_series:

@@ -411,6 +411,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Firewalls filter a device that may be life support: `ward finding list --rule cut-off`."
+      - alert: WardCutOffUnknown
+        # Only NaN differs from itself.
+        expr: ward_collector_devices_cut_off != ward_collector_devices_cut_off
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Whether firewalls filter life support is not known; `ward finding list` says why."
       - alert: WardHighAlarm
         expr: |
           increase(ward_collector_alarms_total{severity="high"}[10m]) > 0

@@ -1,5 +1,6 @@
 //! The background job that evaluates the rules, and the findings that it leaves.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant};
@@ -329,10 +330,7 @@ impl Collector {
         register.totals = totals.clone();
         drop(register);
         *locked(&self.evaluator.indicator_coverage) = Some(IndicatorCoverage::of(&input));
-        if locked(&self.evaluator.read_problem).is_none() {
-            set_gauges(&totals);
-            set_cut_off_gauge(&input);
-        }
+        self.export_metrics(&totals, &input);
         let is_same_day = stored.time_ms / DAY_MS == now_ms / DAY_MS;
         let counts = v1::FindingTotals {
             time_ms: stored.time_ms,
@@ -343,6 +341,14 @@ impl Collector {
             *stored = totals;
         }
         Ok(())
+    }
+
+    fn export_metrics(&self, totals: &v1::FindingTotals, input: &Input<'_>) {
+        let is_current = locked(&self.evaluator.read_problem).is_none();
+        if is_current {
+            set_gauges(totals);
+        }
+        set_cut_off_gauge(input, is_current);
     }
 }
 
@@ -362,21 +368,19 @@ fn note(problem: &Mutex<Option<String>>, error: Option<&Error>) {
     }
 }
 
-/// No acceptance of the finding hides a device here.
-fn set_cut_off_gauge(input: &Input<'_>) {
-    let Some(plan) = &input.controls.segments else {
-        return;
-    };
-
-    let mut losses = segments::care::cut_off(plan, input.snapshot);
-    losses.dedup_by(|next, known| next.device == known.device);
+/// No acceptance of the finding hides a device here. Without current segments the number is NaN.
+fn set_cut_off_gauge(input: &Input<'_>, is_current: bool) {
+    let plan = input.controls.segments.as_ref().filter(|_| is_current);
+    let losses = plan.map(|plan| segments::care::cut_off(plan, input.snapshot));
 
     for (criticality, is_life_support) in [("life-support", true), ("unknown", false)] {
-        let devices = losses
-            .iter()
-            .filter(|loss| loss.is_life_support == is_life_support);
-        gauge!("ward_collector_devices_cut_off", "criticality" => criticality)
-            .set(devices.count() as f64);
+        let count = losses.as_ref().map_or(f64::NAN, |losses| {
+            let own = losses
+                .iter()
+                .filter(|loss| loss.is_life_support == is_life_support);
+            BTreeSet::from_iter(own.map(|loss| &loss.device)).len() as f64
+        });
+        gauge!("ward_collector_devices_cut_off", "criticality" => criticality).set(count);
     }
 }
 
