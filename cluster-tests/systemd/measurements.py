@@ -23,6 +23,10 @@ def run_idle(bed: Bed, minutes: int) -> bool:
 
     box = bed.box
     seconds = minutes * 60
+
+    # Otherwise journald syncs the entries of the setup five minutes later.
+    box.shell("journalctl --sync")
+
     # The host has its own process ids, which the kernel assigns in order.
     first_pid = int(box.shell("echo $$; : > /run/began"))
     bytes_before = box.disk.bytes_written()
