@@ -3,6 +3,7 @@
 `cable.py serve PORT LOG ADDRESS...`    answers TCP and UDP with whom it sees, and logs that
 `cable.py tcp|udp ADDRESS PORT TEXT N`  sends TEXT N times in one message, and prints the answer
 `cable.py stream PORT TEXT ADDRESS...`  sends TEXT over TCP, UDP and in fragments until it is killed
+`cable.py push PORT ADDRESS TEXT`       sends TEXT in fragments, from and to this UDP port
 `cable.py hold listen|connect ADDRESS PORT`  has one idle connection, and prints how it ends
 `cable.py frames PORT_NAME TEXT`        sends link-layer frames, tags and fragments with TEXT
 """
@@ -70,6 +71,12 @@ def stream(port, text, *addresses):
         time.sleep(0.02)
 
 
+def push(port, address, text):
+    sender = open_socket(address, "udp")
+    sender.bind(("", int(port)))
+    sender.sendto(text.encode() * 500, (address, int(port)))
+
+
 def hold(role, address, port):
     peer = open_socket(address, "tcp")
     if role == "listen":
@@ -132,4 +139,5 @@ if verb in ["tcp", "udp"]:
     with open_socket(address, verb) as client:
         print(exchange(client, address, port, text.encode() * int(count), 0.7).decode(), end="")
 else:
-    {"serve": serve, "stream": stream, "hold": hold, "frames": frames}[verb](*arguments)
+    verbs = {"serve": serve, "stream": stream, "push": push, "hold": hold, "frames": frames}
+    verbs[verb](*arguments)

@@ -36,6 +36,7 @@
 mod cluster;
 mod config;
 mod discovery;
+mod edge_sources;
 mod equipment;
 mod feeds;
 mod fingerprint;

@@ -49,6 +49,8 @@ tests:
       - {series: 'ward_cluster_generation{instance="bad"}', values: _x60 2+0x60}
       - {series: 'ward_ready{instance="good"}', values: 1+0x120}
       - {series: 'ward_ready{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_firewall_gaps_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_firewall_gaps_total{instance="bad"}', values: 0+1x120}
       - {series: 'ward_devices_with_fault{instance="good"}', values: 0+0x120}
       - {series: 'ward_devices_with_fault{instance="bad"}', values: 1+0x120}
       - {series: 'ward_core_up{instance="good"}', values: 1+0x120}
@@ -183,6 +185,7 @@ tests:
           - {labels: '{alertname="WardAuditBackupFailed",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterRestored"}', value: 1}
           - {labels: '{alertname="WardGatewayNotReady",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardFirewallGap",instance="bad"}', value: 1}
           - {labels: '{alertname="WardDevicesWithFault",instance="bad"}', value: 1}
           - {labels: '{alertname="WardCoreGatewayDown",instance="bad"}', value: 1}
           - {labels: '{alertname="WardLeaseExpired",instance="bad"}', value: 1}
@@ -243,12 +246,15 @@ tests:
   # The first increment of a counter fires; a counter that returns after failed scrapes does not.
   - interval: 1m
     input_series:
+      - {series: 'ward_firewall_gaps_total{instance="away"}', values: 1+0x10 stale _x13 2+0x10}
+      - {series: 'ward_firewall_gaps_total{instance="returned"}', values: 1+0x10 stale _x13 1+0x10}
       - {series: 'ward_archive_gaps_total{instance="first"}', values: _x25 1+0x10}
       - {series: 'ward_archive_gaps_total{instance="returned"}', values: 1+0x10 stale _x13 1+0x10}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
+          - {labels: '{alertname="WardFirewallGap",instance="away"}', value: 1}
           - {labels: '{alertname="WardArchiveGap",instance="first"}', value: 1}
       - expr: ALERTS
         eval_time: 36m

@@ -153,7 +153,15 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Devices are not served or not archived: {{ $labels.reason }}."
+          summary: "Devices are not served, not archived or at risk: {{ $labels.reason }}."
+      - alert: WardFirewallGap
+        # The second part is for a gateway that was away meanwhile; its count outlasts a restart.
+        expr: >-
+          increase(ward_firewall_gaps_total[10m]) > 0
+          or ward_firewall_gaps_total > last_over_time(ward_firewall_gaps_total[1d] offset 10m)
+        labels: {severity: critical}
+        annotations:
+          summary: "The gateway's host has lacked its firewall rules; the event `firewall_gap` says for how long."
       - alert: WardCoreGatewayDown
         expr: ward_core_up == 0
         for: 1m

@@ -96,6 +96,7 @@ pub mod port;
 mod process;
 mod reporting;
 pub mod socket;
+mod state_file;
 mod telemetry;
 pub mod timeouts;
 pub mod tunnel;

@@ -37,7 +37,7 @@ pub const ROUTE_PENDING_MAX: Duration = Duration::from_secs(60);
 pub const FIREWALL_CHECK_AGE_MAX: Duration = Duration::from_secs(10);
 
 /// How long a new route counts as pending while that process runs and has not loaded its rules.
-pub const FIREWALL_PENDING_MAX: Duration = Duration::from_secs(5);
+pub const FIREWALL_PENDING_MAX: Duration = Duration::from_secs(10);
 
 /// How long a core still serves a replaced route after its edge has left it: a connection that was
 /// accepted before may have two handshakes to make.
@@ -217,9 +217,14 @@ pub const LEASE_INTERVAL: Duration = Duration::from_secs(3);
 /// How often flows are cut whose device's lease has ended. Nothing is forwarded of them meanwhile.
 pub const LEASE_SWEEP_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How often the lease is saved for a restart. The time since the last save is subtracted from the
-/// offline allowance of a gateway that starts while the KMS is unreachable.
+/// How often the saved lease is compared with the current one.
 pub const LEASE_SAVE_INTERVAL: Duration = Duration::from_secs(30);
+
+/// How far the saved lease may lag while the KMS answers: this part of the shortest offline
+/// allowance, up to the limit. A gateway that stops then, and starts without the KMS, loses so much
+/// of the allowance.
+pub const LEASE_LAG_DIVISOR: u32 = 10;
+pub const LEASE_LAG_MAX: Duration = Duration::from_secs(300);
 
 /// The pause between two saves of the containment state: several times the work for each device.
 pub const SAVE_PAUSE_PER_DEVICE: Duration = Duration::from_micros(15);
@@ -500,6 +505,15 @@ pub const UDP_ROUTE_LIMITS_MAX: usize = 2 * FLOWS_MAX;
 
 /// Sessions of one route at its port.
 pub const UDP_SESSIONS_MAX: usize = 64;
+
+/// Flows that may be in a loop are traced with the source ports from here on.
+pub const TRACE_PORT_MIN: u16 = 0xf000;
+
+/// `answer_ports` of one route. Each has a session.
+pub const ANSWER_PORTS_MAX: usize = 16;
+
+/// For how long after a datagram a core's host takes all that the server sends to the same port.
+pub const ANSWER_PORT_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// New sessions of one route: each forged port would otherwise cost a flow.
 pub const UDP_SESSIONS_PER_SECOND_MAX: u64 = 10;

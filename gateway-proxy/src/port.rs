@@ -61,19 +61,34 @@ impl PortFiles {
         (is_this_boot && age <= FIREWALL_CHECK_AGE_MAX).then_some(loaded)
     }
 
-    pub fn save_loaded(&self, loaded: &LoadedPort) -> io::Result<()> {
-        self.write(LOADED, &serde_json::to_vec(loaded)?)
+    #[must_use]
+    pub fn rules_path(&self) -> PathBuf {
+        self.0.join(RULES)
     }
 
-    /// One that has seen nothing, if the file is not readable.
+    /// For a [`LoadedPort`] as JSON.
+    #[must_use]
+    pub fn loaded_path(&self) -> PathBuf {
+        self.0.join(LOADED)
+    }
+
+    /// For the latest audit, which need not outlast a boot.
+    #[must_use]
+    pub fn audit_path(&self) -> PathBuf {
+        self.0.join(AUDIT)
+    }
+
+    /// The latest, or else the saved one. One that has seen nothing, if neither is readable.
     #[must_use]
     pub fn audit(&self) -> PortAudit {
-        let bytes = std::fs::read(self.0.join(AUDIT)).unwrap_or_default();
-        PortAudit::decode(bytes.as_slice()).unwrap_or_default()
+        let read = |name| crate::state_file::read(&self.0.join(name));
+        let bytes = read(AUDIT).or_else(|_| read(SAVED_AUDIT));
+        PortAudit::decode(bytes.unwrap_or_default().as_slice()).unwrap_or_default()
     }
 
+    /// For the next boot.
     pub fn save_audit(&self, audit: &PortAudit) -> io::Result<()> {
-        self.write(AUDIT, &audit.encode_to_vec())
+        self.write(SAVED_AUDIT, &audit.encode_to_vec())
     }
 
     /// The gateway's user must be able to read what root writes.
@@ -85,6 +100,7 @@ impl PortFiles {
 const RULES: &str = "port-rules.json";
 const LOADED: &str = "port-loaded.json";
 const AUDIT: &str = "port-audit.bin";
+const SAVED_AUDIT: &str = "port-audit-saved.bin";
 
 #[cfg(test)]
 mod tests {
@@ -99,6 +115,25 @@ mod tests {
         rules.is_isolated = true;
         files.save_rules(&rules).unwrap();
         assert_eq!(files.rules_or_save_empty().unwrap(), rules);
+    }
+
+    #[test]
+    fn the_saved_audit_counts_once_a_boot_has_removed_the_latest() {
+        let dir = tempfile::tempdir().unwrap();
+        let files = PortFiles::new(dir.path());
+        let audit = |sent_ms| PortAudit {
+            sent_ms,
+            ..PortAudit::default()
+        };
+        let in_memory = dir.path().join("run");
+        std::os::unix::fs::symlink(&in_memory, files.audit_path()).unwrap();
+
+        files.save_audit(&audit(1)).unwrap();
+        std::fs::write(&in_memory, audit(2).encode_to_vec()).unwrap();
+        assert_eq!(files.audit(), audit(2));
+
+        std::fs::remove_file(in_memory).unwrap();
+        assert_eq!(files.audit(), audit(1));
     }
 
     #[test]
@@ -118,7 +153,7 @@ mod tests {
                 rules: PortRules::default(),
                 mode: "audit".to_owned(),
             };
-            files.save_loaded(&loaded).unwrap();
+            std::fs::write(files.loaded_path(), serde_json::to_vec(&loaded).unwrap()).unwrap();
             assert_eq!(files.loaded().is_some(), is_evidence, "{loaded:?}");
         }
     }

@@ -101,6 +101,12 @@ pub(crate) fn devices_with_fault(reason: &'static str, effect: &'static str, dev
     gauge!("ward_devices_with_fault", "reason" => reason, "effect" => effect).set(devices as f64);
 }
 
+/// The periods without firewall rules so far, and the sum of their lengths.
+pub(crate) fn firewall_gaps(count: u64, total_ms: u64) {
+    counter!("ward_firewall_gaps_total").absolute(count);
+    counter!("ward_firewall_gap_milliseconds_total").absolute(total_ms);
+}
+
 /// How many lines of the log found no room so far.
 pub(crate) fn log_lines_dropped(count: u64) {
     counter!("ward_log_lines_dropped_total").absolute(count);

@@ -240,6 +240,9 @@ fn swapped_cables_are_reported_and_leak_nothing(lab: &Lab) {
         "wrong way round",
     );
     lab.assert_other_traffic_passes(MOVED, "swapped");
+    let tunnel = "import socket; socket.create_connection(('10.3.0.7', 7200), 1)";
+    let (is_connected, _) = lab.run("box", &format!("python3 -c \"{tunnel}\""));
+    assert!(!is_connected, "it would decrypt into the network");
     lab.assert_unanswered();
     plug(["lan-eth0", "lan-eth1"]);
     lab.until("box", STATUS, "is ready");
@@ -318,6 +321,7 @@ fn a_box_protects_its_device_and_leaks_nothing() {
     fragments_to_a_port_without_a_route_pass(&lab);
     a_host_on_the_uplink_is_not_the_device(&lab);
     host::a_new_route_resets_an_idle_connection_on_both_sides(&mut lab);
+    host::each_period_without_rules_is_counted(&mut lab);
     host::the_rules_outlast_a_stop_of_nftables(&mut lab);
     reverse::only_the_device_gets_what_a_reverse_route_decrypts(&mut lab);
     host::what_another_firewall_drops_is_reported(&mut lab);

@@ -11,6 +11,8 @@
 //! Both gateways' hosts forward packets, and only the core's has a route to the server: what
 //! arrives came through the tunnel.
 
+mod answers;
+
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Output, Stdio};
@@ -399,7 +401,11 @@ fn missing_rules_are_loaded_and_none_is_removed(lab: &mut Lab) {
     repaired("edge", "nft flush ruleset", &former);
     repaired("edge", &format!("{ip} rule del fwmark 0x57"), "fwmark 0x57");
     repaired("core", &format!("{ip} route flush table 157"), "table 157");
-    repaired("core", "nft flush table inet ward_core", "mark set");
+    for table in ["inet ward_core", "inet ward_core.guard"] {
+        lab.sh("core", &format!("nft flush table {table}"));
+        let listed = || lab.sh("core", &format!("nft list table {table}"));
+        wait::until(table, || listed().contains("mark set").then_some(()));
+    }
     lab.assert_answered("mon-1", 2);
     let refused = lab.refusal("mon-2");
     assert!(refused.contains("ConnectionResetError"), "{refused}");
@@ -512,9 +518,9 @@ fn nobody_notices(family: Family) {
     lab.sh("core", &undo(&core));
     for host in ["edge", "core"] {
         let left = "nft list tables; ip -4 rule; ip -6 rule; ip -4 route show table all; \
-                    ip -6 route show table all";
+                    ip -6 route show table all; ip xfrm policy";
         let left = lab.sh(host, left);
-        for ours in ["ward", "0x57", "table 157"] {
+        for ours in ["ward", "0x57", "table 157", "dir "] {
             assert!(!left.contains(ours), "{left}");
         }
     }

@@ -196,6 +196,7 @@ impl List<'_> {
             alerts,
             logged_since_ms,
             logged_until_ms,
+            scanned_ms: host.scanned_ms(),
             ..identity
         })
     }

@@ -192,7 +192,11 @@ impl<'a> Matcher<'a> {
 fn is_at_the_same_time(device: &Candidate<'_>, host: &Host) -> bool {
     let first_ms = device.first_seen_ms.min(device.last_seen_ms);
     let last_ms = device.last_seen_ms.saturating_add(ADDRESS_MATCH_MS);
-    (first_ms.saturating_sub(ADDRESS_MATCH_MS)..=last_ms).contains(&host.last_seen_ms)
+    let period = first_ms.saturating_sub(ADDRESS_MATCH_MS)..=last_ms;
+
+    // Of a device whose own connections pass Ward, a sensor may see only the clients.
+    let data_ms = host.client_data_ms();
+    period.contains(&host.last_seen_ms) || (data_ms != 0 && period.contains(&data_ms))
 }
 
 fn unknown(evidence: &str) -> Match<'static> {

@@ -2,6 +2,7 @@
 //! them, and `list` shows those with the devices that `matching` finds.
 
 mod account;
+pub(crate) mod clients;
 pub(crate) mod evidence;
 pub(crate) mod formats;
 pub(crate) mod import;

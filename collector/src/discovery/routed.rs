@@ -14,6 +14,8 @@ pub(super) struct Routed {
     flows: HashMap<(IpAddr, SocketAddr), u64>,
     /// Of listeners and servers.
     pub(super) infrastructure: HashSet<IpAddr>,
+    /// The same with their ports.
+    pub(super) endpoints: HashSet<SocketAddr>,
 }
 
 impl Routed {
@@ -28,6 +30,7 @@ impl Routed {
                 routed
                     .infrastructure
                     .extend(listen.into_iter().chain(server).map(|it| it.ip()));
+                routed.endpoints.extend(listen.into_iter().chain(server));
                 let flows = addresses
                     .iter()
                     .filter_map(|address| Some((*address, listen?)));

@@ -214,3 +214,44 @@ fn many_similar_destinations_displace_no_other_one() {
         );
     }
 }
+
+/// Whether a client has exchanged data with 10.7.0.9, which a scan has found before.
+fn has_client_data(content: &str) -> bool {
+    let mut site = Site::new();
+    let found = scan(1, "", "4001", &[4001], None);
+    site.import(&format!("{found}\n{content}"));
+
+    let host = site.observations.hosts.get(&[10, 7, 0, 9].into());
+    host.unwrap().client_data_ms() != 0
+}
+
+#[test]
+fn a_client_in_a_log_has_data_unless_it_only_scans_or_is_refused() {
+    for (transport, state, bytes, expected) in [
+        ("tcp", "SF", Some(90), true),
+        ("tcp", "OTH", Some(90), true),
+        ("udp", "S0", None, true),
+        ("tcp", "RSTO", Some(0), false),
+        ("tcp", "REJ", Some(90), false),
+        ("tcp", "S0", None, false),
+    ] {
+        let entry = serde_json::json!({"ts": 8_000_000, "id.orig_h": "10.8.0.1",
+            "id.resp_h": "10.7.0.9", "id.resp_p": 4001, "proto": transport, "conn_state": state,
+            "resp_bytes": bytes});
+        assert_eq!(has_client_data(&entry.to_string()), expected, "{entry}");
+    }
+}
+
+#[test]
+fn an_answered_client_has_data_if_the_kernel_has_noted_some_or_cannot() {
+    let element = r#"{"elem": {"val": {"concat": ["10.8.0.1", "10.7.0.9", 6, 4001]}}}"#;
+    let set = |name, element| format!(r#"{{"set": {{"name": "{name}", "elem": [{element}]}}}}"#);
+
+    for (data, expected) in [(Some(element), true), (Some(""), false), (None, true)] {
+        let mut sets = vec![set("routed4_in", element), set("routed4_answered", element)];
+        sets.extend(data.map(|element| set("routed4_data", element)));
+
+        let listing = format!(r#"{{"nftables": [{}]}}"#, sets.join(","));
+        assert_eq!(has_client_data(&listing), expected, "{listing}");
+    }
+}

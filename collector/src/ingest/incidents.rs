@@ -1,10 +1,10 @@
-//! Records of refusals, of flows that were cut or observed, and of gaps in the archive.
+//! Records of refusals, of flows that were cut or observed, and of gaps in archive or firewall.
 
 use std::net::SocketAddr;
 
 use collector_api::event::EventKind;
 use collector_api::refusal::RefusalReason;
-use collector_api::v1::{ArchiveGap, Event, FlowsCut, FlowsObserved, Refused};
+use collector_api::v1::{ArchiveGap, Event, FirewallGap, FlowsCut, FlowsObserved, Refused};
 use common::ids::{GatewayId, is_service_name};
 use common::text::counted;
 use findings::host::{Host, Sighting, Source, Transport};
@@ -37,6 +37,8 @@ impl Ingest<'_> {
         let sighting = self.sighting(&refused);
         let message = describe(device_id, self.scope.gateway, &refused);
         let is_message = refused.is(RefusalReason::MessageRefused);
+        // A lost answer does not show that the device fails to get through.
+        let is_of_device = !refused.is(RefusalReason::AnswerDropped);
         let is_edge = self.scope.role == GatewayRole::Edge;
         let detail = (is_message && is_edge).then(|| refused.detail.clone());
         let event = Event {
@@ -48,7 +50,9 @@ impl Ingest<'_> {
         } else {
             self.with_device((device_id, &service), self.time.ms, |ingest, device, _| {
                 let event = ingest.changes.push_event(event);
-                if (device.last_refusal.as_ref()).is_none_or(|it| it.time_ms <= event.time_ms) {
+                if is_of_device
+                    && (device.last_refusal.as_ref()).is_none_or(|it| it.time_ms <= event.time_ms)
+                {
                     device.last_refusal = Some(Box::new(event.clone()));
                 }
                 if let Some(detail) = detail {
@@ -166,6 +170,33 @@ impl Ingest<'_> {
         let event = self.event(EventKind::ArchiveGap, device_id, message);
         self.push(event, [&reason, "", ""]);
         Ok(())
+    }
+
+    /// Stores a period in which a gateway's host lacked its firewall rules.
+    pub(super) fn firewall_gap(&mut self, gap: &FirewallGap) {
+        let gateway = self.scope.gateway;
+        let missing = validate::text(&gap.missing.join(", "));
+        let length = match gap.duration_ms {
+            short_ms @ ..10_000 => format!("{short_ms} ms"),
+            long_ms => format!("{} seconds", long_ms.div_ceil(1_000)),
+        };
+        let (bound, least_ms) = if gap.upper_bound {
+            ("at most ", 0)
+        } else {
+            ("", gap.duration_ms)
+        };
+        let consequence = if gap.failed_closed {
+            "Its other rules let no routed traffic pass in plain text."
+        } else {
+            "Routed traffic may have passed in plain text."
+        };
+
+        let message = format!(
+            "{gateway} lacked firewall rules ({missing}) for {bound}{length}. {consequence}"
+        );
+        let event = self.event(EventKind::FirewallGap, "", message);
+        let [least, most] = [least_ms, gap.duration_ms].map(|ms| ms.to_string());
+        self.push(event, [&missing, &least, &most]);
     }
 }
 

@@ -191,6 +191,10 @@ impl Ingest<'_> {
             Some(Content::FlowsCut(cut)) => self.flows_cut(device_id, &cut),
             Some(Content::FlowsObserved(flows)) => self.flows_observed(device_id, &flows),
             Some(Content::ArchiveGap(gap)) => self.archive_gap(device_id, &gap),
+            Some(Content::FirewallGap(gap)) => {
+                self.firewall_gap(&gap);
+                Ok(())
+            }
             Some(Content::EventsLost(lost)) => {
                 self.events_lost(&lost);
                 Ok(())

@@ -16,6 +16,7 @@ use super::accept::Peer;
 use super::audited::Audited;
 use crate::discovery;
 use crate::limits::{HOURS_RETENTION_MS, RETENTION_MS};
+use crate::ports::correct_times;
 use crate::state::Collector;
 use crate::summary::Summaries;
 
@@ -57,10 +58,16 @@ impl ReportService for Api {
         let gateway = gateway_id(&peer)?;
         let mut request = request.into_inner();
         let port = request.port.take();
-        let audit = request.port_audit.take();
+        let mut audit = request.port_audit.take().unwrap_or_default();
+        correct_times(&mut audit, request.now_ms, sys::clock::wall_ms());
+        let sources = std::mem::take(&mut request.source_addresses);
+
         let result = self.0.report(&gateway, request).await;
-        if let Some(port) = port.filter(|_| result.is_ok()) {
-            self.0.ports.note(gateway, port, audit.unwrap_or_default());
+        if result.is_ok() {
+            self.0.edge_sources.note(&gateway, &sources);
+            if let Some(port) = port {
+                self.0.ports.note(gateway, port, audit);
+            }
         }
         result.map(Response::new).map_err(|error| to_status(&error))
     }
@@ -142,7 +149,8 @@ impl DiscoveryService for Api {
             let observations = collector.observations();
             let now_ms = sys::clock::wall_ms();
             let hosts = discovery::list::list(&observations, &view, &collector.vendors, now_ms);
-            Ok(v1::ListHostsResponse { hosts })
+            let clients = collector.device_clients(&observations, &view);
+            Ok(v1::ListHostsResponse { hosts, clients })
         })
         .await
     }

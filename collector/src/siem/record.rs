@@ -206,6 +206,7 @@ fn event_severity(kind: EventKind) -> Severity {
         | EventKind::DetailDeleted => Severity::Medium,
         EventKind::PlaintextFallback
         | EventKind::ArchiveGap
+        | EventKind::FirewallGap
         | EventKind::SequenceGap
         | EventKind::StoreLost
         | EventKind::EventsLost => Severity::High,

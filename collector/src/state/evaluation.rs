@@ -294,6 +294,8 @@ impl Collector {
                 .list()
                 .collect(),
             hosts: discovery::list::list(&observations, &view, &self.vendors, now_ms),
+            clients: self.device_clients(&observations, &view),
+            port_audits: self.ports.audits(&status.reporters),
             status,
             ..Observed::default()
         };

@@ -6,15 +6,19 @@ use std::sync::Arc;
 
 use collector_api::finding::FindingState;
 use collector_api::v1::{
-    ImportSightingsRequest, ImportSightingsResponse, ImportedFindings, ListFindingsRequest,
+    DeviceClient, ImportSightingsRequest, ImportSightingsResponse, ImportedFindings,
+    ListFindingsRequest,
 };
 use common::error::Error;
 use common::ids::GatewayId;
 use common::reason::Reason;
 use findings::evaluation::{Rule, retests};
 use findings::host::{Alert, Contact};
+use inventory::Declared;
 
 use super::Collector;
+use crate::cluster::view::ClusterView;
+use crate::discovery::clients;
 use crate::discovery::formats::{Format, is_kernel_sets};
 use crate::discovery::import::{Entries, Import, Known};
 use crate::discovery::list::identify;
@@ -22,6 +26,18 @@ use crate::discovery::scope::ForeignHosts;
 use crate::model::{Changes, Observations};
 
 impl Collector {
+    /// Until the cluster is read, no host is matched by a declared MAC address.
+    pub(crate) fn device_clients(
+        &self,
+        observations: &Observations,
+        view: &ClusterView,
+    ) -> Vec<DeviceClient> {
+        match self.evaluator.declarations() {
+            Some(declarations) => clients::list(observations, view, &declarations.declared),
+            None => clients::list(observations, view, &Declared::default()),
+        }
+    }
+
     /// Returns when the hosts are on disk and, unless such imports are frequent, the findings are
     /// evaluated. `gateway` is the caller, if that is one.
     pub(crate) async fn import(

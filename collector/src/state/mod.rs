@@ -25,6 +25,7 @@ use crate::cluster::access::Access;
 use crate::cluster::cases::Cases;
 use crate::cluster::directory::Directory;
 use crate::config::Config;
+use crate::edge_sources::EdgeSources;
 use crate::feeds::{FeedBounds, Feeds};
 use crate::firewalls::Firewalls;
 use crate::model::Observations;
@@ -46,6 +47,7 @@ pub(crate) struct Collector {
     bounds: FeedBounds,
     pub(crate) firewalls: Firewalls,
     pub(crate) ports: Ports,
+    pub(crate) edge_sources: EdgeSources,
     evaluator: Evaluator,
     /// The time by which it deletes, and whether that has kept something at the last expiry.
     clock: ConfirmedClock,
@@ -78,6 +80,7 @@ impl Collector {
             bounds: config.bounds.clone(),
             firewalls: Firewalls::default(),
             ports: Ports::default(),
+            edge_sources: EdgeSources::default(),
             evaluator: Evaluator::new(store.load_findings()?)?,
             store_bytes_max: config.store_bytes_max,
             observations: RwLock::new(observations),

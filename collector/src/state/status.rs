@@ -36,7 +36,11 @@ impl Collector {
         let reporters = observations.reporters.values().filter(is_member);
         warnings.extend(reporters.clone().filter_map(|it| warning(it, now_ms)));
         let port = |id: &str| self.ports.status(id, view.as_ref()?);
-        let reporters = reporters.map(|it| reporter(it, port(&it.gateway), now_ms));
+        let reporters = reporters.map(|stored| v1::Reporter {
+            port: port(&stored.gateway),
+            source_addresses: self.edge_sources.of(&stored.gateway),
+            ..reporter(stored, now_ms)
+        });
         v1::GetCollectorStatusResponse {
             now_ms,
             created_ms: meta.created_ms,
@@ -135,7 +139,7 @@ fn warning(reporter: &Reporter, now_ms: u64) -> Option<String> {
     }
 }
 
-fn reporter(stored: &Reporter, port: Option<v1::PortStatus>, now_ms: u64) -> v1::Reporter {
+fn reporter(stored: &Reporter, now_ms: u64) -> v1::Reporter {
     v1::Reporter {
         gateway: stored.gateway.clone(),
         role: stored.role.clone(),
@@ -148,6 +152,6 @@ fn reporter(stored: &Reporter, port: Option<v1::PortStatus>, now_ms: u64) -> v1:
         backlog: stored.backlog,
         clock_offset_ms: stored.clock_offset_ms,
         ignored: stored.ignored,
-        port,
+        ..v1::Reporter::default()
     }
 }

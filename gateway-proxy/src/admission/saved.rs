@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::lease::nanoseconds;
 use super::{ContainmentState, DeviceTable};
-use crate::limits::CONTAINMENT_FILE_BYTES_MAX;
+use crate::limits::{CONTAINMENT_FILE_BYTES_MAX, LEASE_LAG_DIVISOR, LEASE_LAG_MAX};
 
 #[derive(Clone, Debug)]
 pub struct SavedStateFile {
@@ -64,6 +64,29 @@ impl SavedState {
             former: device_table.former().all(),
         };
         (saved, others)
+    }
+
+    /// Whether it is worth a write, which wears a memory card. A lease that is merely renewed is
+    /// saved seldom; its last end is saved once the KMS is away.
+    pub fn must_replace(&self, saved: &Self, now: Duration) -> bool {
+        let (Some(until), Some(saved_until)) = (self.until, saved.until) else {
+            return self != saved;
+        };
+
+        // A device without an allowance needs the KMS after a restart anyway.
+        let allowances = self.containments.iter().map(|(_, it)| it.allowance);
+        let lags = allowances
+            .filter(|it| !it.is_zero())
+            .map(|it| it / LEASE_LAG_DIVISOR);
+        let lag_max = lags.fold(LEASE_LAG_MAX, Duration::min);
+        let may_lag = now < until && (saved_until..saved_until + lag_max).contains(&until);
+
+        let until = if may_lag { saved.until } else { self.until };
+        *saved
+            != Self {
+                until,
+                ..self.clone()
+            }
     }
 }
 

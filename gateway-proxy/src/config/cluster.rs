@@ -105,8 +105,14 @@ impl ClusterSettings {
             tcp_user_timeout_seconds: route.tcp_user_timeout_seconds,
             // Routes of TCP may name the same profile.
             max_delay_ms: profile.max_delay_ms.filter(|_| route.protocol == "udp"),
+            answer_ports: if route.protocol == "udp" {
+                profile.answer_ports
+            } else {
+                Vec::new()
+            },
         };
         let mut route = edge::named_route(&written, &self.cores, str::to_owned)?;
+        route.is_on_box = self.bridge.is_some();
         if let Some(name) = &written.tls {
             route.tls = Some(tls::named(&self.tls, name, route.protocol, "tls".into())?);
         }

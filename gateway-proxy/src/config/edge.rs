@@ -46,6 +46,10 @@ pub(super) fn check(written: &ConfigFile) -> Result<EdgeConfig, ConfigError> {
         .map(|entry| Ok((entry.0, route(entry, &cores)?)))
         .collect::<Result<Vec<_>, ConfigError>>()?;
     tls::tls_profile(written, &mut routes)?;
+    for (_, route) in &mut routes {
+        route.is_on_box = bridge.is_some();
+    }
+
     routes.sort_by_key(|(index, route)| (route.listener(), *index));
     for shared in routes.chunk_by(|(_, one), (_, other)| one.shares_listener(other)) {
         share(shared)?;
@@ -104,6 +108,7 @@ pub(super) fn named_route(
         transparent: written.transparent,
         tls: None,
         version: None,
+        is_on_box: false,
         service: parse(&field("service"), &written.service)?,
         plain: plain(
             written.plain.as_deref(),
@@ -114,6 +119,7 @@ pub(super) fn named_route(
         rules: rules.transpose()?.map(Arc::new),
         audit: audited.map(RulesDigest::of),
         max_delay_ms: udp::max_delay_ms(field("max_delay_ms"), written.max_delay_ms, protocol)?,
+        answer_ports: udp::answer_ports(field("answer_ports"), &written.answer_ports, protocol)?,
         user_timeout: user_timeout::checked(
             field("tcp_user_timeout_seconds"),
             written.tcp_user_timeout_seconds,

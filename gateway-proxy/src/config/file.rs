@@ -169,6 +169,9 @@ pub struct RouteProfile {
     /// As in `[[route]]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_delay_ms: Option<u32>,
+    /// As in `[[route]]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub answer_ports: Vec<u16>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -257,6 +260,10 @@ pub struct Route {
     /// default 2000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_delay_ms: Option<u32>,
+    /// `udp`, to a service with `keep_source`: up to 16 ports of the device to which the server
+    /// may send, besides the one from which the device has sent last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub answer_ports: Vec<u16>,
 }
 
 /// `[route.allow]`: of each rule that is given, the device keeps to what it lists.

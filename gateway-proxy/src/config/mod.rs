@@ -164,6 +164,10 @@ pub struct Route {
     pub user_timeout: Duration,
     /// Older datagrams are not sent to the device; 0 for no limit.
     pub max_delay_ms: u32,
+    /// Ports of the device that have a UDP session although it sends nothing from them.
+    pub answer_ports: Vec<u16>,
+    /// Whether its gateway has `[inline]`.
+    pub is_on_box: bool,
 }
 
 /// A core gateway, as an edge reaches it.

@@ -41,7 +41,7 @@ impl SavedRoutes {
             Ok(file) if file.len() > ROUTES_FILE_BYTES_MAX => {
                 Err(io::ErrorKind::FileTooLarge.into())
             }
-            Ok(_) => Ok(serde_json::from_slice(&std::fs::read(path)?)?),
+            Ok(_) => Ok(serde_json::from_slice(&crate::state_file::read(&path)?)?),
         }
     }
 

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use protocols::protocol::Protocol;
 
 use super::{AllowedSources, Config, ConfigError, RoleConfig, meaningless};
-use crate::limits::{MAX_DELAY_MS_DEFAULT, MAX_DELAY_MS_MIN};
+use crate::limits::{ANSWER_PORTS_MAX, MAX_DELAY_MS_DEFAULT, MAX_DELAY_MS_MIN};
 
 /// Whose address a socket is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +68,21 @@ pub(super) fn max_delay_ms(
         }
         Some(milliseconds) => Ok(milliseconds),
     }
+}
+
+pub(super) fn answer_ports(
+    field: String,
+    written: &[u16],
+    protocol: Protocol,
+) -> Result<Vec<u16>, ConfigError> {
+    if !written.is_empty() && !protocol.is_udp() {
+        return meaningless(field, "only the protocol `udp` has it; remove it".into());
+    }
+    if written.len() > ANSWER_PORTS_MAX || written.contains(&0) {
+        let message = format!("write at most {ANSWER_PORTS_MAX} ports, each from 1 to 65535");
+        return meaningless(field, message);
+    }
+    Ok(written.to_vec())
 }
 
 /// Refuses the first of these settings that is given.
@@ -140,6 +155,8 @@ from = ["192.0.2.64"]
             (with("replay_kib = 64"), "replay_kib: it applies to TCP"),
             (with("accept_proxy = [\"192.0.2.9\"]"), "accept_proxy: it"),
             (with("allow = { hl7 = [\"ORU\"] }"), "allow: datagrams have"),
+            (with("answer_ports = [0]"), "from 1 to 65535"),
+            (with("answer_ports = [7]").replace("udp", "hl7"), "only the"),
             (with("max_delay_ms = 2"), "100 or more"),
             (with("max_delay_ms = 0").replace("udp", "hl7"), "only the"),
             (ROUTE.replace("from", "# from"), "can be forged"),

@@ -38,6 +38,7 @@ impl Router for ServerRouter {
             device: self.reverse.device.clone(),
             service: self.reverse.service.clone(),
             max_delay_ms: self.reverse.max_delay_ms,
+            answer_ports: Vec::new(),
             version: None,
         })
     }
@@ -52,6 +53,14 @@ impl Router for ServerRouter {
         sys::task::spawn_connection("reverse flow", async move {
             open_flow(&shared, &reverse, accepted, task, &drain).await;
         });
+    }
+
+    fn may_open(&self, _: IpAddr) -> bool {
+        false
+    }
+
+    fn may_be_reassigned(&self, _: IpAddr) -> bool {
+        false
     }
 
     fn report_denied(&self, source: IpAddr) {

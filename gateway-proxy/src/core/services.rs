@@ -100,12 +100,14 @@ impl ResolvedService {
     pub(super) fn session_options(
         &self,
         device: &DeviceId,
+        open: &Open,
         drain: &Drain,
     ) -> Option<SessionOptions> {
         self.service.protocol.is_udp().then(|| SessionOptions {
             device: device.clone(),
             service: self.service.name.clone(),
             max_delay_ms: self.service.max_delay_ms,
+            source: open.source.filter(|_| self.service.preserve_source),
             ends: vec![drain.clone(), self.sessions.clone()],
             report_unreachable: {
                 let device = device.clone();

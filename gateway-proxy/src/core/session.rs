@@ -20,6 +20,7 @@ use super::{CoreContext, device_of, report, reverse};
 use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::admission::{AdmittedFlow, FlowGuard};
 use crate::drain::Drain;
+use crate::firewall::used_sources;
 use crate::flow::serve::{
     ConnectError, ConnectTarget, Connected, FinishedFlow, OpenedFlow, Recording, answer_rejected,
     connect_for_peer, reject, serve_opened,
@@ -214,7 +215,7 @@ async fn connect(
     let OpenedFlow { tunnel, open, .. } = opened;
     let loop_check = loops::check(&info.device, &info.service, open.source);
     let target = || ConnectTarget {
-        udp: service.session_options(&info.device, drain),
+        udp: service.session_options(&info.device, open, drain),
         ..service.target(open, shared.timeouts.upstream_connect, loop_check)
     };
     let failed = |failure| report::not_connected(&info.device, open, failure);
@@ -235,6 +236,15 @@ async fn connect(
     if let Ok(server) = &connected {
         report::connected(info, server);
         service.reached.notify_waiters();
+
+        if let Some(source) = opened
+            .open
+            .source
+            .filter(|_| service.service.preserve_source)
+            && let Some(server) = server.peer_addr()
+        {
+            used_sources::add(&info.device, &service.service, source, server);
+        }
     }
     connected.map(Box::new).map_err(Box::new)
 }

@@ -65,6 +65,14 @@ impl ForwardToCore {
         &self.route
     }
 
+    /// Whether orders, policies and limits permit another flow now.
+    pub(super) fn would_admit(&self) -> bool {
+        let route = &self.route;
+        self.admission
+            .admit(&route.device, &route.service, route.protocol, || Ok(()))
+            .is_ok()
+    }
+
     /// A connection of this route. Boxed: a future has the memory for each argument twice.
     pub(super) fn prepare_connection(&self, accepted: IncomingConnection) -> Box<DeviceConnection> {
         let options = LocalOptions::new(self.route.protocol, self.route.user_timeout);

@@ -48,6 +48,11 @@ pub(super) fn proxy_refused(proxy: IpAddr, listen: Option<SocketAddr>, reason: R
 }
 
 pub(super) fn refused(route: &Route, connection: &mut DeviceConnection, reason: RejectReason) {
+    // The gateway has begun such a session by itself, so nothing of the device was refused.
+    if connection.local.is_udp() && connection.local.session().is_unused() {
+        return;
+    }
+
     let detail = connection.detail.take();
     reporting::refused(|| Refusal {
         source: Some(connection.source.ip()),

@@ -202,6 +202,7 @@ impl OfferedTunnel {
                 device: route.device.clone(),
                 service: route.service.clone(),
                 max_delay_ms: route.max_delay_ms,
+                source: None,
                 ends,
                 report_unreachable: {
                     let route = Arc::clone(route);
@@ -215,6 +216,10 @@ impl OfferedTunnel {
         let failed = |it: ConnectFailure| report::server_refused(route, it.reason, it.detail);
         let connected = connect_for_peer(target, &mut opened.tunnel, &admitted.guard, failed).await;
         let device = connected.as_ref().ok().and_then(|it| it.peer_addr());
+        if let Some(source) = connected.as_ref().ok().and_then(|it| it.source_addr()) {
+            crate::reporting::connected_from(source.ip());
+        }
+
         let _active = self.pool.connector().health().count_flow();
         let mut resume = ResumeClient::new(&self.pool, &opened.open);
         let recording = Recording {

@@ -9,6 +9,7 @@ use super::forward::ForwardToCore;
 use super::listener::{RouteEntry, by_host};
 use super::{EdgeContext, report};
 use crate::drain::Drain;
+use crate::host_address;
 use crate::socket::LocalConnection;
 use crate::socket::udp::{PortReader, Router, Session, SessionRoute};
 
@@ -60,6 +61,7 @@ impl Router for DeviceRouter {
             device: route.device.clone(),
             service: route.service.clone(),
             max_delay_ms: route.max_delay_ms,
+            answer_ports: route.answer_ports.clone(),
             version: route.version,
         })
     }
@@ -75,6 +77,23 @@ impl Router for DeviceRouter {
             forward.serve(connection).await;
             drop(task);
         });
+    }
+
+    fn may_open(&self, source: IpAddr) -> bool {
+        self.find(source).is_some_and(|forward| {
+            // A standby would take the answers from the gateway that has the floating address.
+            let route = forward.route();
+            let is_active = route.transparent || !host_address::is_missing(route.listen.ip());
+            is_active && forward.would_admit()
+        })
+    }
+
+    fn may_be_reassigned(&self, source: IpAddr) -> bool {
+        // A box answers only by its device's port.
+        !self.by_host.contains_key(&source)
+            && self
+                .find(source)
+                .is_some_and(|it| !(it.route().is_on_box && it.route().transparent))
     }
 
     fn report_denied(&self, source: IpAddr) {

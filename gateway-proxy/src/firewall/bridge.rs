@@ -14,6 +14,8 @@ pub struct LoadedBridge {
     /// Apart from `fault`, of which releases can read no further variant.
     #[serde(default)]
     pub dropped: DroppedTraffic,
+    /// The rules whose traffic the backstop drops without nftables; `None` without a backstop.
+    pub backstop: Option<RuleSet>,
 }
 
 /// The device's traffic that the box has taken, and that its host has not delivered.

@@ -1,7 +1,6 @@
 //! `firewall.json` in a gateway's `state_dir`: which rules the kernel had, and when.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::bridge::LoadedBridge;
 use super::rules::{Rule, RuleSet};
-use crate::limits::{FIREWALL_CHECK_AGE_MAX, ROUTES_FILE_BYTES_MAX};
+use crate::limits::FIREWALL_CHECK_AGE_MAX;
+use crate::state_file;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct LoadedRules {
@@ -23,6 +23,9 @@ pub struct LoadedRules {
     /// When the printed script has loaded them, on the same clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub loaded_s: Option<u64>,
+    /// Since when rules are missing that `--follow` cannot load, on the same clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missing_since_ms: Option<u64>,
     /// Those for TCP.
     pub intercepted: RuleSet,
     /// Apart from the others, so that gateways without UDP can read the file.
@@ -31,6 +34,9 @@ pub struct LoadedRules {
     /// Of a box, from `--follow`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bridge: Option<LoadedBridge>,
+    /// Of a router with rules, from `--follow`: those for which it has XFRM policies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub policies: Option<RuleSet>,
 }
 
 impl LoadedRules {
@@ -71,11 +77,7 @@ pub(super) fn has_routing() -> bool {
 }
 
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
-    let mut bytes = Vec::new();
-    File::open(path)?
-        .take(ROUTES_FILE_BYTES_MAX)
-        .read_to_end(&mut bytes)?;
-    Ok(serde_json::from_slice(&bytes)?)
+    Ok(serde_json::from_slice(&state_file::read(path)?)?)
 }
 
 /// The routing table for intercepted packets.

@@ -2,13 +2,22 @@
 //! that they are loaded (ADR 0030). The gateway only reads that; `ward gateway firewall-rules`
 //! loads the rules and writes it.
 
+mod answers;
 mod bridge;
+mod dropped_answers;
+mod gaps;
 mod loaded;
 mod required;
 mod rules;
+pub mod used_sources;
+mod watched_file;
 
+pub use answers::AnswerRules;
 pub use bridge::{BridgeFault, DroppedTraffic, LoadedBridge};
+pub use dropped_answers::{DroppedAnswer, DroppedAnswers};
+pub use gaps::{FirewallGap, GapLog, Layer};
 pub use loaded::{LoadedRules, ROUTING_TABLE, read_json};
 pub use required::rules_of;
-pub(crate) use required::{REMEDY, RequiredRules, RulesFault};
+pub(crate) use required::{REMEDY, RequiredRules, RulesCheck, RulesFault};
 pub use rules::{Rule, RuleSet, Transport};
+pub use watched_file::WatchedFile;

@@ -1,6 +1,6 @@
 //! Which rules each route and service of a gateway needs, and which of them lack theirs.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,6 +35,10 @@ pub(crate) struct RulesCheck<'a> {
     pub(crate) status: Option<Status>,
     /// Whether a box's host drops traffic that has no route.
     pub(crate) is_bridge_blocked: bool,
+    /// Whether the host was just seen without its backstop.
+    pub(crate) lacks_backstop: bool,
+    /// The entries that the backstop had when it was last seen.
+    backstopped: BTreeSet<&'a EntryName>,
 }
 
 /// Why an entry's rules are not known to work; the worst last.
@@ -78,6 +82,13 @@ impl RulesCheck<'_> {
         self.faults.get(name) == Some(&RulesFault::Unrecorded)
     }
 
+    /// Whether all entries with this fault wait without their rules, and do not pass.
+    pub(crate) fn fails_closed(&self, fault: RulesFault) -> bool {
+        let faulty = self.faults.iter().filter(|(_, it)| **it == fault);
+        let names: BTreeSet<_> = faulty.map(|(name, _)| *name).collect();
+        !names.is_empty() && names.is_subset(&self.backstopped)
+    }
+
     /// The worst fault among the routes of each device.
     pub(crate) fn by_device(&self) -> HashMap<DeviceId, RulesFault> {
         let mut devices = HashMap::new();
@@ -118,6 +129,12 @@ impl RequiredRules {
                 for route in edge.routes.iter().filter(|route| route.transparent) {
                     let name = route_name(&route.device, route.service.as_str());
                     required.add(name, route.protocol, &route.from, Some(route.listen));
+                }
+
+                // They have no rules of their own, and need the box's tables and bridge.
+                for route in edge.reverse.iter().filter(|route| route.bridge.is_some()) {
+                    let name = route_name(&route.device, route.service.as_str());
+                    required.by_entry.entry(name).or_default();
                 }
             }
             RoleConfig::Core(core) => {
@@ -183,8 +200,20 @@ impl RequiredRules {
         // The rules of a router intercept nothing on a bridge, nor those of another port.
         let bridge = loaded.bridge.as_ref();
         let fits = bridge.map(|bridge| &bridge.interfaces) == self.inline.as_ref();
+        let backstop = bridge.filter(|_| fits).and_then(|it| it.backstop.as_ref());
         let bridge = bridge.filter(|_| fits && status.is_good());
         let bridge_fault = bridge.and_then(|bridge| bridge.fault);
+
+        let policies = loaded
+            .policies
+            .as_ref()
+            .filter(|_| fits && status.is_good());
+        let lacks_backstop = match policies {
+            Some(policies) => policies.iter().next().is_none(),
+            // An incomplete bridge has nothing to attach it to, and a fault of its own.
+            None => bridge.is_some() && bridge_fault.is_none() && backstop.is_none(),
+        };
+        let backstop = backstop.or(policies.filter(|_| self.is_edge));
 
         let dropped = bridge.map(|bridge| &bridge.dropped);
         let is_dropped = |rules: &Vec<Rule>| {
@@ -196,8 +225,9 @@ impl RequiredRules {
             RulesFault::SomeDropped
         };
 
+        let has_tables = fits && loaded.missing_since_ms.is_none();
         let faults = self.by_entry.iter().filter_map(|(name, rules)| {
-            let is_listed = fits && rules.iter().all(|rule| loaded.covers(rule));
+            let is_listed = has_tables && rules.iter().all(|rule| loaded.covers(rule));
             let fault = match bridge_fault {
                 Some(fault) => RulesFault::Bridge(fault),
                 None if is_listed && is_dropped(rules) => if_dropped,
@@ -211,17 +241,28 @@ impl RequiredRules {
             is_followed: status.is_good() && loaded.checked_ms.is_some(),
             status: Some(status),
             is_bridge_blocked: dropped.is_some_and(|dropped| dropped.bridged),
+            lacks_backstop,
+            backstopped: backstop.map(|it| self.covered_by(it)).unwrap_or_default(),
         }
+    }
+
+    fn covered_by(&self, loaded: &RuleSet) -> BTreeSet<&EntryName> {
+        let entries = self.by_entry.iter();
+        let covered = entries.filter(|(_, rules)| rules.iter().all(|rule| loaded.covers(rule)));
+        covered.map(|(name, _)| name).collect()
     }
 
     /// What is wrong with an entry that lacks its rules.
     pub(crate) fn cause(&self, name: &EntryName, check: &RulesCheck<'_>) -> String {
-        let (caveat, passes, lost) = if check.is_unrecorded(name) {
-            (" or not confirmed", "may pass", "may not")
+        let (caveat, passes, waits, lost) = if check.is_unrecorded(name) {
+            (" or not confirmed", "may pass", "may wait", "may not")
         } else {
-            ("", "passes", "do not")
+            ("", "passes", "waits", "do not")
         };
         let consequence = match name {
+            EntryName::Route { device, .. } if check.backstopped.contains(name) => {
+                format!("{caveat}, so {device} {waits} on this route")
+            }
             EntryName::Route { device, .. } if self.is_edge => {
                 format!("{caveat}, so {device} {passes} unencrypted")
             }
@@ -307,9 +348,11 @@ mod tests {
                 boot_id: "former".to_owned(),
                 checked_ms,
                 loaded_s,
+                missing_since_ms: None,
                 intercepted: listed.into_iter().collect(),
                 intercepted_udp: RuleSet::default(),
                 bridge: None,
+                policies: None,
             };
             let check = required.compare(&loaded, Duration::from_secs(100));
             assert_eq!(check.by_device().remove(&device), fault, "{loaded:?}");
@@ -351,6 +394,64 @@ mod tests {
             assert_eq!(check.not_loaded().len(), count);
             let error = check.box_error(&route_name(&device, "lab")).unwrap();
             assert!(error.len() <= routes::MESSAGE_BYTES_MAX, "{error}");
+        }
+    }
+
+    #[test]
+    fn a_route_without_rules_waits_only_if_the_backstop_has_it() {
+        let name = route_name(&"mon-1".parse().unwrap(), "lab");
+        let rule = Rule::closed(Transport::Tcp, ([192, 0, 2, 7], 2575).into());
+        let required = RequiredRules {
+            is_edge: true,
+            inline: Some(Inline::new("br0", "eth1").unwrap()),
+            by_entry: [(name.clone(), vec![rule])].into(),
+            ..RequiredRules::default()
+        };
+
+        for (backstop, waits) in [
+            (Some(vec![rule]), true),
+            (Some(vec![]), false),
+            (None, false),
+        ] {
+            let check = |intercepted: &[Rule]| {
+                let evidence = serde_json::json!({"boot_id": "", "checked_ms": 0,
+                    "intercepted": intercepted,
+                    "bridge": {"interfaces": required.inline, "backstop": backstop}});
+                required.compare(&serde_json::from_value(evidence).unwrap(), Duration::ZERO)
+            };
+
+            let loaded = check(&[rule]);
+            assert!(loaded.not_loaded().is_empty());
+            assert_eq!(loaded.lacks_backstop, backstop.is_none());
+
+            let flushed = check(&[]);
+            assert_eq!(flushed.fails_closed(Missing), waits);
+            assert_eq!(required.cause(&name, &flushed).contains("waits"), waits);
+        }
+    }
+
+    #[test]
+    fn the_policies_of_a_router_are_its_backstop() {
+        let name = route_name(&"mon-1".parse().unwrap(), "lab");
+        let rule = Rule::closed(Transport::Tcp, ([192, 0, 2, 7], 2575).into());
+        let required = RequiredRules {
+            is_edge: true,
+            by_entry: [(name.clone(), vec![rule])].into(),
+            ..RequiredRules::default()
+        };
+
+        for (policies, is_fault, consequence) in [
+            (Some(vec![rule]), false, "waits"),
+            (Some(vec![]), true, "passes"),
+            (None, false, "passes"),
+        ] {
+            let evidence = serde_json::json!({"boot_id": "", "checked_ms": 0, "intercepted": [],
+                "policies": policies});
+            let check =
+                required.compare(&serde_json::from_value(evidence).unwrap(), Duration::ZERO);
+
+            assert_eq!(check.lacks_backstop, is_fault);
+            assert!(required.cause(&name, &check).contains(consequence));
         }
     }
 

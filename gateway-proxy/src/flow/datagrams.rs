@@ -19,7 +19,7 @@ use crate::limits::{
     UDP_TICK,
 };
 use crate::socket::ReadMode;
-use crate::socket::udp::record::{HEADER_BYTES, PeerClock, Record};
+use crate::socket::udp::record::{HEADER_BYTES, PeerClock, PersistenceSignal, Record};
 use crate::socket::udp::{Backlog, Session, now_ms};
 use crate::tunnel::frame::{self, ControlFrame, FlowNumber};
 use crate::tunnel::receive::{OpenResponse, ProtocolViolation};
@@ -37,6 +37,9 @@ pub(super) struct DatagramFlow<'a> {
     /// Datagrams of the session wait in the tunnel's buffer.
     has_unsent: bool,
     peer_clock: Option<PeerClock>,
+    persistence: PersistenceSignal,
+    /// Core: the edge was last told that the session is to persist.
+    has_requested_persistence: bool,
     /// Edge: how much longer the core may take to answer.
     unanswered: Option<Duration>,
     /// For how long a record of the other gateway has been due.
@@ -93,6 +96,8 @@ impl<'a> DatagramFlow<'a> {
             batch: Buffer::default(),
             has_unsent: false,
             peer_clock: None,
+            persistence: PersistenceSignal::default(),
+            has_requested_persistence: false,
             unanswered: opening.map(timeout),
             overdue: Some(Duration::ZERO),
             is_active: false,
@@ -230,6 +235,9 @@ impl<'a> DatagramFlow<'a> {
                 }
             } else {
                 self.peer_clock = Some(PeerClock::after(self.peer_clock, record.time_ms, now_ms));
+                if let Some(persists) = self.persistence.read(self.inbound.offset, record.time_ms) {
+                    self.session.set_persistent(persists);
+                }
             }
             self.inbound.offset += bytes as u64;
             flow.data.consume(bytes);
@@ -270,15 +278,9 @@ impl<'a> DatagramFlow<'a> {
         if self.flush(context)?.is_pending() || self.unanswered.is_some() || self.outbound.ended {
             return Ok(());
         }
+        self.queue_clock()?;
         if backlog.bytes > 0 {
             self.take_datagrams(context, backlog)?;
-        }
-        if std::mem::take(&mut self.is_clock_due) {
-            let clock = Record {
-                time_ms: now_ms() as u32,
-                datagram: None,
-            };
-            self.batch.push(&clock.header());
         }
         self.queue_batch()?;
         if backlog.is_closed && backlog.bytes == 0 {
@@ -288,6 +290,26 @@ impl<'a> DatagramFlow<'a> {
             self.queue(&ControlFrame::Fin { offset })?;
         }
         self.flush(context).map(drop)
+    }
+
+    /// Sends the clock if that is due, and twice as a [`PersistenceSignal`].
+    fn queue_clock(&mut self) -> Result<(), FlowEnd> {
+        let persists = self.session.requests_persistence();
+        let has_changed =
+            std::mem::replace(&mut self.has_requested_persistence, persists) != persists;
+        if !std::mem::take(&mut self.is_clock_due) && !has_changed {
+            return Ok(());
+        }
+
+        let clock = Record {
+            time_ms: now_ms() as u32,
+            datagram: None,
+        };
+        self.batch.push(&clock.header());
+        if has_changed {
+            self.batch.push(&clock.header());
+        }
+        self.queue_batch()
     }
 
     /// Moves datagrams from the session's queue to the batch, as far as the archive permits, and

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use common::ids::{DeviceId, ServiceName};
 
-use crate::limits::ROUTES_MAX;
+use crate::limits::{ROUTES_MAX, TRACE_PORT_MIN};
 
 /// How to connect for a flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,7 +113,7 @@ impl Trace {
 /// Gateways of all versions must agree on it.
 fn next_port(port: u16) -> u16 {
     let factor = port.wrapping_mul(1_766).wrapping_add(2_531);
-    port.wrapping_mul(factor).wrapping_add(1_013) | 0xf000
+    port.wrapping_mul(factor).wrapping_add(1_013) | TRACE_PORT_MIN
 }
 
 fn key(device: &DeviceId, service: &ServiceName) -> u64 {

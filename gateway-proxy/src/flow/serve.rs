@@ -21,6 +21,7 @@ use crate::flow::access_log::{OpenFlowGauge, flow_ended};
 use crate::flow::loops::LoopCheck;
 use crate::flow::registry::{FlowRecord, log_flow};
 use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse, TunnelSource};
+use crate::limits::TRACE_PORT_MIN;
 use crate::reporting::LocalPeer;
 use crate::socket::tls::service::ServiceTlsConnector;
 use crate::socket::udp::{Session, SessionOptions};
@@ -466,6 +467,23 @@ fn connect_udp(
     options: &SessionOptions,
 ) -> io::Result<Session> {
     let peer = (target.address.host(), address);
+
+    // A device with several fixed ports looks like a loop, too, but has no port of a trace.
+    let is_traced = |source: &SocketAddr| {
+        target.loop_check != LoopCheck::Clear && source.port() >= TRACE_PORT_MIN
+    };
+    if let Some(source) = options.source.filter(|source| !is_traced(source)) {
+        static FAILED: Repeats<IpAddr> = Repeats::new(1, REPEATED_LINE_PERIOD);
+        let error = match Session::connect_as(source, peer, options.clone()) {
+            Err(error) if is_port_taken(&error) => error,
+            connected => return connected,
+        };
+        if let Some(Line { left_out }) = FAILED.next(source.ip()) {
+            tracing::warn!(%source, %error, left_out,
+                "the server sees another port than the device's; free that port on this host");
+        }
+    }
+
     let from_port = |port: u16| Session::connect((target.source, port), peer, options.clone());
     match target.loop_check {
         LoopCheck::Trace(port) => from_port(port).or_else(|_| from_port(0)),

@@ -26,12 +26,14 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use self::port::PortSync;
+use super::answer_files::AnswerFiles;
 use super::draining::DrainingProcesses;
 use super::{kms_fault, spawn_owned};
 use crate::admission::{DeviceTable, OrderId, PendingLease, SavedState, SavedStateFile};
 use crate::config::{Config, RoleConfig};
+use crate::firewall::{GapLog, WatchedFile};
 use crate::limits::{
-    ACKNOWLEDGEMENTS_MAX, KMS_RETRY_INTERVAL, LEASE_INTERVAL, LEASE_SAVE_INTERVAL,
+    ACKNOWLEDGEMENTS_MAX, HEALTH_INTERVAL, KMS_RETRY_INTERVAL, LEASE_INTERVAL, LEASE_SAVE_INTERVAL,
     LEASE_SWEEP_INTERVAL, SAVE_PAUSE_MAX, SAVE_PAUSE_PER_DEVICE,
 };
 use crate::process::health::Health;
@@ -41,6 +43,7 @@ use crate::telemetry;
 pub(super) struct ContainmentSync {
     state_writer: Arc<StateWriter>,
     follower: Arc<SyncTasks>,
+    answer_files: Arc<AnswerFiles>,
 }
 
 struct SyncTasks {
@@ -98,6 +101,7 @@ impl ContainmentSync {
         let containment = Self {
             state_writer,
             follower,
+            answer_files: AnswerFiles::new(config),
         };
         containment.health().set_host_names(config);
         containment.health().set_required_rules(config);
@@ -133,6 +137,7 @@ impl ContainmentSync {
         self.health().set_host_names(config);
         self.health().set_required_rules(config);
         self.follower.port.serve(config);
+        self.answer_files.serve(config);
         self.state_writer.served.store(Arc::new(served(config)));
         self.state_writer.changed.notify_one();
     }
@@ -143,6 +148,7 @@ impl ContainmentSync {
         let device_table = self.device_table();
         let health = self.health().clone();
         vec![
+            spawn_owned("answers", Arc::clone(&self.answer_files).follow()),
             spawn_owned("host names", health.clone().refresh_host_names()),
             spawn_owned(
                 "moves",
@@ -150,6 +156,7 @@ impl ContainmentSync {
                     .clone()
                     .follow_moves(leases.client.clone(), leases.id.clone()),
             ),
+            spawn_owned("firewall gaps", count_gaps(leases.state_dir.clone())),
             spawn_owned("health", async move { health.watch().await }),
             spawn_owned("leases", async move { leases.renew().await }),
             spawn_owned("orders", async move { orders.follow_orders().await }),
@@ -303,7 +310,7 @@ impl StateWriter {
             let (now, others) = SavedState::of(&self.device_table, &self.served.load());
             let devices = u32::try_from(now.containments.len() + others.len()).unwrap_or(u32::MAX);
             self.device_table.mark_saved(&others);
-            if now != last && self.write(&now).await {
+            if now.must_replace(&last, sys::clock::boottime()) && self.write(&now).await {
                 last = now;
             }
             // Each pass covers all devices, so a burst of orders would keep a core busy. Their
@@ -358,6 +365,20 @@ async fn sweep(device_table: &DeviceTable) {
         let until = device_table.lease().until().unwrap_or_default();
         telemetry::lease_left(until.saturating_sub(sys::clock::boottime()));
         telemetry::log_lines_dropped(sys::log::dropped());
+    }
+}
+
+/// Publishes the metrics of the periods without firewall rules.
+async fn count_gaps(state_dir: PathBuf) {
+    let mut file = WatchedFile::new(GapLog::path(&state_dir));
+    telemetry::firewall_gaps(0, 0);
+    loop {
+        if file.has_changed()
+            && let Ok(log) = GapLog::load(&state_dir)
+        {
+            telemetry::firewall_gaps(log.count, log.total_ms);
+        }
+        sleep(HEALTH_INTERVAL).await;
     }
 }
 

@@ -34,7 +34,7 @@ use crate::admin::{Fault, TimeLeft};
 use crate::admission::{DeviceTable, Leave};
 use crate::config::Config;
 use crate::edge::{EdgeRoutes, Floating, UnservedReason};
-use crate::firewall::{BridgeFault, DroppedTraffic, RequiredRules, RulesFault};
+use crate::firewall::{BridgeFault, DroppedTraffic, RequiredRules, RulesCheck, RulesFault};
 use crate::limits::{HEALTH_INTERVAL, NAME_RETRY_INTERVAL};
 use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
@@ -95,6 +95,7 @@ enum Cause {
     Firewall(RulesFault),
     /// A box's host drops traffic that has no route.
     BridgeBlocked,
+    NoBackstop,
     NoLease,
     Unknown,
     NoCertificate,
@@ -225,7 +226,7 @@ impl Health {
         let rules = required_rules.check();
         let rules_faults = rules.by_device();
         let mut concerned = BTreeMap::new();
-        for cause in self.host_faults(rules.is_bridge_blocked) {
+        for cause in self.host_faults(&rules) {
             concerned.insert(cause, devices.clone());
         }
         let unserved_devices = self
@@ -298,10 +299,11 @@ impl Health {
     }
 
     /// The faults that concern all devices alike.
-    fn host_faults(&self, is_bridge_blocked: bool) -> impl Iterator<Item = Cause> {
-        let bridge = is_bridge_blocked.then_some(Cause::BridgeBlocked);
+    fn host_faults(&self, rules: &RulesCheck<'_>) -> impl Iterator<Item = Cause> {
+        let bridge = rules.is_bridge_blocked.then_some(Cause::BridgeBlocked);
+        let backstop = rules.lacks_backstop.then_some(Cause::NoBackstop);
         let failover = self.lacks_failover().then_some(Cause::NoFailover);
-        bridge.into_iter().chain(failover)
+        [bridge, backstop, failover].into_iter().flatten()
     }
 
     fn listener_fault(&self, device: &DeviceId) -> Option<Cause> {
@@ -458,6 +460,13 @@ impl Health {
         {
             return format!("{status}: {}", cause.explanation());
         }
+        if let Cause::Firewall(fault @ (RulesFault::Missing | RulesFault::Unrecorded)) = cause
+            && self.0.required_rules.load().check().fails_closed(fault)
+        {
+            return "their firewall rules are not loaded or not confirmed, and without them their \
+                routes wait; enable ward-gateway-rules-follow, and see its log"
+                .to_owned();
+        }
         let no_lease = self.0.no_lease.load();
         match (cause, no_lease.as_ref()) {
             (Cause::Revoked | Cause::NoLease, Some(refused)) => {
@@ -509,7 +518,8 @@ fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
 }
 
 impl Cause {
-    const ALL: [Self; 26] = [
+    const ALL: [Self; 27] = [
+        Self::NoBackstop,
         Self::NoFailover,
         Self::BridgeBlocked,
         Self::Firewall(RulesFault::SomeDropped),
@@ -560,6 +570,7 @@ impl Cause {
             | Self::NoAddress(Extent::Some) => "partly_served",
             Self::Archive(_, false) => "not_archived",
             Self::Firewall(RulesFault::Unconfirmed | RulesFault::Unrecorded)
+            | Self::NoBackstop
             | Self::NoFailover
             | Self::StaleAddress => AT_RISK,
         }
@@ -572,6 +583,7 @@ impl Cause {
             Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)) => "CABLES_SWAPPED",
             Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => "HOST_FIREWALL",
             Self::BridgeBlocked => routes::BRIDGE_BLOCKED,
+            Self::NoBackstop => routes::NO_BACKSTOP,
             Self::Firewall(_) => routes::NO_FIREWALL_RULES,
             Self::NoFailover => "NO_FAILOVER",
             Self::NoLease => "NO_LEASE",
@@ -604,6 +616,11 @@ impl Cause {
                 DroppedTraffic::REMEDY
             }
             Self::BridgeBlocked => DroppedTraffic::BRIDGED_EXPLANATION,
+            Self::NoBackstop => {
+                "its host has no backstop, so it would pass plain text after a flush of nftables; \
+                    restart ward-gateway-rules-follow, and check the modules: sch_ingress and \
+                    cls_bpf with `tc` on a box, xfrm_user on a router"
+            }
             Self::Firewall(RulesFault::Missing) => {
                 "their firewall rules are not loaded, so their packets pass this gateway \
                     unencrypted; enable ward-gateway-rules-follow"

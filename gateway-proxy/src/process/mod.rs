@@ -2,6 +2,7 @@
 //! here; bytes move on the data threads of [`threads`].
 
 mod admin_server;
+mod answer_files;
 mod bound_config;
 mod cluster_routes;
 mod containment_sync;

@@ -301,12 +301,20 @@ impl LiveFlow {
 
     /// Gives its conversation the link, if the flow has reached its server.
     fn link(&self, events: &mut Events) -> bool {
-        let is_accepted = self.counters.is_accepted.load(Ordering::Relaxed);
+        let is_accepted = self.has_reached_peer();
         if let Some(tls) = self.tls.filter(|_| is_accepted && !self.is_poll()) {
             let mut conversation = self.conversation.borrow_mut();
             conversation.set_link(&self.peer, tls, (self.is_plaintext, self.since), events);
         }
         is_accepted
+    }
+
+    /// An edge also opens UDP sessions by itself, which shows nothing about their devices.
+    fn has_reached_peer(&self) -> bool {
+        let key = &self.conversation.borrow().key;
+        let is_empty_session =
+            key.protocol.is_udp() && !key.is_reverse && self.counters.bytes() == [0; 2];
+        self.counters.is_accepted.load(Ordering::Relaxed) && !is_empty_session
     }
 
     /// Whether it sends datagrams to a device, which needs no host at that address.
@@ -334,7 +342,7 @@ impl LiveFlow {
         let is_same = total == self.counted
             && answers == self.counted_answers
             && self.rejections == [None; 2];
-        if is_same || !self.counters.is_accepted.load(Ordering::Relaxed) {
+        if is_same || !self.has_reached_peer() {
             return None;
         }
         let more = Traffic {

@@ -14,6 +14,7 @@ mod conversation;
 mod devices;
 mod events;
 mod exchange;
+mod firewall_gaps;
 mod flows;
 mod latest;
 mod limits;
@@ -45,7 +46,7 @@ pub(crate) use queue::{
     archive_gap, audited, certificate, flow_cut, flow_observed, is_enabled, refused,
 };
 pub(crate) use sample::{Sampler, flow_opened};
-pub(crate) use sender::port_changed;
+pub(crate) use sender::{connected_from, port_changed};
 pub use state::ReportingStatus;
 
 use self::limits::{STOP_SEND_TIMEOUT, STOP_WRITE_TIMEOUT};
@@ -89,6 +90,7 @@ impl Reporter {
         let options = ObserverOptions {
             counters_interval: settings.counters_interval,
             is_edge: matches!(config.role, RoleConfig::Edge(_)),
+            state_dir: config.state_dir.clone(),
             is_process_start,
             announce_flows,
         };

@@ -1,5 +1,6 @@
 //! The observer's thread: turns observations into events, and logs them.
 
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -7,6 +8,7 @@ use collector_api::v1::{self, record::Event};
 
 use super::devices::Devices;
 use super::events::Events;
+use super::firewall_gaps::FirewallGaps;
 use super::flows::Flows;
 use super::limits::{
     DRAIN_OBSERVATIONS_MAX, HOUR, RESEND_INTERVAL, SCAN_INTERVAL, SWEEP_INTERVAL,
@@ -23,6 +25,7 @@ pub(super) struct ObserverOptions {
     pub(super) counters_interval: Duration,
     /// An edge logs counters; a core's would be the same bytes again.
     pub(super) is_edge: bool,
+    pub(super) state_dir: PathBuf,
     /// It starts with the process, not by a reload.
     pub(super) is_process_start: bool,
     /// Announces all open flows again.
@@ -36,6 +39,7 @@ struct Observer<'a> {
     devices: Devices,
     tallies: Tallies,
     neighbours: Neighbours,
+    firewall_gaps: FirewallGaps,
     ticked_at: Instant,
     swept_at: Instant,
     scanned_at: Instant,
@@ -97,6 +101,7 @@ impl<'a> Observer<'a> {
         Self {
             shared,
             counters_interval: options.counters_interval,
+            firewall_gaps: FirewallGaps::new(options.state_dir.clone()),
             options,
             flows: Flows::default(),
             devices: Devices::default(),
@@ -174,6 +179,11 @@ impl<'a> Observer<'a> {
         if has_news {
             self.shared.appended.notify_one();
         }
+
+        self.firewall_gaps.log(|records| {
+            self.shared.spool().append(records, is_last);
+            self.shared.appended.notify_one();
+        });
     }
 
     /// Whether everything is to be logged again, because this gateway or the collector has lost

@@ -1,10 +1,13 @@
 //! The sender's thread: sends the spool's records until they are acknowledged, and what is active.
 
-use std::sync::Arc;
+use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use arc_swap::ArcSwapOption;
+use collector_api::limits::SOURCE_ADDRESSES_MAX;
 use collector_api::{CollectorClient, v1};
 use common::backoff::{Backoff, jitter};
 use tokio::time::{sleep, timeout};
@@ -23,6 +26,20 @@ pub(crate) fn port_changed(report: (v1::PortStatus, v1::PortAudit)) {
 }
 
 static PORT: ArcSwapOption<(v1::PortStatus, v1::PortAudit)> = ArcSwapOption::const_empty();
+
+/// Notes this edge's address in a connection to a device. Sensors see that connection too, and it
+/// must not count as one past Ward.
+pub(crate) fn connected_from(address: IpAddr) {
+    let mut sources = sources();
+    if sources.len() < SOURCE_ADDRESSES_MAX {
+        sources.insert(address.to_canonical());
+    }
+}
+
+fn sources() -> MutexGuard<'static, BTreeSet<IpAddr>> {
+    static SOURCES: Mutex<BTreeSet<IpAddr>> = Mutex::new(BTreeSet::new());
+    SOURCES.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// Runs until the observer has logged its last event, and a moment longer.
 pub(super) async fn run(shared: &Shared, client: &CollectorClient) {
@@ -122,6 +139,7 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, SendErro
     let request = v1::ReportRequest {
         port,
         port_audit,
+        source_addresses: sources().iter().map(ToString::to_string).collect(),
         records: outgoing.take_records(),
         backlog,
         activity: active.iter().map(activity).collect(),

@@ -220,6 +220,14 @@ impl LocalConnection {
         }
     }
 
+    /// Of a connection that this gateway has opened.
+    pub(crate) fn source_addr(&self) -> Option<SocketAddr> {
+        match &self.transport {
+            Transport::Tcp(tcp) => tcp.local_addr().ok(),
+            Transport::Udp(session) => session.source_addr(),
+        }
+    }
+
     /// Moves it to the runtime of the thread that calls.
     ///
     /// # Errors

@@ -519,6 +519,8 @@ fn start_edge(
         from: networks(setup.from),
         accept_proxy: networks(setup.accept_proxy),
         transparent: false,
+        answer_ports: Vec::new(),
+        is_on_box: false,
         tls: setup.segment.clone().map(Arc::new),
         cores: vec![core.clone()],
         service: setup.service.parse().unwrap(),

@@ -14,7 +14,7 @@ use ipnet::IpNet;
 use kms_client::model::{
     BypassedRoute, ContainLevel, Containment, EntryStatus, GatewayCondition, Route,
 };
-use routes::{BRIDGE_BLOCKED, FIREWALL_UNCONFIRMED};
+use routes::{BRIDGE_BLOCKED, FIREWALL_UNCONFIRMED, NO_BACKSTOP};
 use serde::Serialize;
 
 use crate::limits::AT_ONCE_MAX;
@@ -149,6 +149,15 @@ pub fn bridge_note(gateway: &str, condition: &GatewayCondition) -> Option<String
              include alarms; there, let it forward within the bridge, or set \
              net.bridge.bridge-nf-call-iptables and -ip6tables to 0"
         )
+    })
+}
+
+/// A warning if this box does not fail closed.
+#[must_use]
+pub fn backstop_note(gateway: &str, condition: &GatewayCondition) -> Option<String> {
+    let lacks_it = condition.faults.iter().any(|it| it.reason == NO_BACKSTOP);
+    lacks_it.then(|| {
+        format!("{gateway} has no backstop, so it would pass plain text after a flush of nftables")
     })
 }
 

@@ -66,7 +66,7 @@ impl Impact {
         let mut impact = Self {
             stops,
             continues,
-            past_ward: past_ward.map(|peer| peer.name.clone()).collect(),
+            past_ward: past_ward.map(crate::row::Peer::label).collect(),
             firewalls: firewalls.map(|it| it.id.clone()).collect(),
             criticality: row.criticality.clone(),
             contact: row.contact.clone(),

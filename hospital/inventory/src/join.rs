@@ -1,7 +1,6 @@
 //! Makes the row of a device or of an unknown host.
 
 use std::cmp::Reverse;
-use std::net::SocketAddr;
 
 use collector_api::refusal::RefusalReason;
 use collector_api::{fact, v1};
@@ -15,6 +14,7 @@ use crate::diagnose::{Cause, Diagnoser};
 use crate::field::Field;
 use crate::gateway_row::GatewayRow;
 use crate::limits::{NEW_MS, PEER_CURRENT_MS};
+use crate::past_ward::{Direct, host_peer};
 use crate::phrases;
 use crate::row::{
     LastMetre, Peer, Protection, Revisions, Row, RowReverseRoute, RowRoute, Source, State,
@@ -35,8 +35,7 @@ pub(crate) struct Parts<'a> {
     /// Its position among the observed devices.
     pub(crate) observed: Option<usize>,
     pub(crate) hosts: Vec<&'a v1::Host>,
-    /// What its boxes have counted.
-    pub(crate) port_flows: Vec<&'a v1::PortFlow>,
+    pub(crate) direct: Direct<'a>,
     pub(crate) routes: Vec<&'a (Route, EntryStatus)>,
     pub(crate) reverse_routes: Vec<RowReverseRoute>,
 }
@@ -54,12 +53,7 @@ impl Join<'_> {
             .as_mut()
             .map(|it| std::mem::take(&mut it.conversations));
         let routes: Vec<_> = parts.routes.iter().map(|it| self.route(it)).collect();
-        let mut peers = peers(conversations.unwrap_or_default(), &routes);
-        let past_ward = parts.hosts.iter().flat_map(|host| &host.peers);
-        let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= since_ms);
-        let past_ward = past_ward.filter(|it| routes.iter().all(|path| path.listen != it.address));
-        peers.extend(past_ward.map(|it| host_peer(it, Protection::PastWard)));
-        add_port_peers(&mut peers, &parts.port_flows, &routes, since_ms);
+        let peers = peers(conversations.unwrap_or_default(), &routes);
         let document = self.declared.documents.get(&device.id);
         let absences = self.declared.absences(device).iter();
         let absences = absences.filter(|it| it.period_ms.end > self.now_ms);
@@ -88,6 +82,7 @@ impl Join<'_> {
         row.refusal = refusal.cloned().map(Box::new);
         row.gateway = gateway(&row, device);
         row.is_port_filtered = self.is_port_filtered(device);
+        parts.direct.add_to(&mut row, &self.diagnoser);
         self.summarize(&mut row);
         row.state = self.state(&row, device);
         row.is_order_unconfirmed = row.state == State::Contained
@@ -160,6 +155,7 @@ impl Join<'_> {
         let protection = current.iter().map(|peer| peer.protection).min();
         // Traffic of the past shows an exposure, but no protection of today.
         let is_current = row.last_seen_ms + PEER_CURRENT_MS >= self.now_ms
+            && !row.coverage.is_incomplete()
             && !row.routes.iter().any(RowRoute::fails_at_edge);
         let protection =
             protection.filter(|weakest| is_current || *weakest <= Protection::PastWard);
@@ -272,53 +268,8 @@ fn peer((conversation, protection): (v1::Conversation, Protection)) -> Peer {
         first_seen_ms: conversation.first_seen_ms,
         last_seen_ms: conversation.last_seen_ms.max(conversation.first_seen_ms),
         protection,
-        refused: false,
         conversation: Some(conversation),
-    }
-}
-
-fn host_peer(peer: &v1::HostPeer, protection: Protection) -> Peer {
-    Peer {
-        name: peer.address.clone(),
-        protocol: peer.transport.clone(),
-        first_seen_ms: peer.first_seen_ms,
-        last_seen_ms: peer.last_seen_ms,
-        protection,
-        refused: peer.refused,
-        conversation: None,
-    }
-}
-
-/// Adds the destinations that a box has counted. As for a sensor, they are those of TCP and UDP,
-/// with DNS and NTP. A box does not count DHCP, and does not know when a flow was first seen.
-fn add_port_peers(
-    peers: &mut Vec<Peer>,
-    flows: &[&v1::PortFlow],
-    routes: &[RowRoute],
-    since_ms: u64,
-) {
-    for flow in flows {
-        let is_own = flow.direction == "out" && flow.packets > 0 && flow.last_seen_ms >= since_ms;
-        if !is_own || routes.iter().any(|route| route.takes(flow)) {
-            continue;
-        }
-        let (Ok(ip), Ok(port @ 1..)) = (flow.peer.parse(), u16::try_from(flow.port)) else {
-            continue;
-        };
-        let name = SocketAddr::new(ip, port).to_string();
-        let known = peers
-            .iter_mut()
-            .find(|it| it.name == name && it.protocol == flow.transport);
-        match known {
-            Some(peer) => peer.last_seen_ms = peer.last_seen_ms.max(flow.last_seen_ms),
-            None => peers.push(Peer {
-                name,
-                protocol: flow.transport.clone(),
-                last_seen_ms: flow.last_seen_ms,
-                protection: Protection::PastWard,
-                ..Peer::default()
-            }),
-        }
+        ..Peer::default()
     }
 }
 
@@ -404,5 +355,8 @@ fn finish(mut row: Row) -> Row {
         Some(LastMetre::Cable) => "all but the last metre (cable)",
         Some(LastMetre::Network) | None => row.protection.label(),
     };
+    if row.is_in_service() && !row.peers.is_empty() {
+        row.protection_note = row.coverage.note();
+    }
     row
 }

@@ -9,6 +9,7 @@
 //! * The fields that people declare of a device: `field/table.rs`
 //! * A device's name and state: `join.rs`
 //! * The protection of a conversation: `protection.rs`; of the whole device: `join.rs`
+//! * What counts as traffic past Ward: `past_ward.rs`; how much of it is seen: `coverage.rs`
 //! * Its class: `class.rs`
 //! * The addresses that it has now: `addresses.rs`
 //! * When two spellings are the same software version: `software_version.rs`
@@ -27,6 +28,7 @@ mod attention;
 mod class;
 pub mod containment;
 mod corrected;
+mod coverage;
 mod current_refusal;
 mod declared;
 mod declared_mac;
@@ -44,6 +46,7 @@ mod last_metre;
 pub mod limits;
 mod notice;
 mod observed;
+mod past_ward;
 pub mod phrases;
 mod port_mode;
 mod protection;
@@ -59,6 +62,7 @@ pub mod testing;
 pub mod version_change;
 
 pub use attention::{Attention, AttentionKind};
+pub use coverage::Coverage;
 pub use declared::{Declared, Gateway, Stored};
 pub use declared_mac::{ObservedMacs, has_unexplained_mac, match_declared_macs, observed_macs};
 pub use detail::Detail;
@@ -77,6 +81,7 @@ pub use port_mode::{PortMode, release_warning};
 pub use query::{Query, Sort};
 pub use refusals::Refusals;
 pub use row::{
-    Compared, LastMetre, Peer, Protection, Revisions, Row, RowReverseRoute, RowRoute, Source, State,
+    Cleared, Compared, LastMetre, Peer, Protection, Revisions, Row, RowReverseRoute, RowRoute,
+    Source, State,
 };
 pub use snapshot::Snapshot;

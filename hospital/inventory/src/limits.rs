@@ -10,6 +10,9 @@ pub const NEW_MS: u64 = 7 * DAY_MS;
 /// A peer counts for a device's protection until the device has been active so long without it.
 pub const PEER_CURRENT_MS: u64 = 30 * DAY_MS;
 
+/// An older audit of a box's port is no evidence.
+pub(crate) const AUDIT_AGE_MAX_MS: u64 = 5 * 60 * 1_000;
+
 /// An answer is evidence for three usual pauses of its conversation, and at least for this time.
 pub(crate) const LATELY_MIN: Duration = Duration::from_secs(30);
 

@@ -25,7 +25,9 @@ pub struct Observed {
     pub devices: Vec<v1::ObservedDevice>,
     /// What was seen outside of Ward's routes.
     pub hosts: Vec<v1::Host>,
-    /// What the boxes with one device have counted on its port.
+    /// Who has connected to devices there.
+    pub clients: Vec<v1::DeviceClient>,
+    /// What the boxes have counted on their ports.
     pub port_audits: Vec<v1::PortAudit>,
     /// The latest refusals of all devices and of unknown addresses, and the latest rejections.
     pub refusals: Vec<v1::Event>,
@@ -67,11 +69,13 @@ impl Observed {
         let mut calls = Vec::new();
         for reporter in &self.status.reporters {
             if let Some(port) = &reporter.port
-                && let [id] = &port.devices[..]
-                && only.is_none_or(|only| only == id.as_str())
+                && port
+                    .devices
+                    .iter()
+                    .any(|id| only.is_none_or(|only| only == id))
             {
                 let gateway = reporter.gateway.clone();
-                device_ids.push(id.clone());
+                device_ids.push(port.devices.clone());
                 calls.push(Box::pin(
                     collector.get_port_audit(v1::GetPortAuditRequest { gateway }),
                 ));
@@ -85,8 +89,8 @@ impl Observed {
         };
         match within(collector, COLLECTOR_WAIT, all).await {
             Ok(answers) => {
-                for (id, answer) in device_ids.iter().zip(answers) {
-                    let audit = answer.audit.filter(|it| it.devices == [id.as_str()]);
+                for (ids, answer) in device_ids.iter().zip(answers) {
+                    let audit = answer.audit.filter(|it| it.devices == *ids);
                     self.port_audits.extend(audit);
                 }
             }
@@ -146,18 +150,22 @@ impl Observed {
             Ok(answers) => answers,
             Err(error) => return Self::failed(&error),
         };
-        let (hosts, notices) = match hosts {
-            Ok(list) => (list.hosts, Vec::new()),
+        let (list, notices) = match hosts {
+            Ok(list) => (list, Vec::new()),
             // A collector without discovery has no hosts.
-            Err(error) if error.reason() == Reason::VersionNewer => (Vec::new(), Vec::new()),
-            Err(error) => (Vec::new(), vec![format!("without unknown hosts: {error}")]),
+            Err(error) if error.reason() == Reason::VersionNewer => Default::default(),
+            Err(error) => (
+                v1::ListHostsResponse::default(),
+                vec![format!("without unknown hosts: {error}")],
+            ),
         };
         Self {
             now_ms: Some(status.now_ms),
             failure: None,
             is_outdated: false,
             devices,
-            hosts,
+            hosts: list.hosts,
+            clients: list.clients,
             port_audits: Vec::new(),
             refusals: Vec::new(),
             status,

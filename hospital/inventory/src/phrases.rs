@@ -47,7 +47,8 @@ pub fn make(vendor: &str, model: &str) -> String {
 pub(crate) fn talks_to(peers: &[Peer]) -> String {
     let phrase = |peer: &Peer| {
         let kinds = peer.conversation.iter().flat_map(|it| &it.message_kinds);
-        let parts = [&peer.name].into_iter().chain(kinds.take(2));
+        let label = peer.label();
+        let parts = [&label].into_iter().chain(kinds.take(2));
         let parts: Vec<_> = parts.map(String::as_str).collect();
         parts.join(" ") + if peer.refused { " (refused)" } else { "" }
     };

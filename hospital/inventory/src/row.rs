@@ -1,5 +1,6 @@
 //! One device or unknown host: what was declared beside what was observed.
 
+use std::net::SocketAddr;
 use std::sync::OnceLock;
 
 use collector_api::v1;
@@ -7,6 +8,7 @@ use kms_client::documents::Class;
 use kms_client::model::{Absence, Containment, ReverseRoute};
 use serde::{Deserialize, Serialize};
 
+use crate::coverage::Coverage;
 use crate::field::{Field, Fields, criticality_rank, macs_in, normal_mac, same_model};
 
 /// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
@@ -51,6 +53,16 @@ pub struct Row {
     pub protected: &'static str,
     /// What is between it and its edge gateway, if all but the last metre is protected.
     pub last_metre: Option<LastMetre>,
+    /// How much of its traffic past Ward is seen.
+    pub coverage: Coverage,
+    /// What `protection` leaves open, for people; may be empty.
+    pub protection_note: &'static str,
+    /// For how long its box has observed it.
+    #[serde(skip)]
+    pub audited_ms: u64,
+    /// What was seen past Ward and does not count, with the reason.
+    #[serde(skip)]
+    pub cleared_peers: Vec<(Peer, Cleared)>,
     /// Whether its box applies containment orders to all traffic of its port.
     #[serde(skip)]
     pub is_port_filtered: bool,
@@ -193,7 +205,8 @@ pub enum Protection {
     /// TLS from the device to the server.
     #[serde(rename = "all_the_way")]
     EndToEnd,
-    /// No traffic was seen in the last 30 days, or since its route has failed.
+    /// No traffic was seen in the last 30 days, or since its route has failed, or the audit of its
+    /// box is incomplete.
     #[default]
     NotKnown,
 }
@@ -210,8 +223,13 @@ pub enum LastMetre {
 /// Whom a device or host talks to.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Peer {
-    /// The service; past Ward, `IP:PORT`.
+    /// The service; past Ward, `IP:PORT`, or only the IP address with `device_port`.
     pub name: String,
+    /// Past Ward, if the peer connects to the device: the port that it connects to.
+    pub device_port: Option<u16>,
+    /// Past Ward: whether a box has seen it, and not only a sensor.
+    #[serde(skip)]
+    pub is_seen_by_box: bool,
     /// Such as `hl7`; past Ward, `tcp` or `udp`.
     pub protocol: String,
     pub first_seen_ms: u64,
@@ -221,6 +239,15 @@ pub struct Peer {
     pub refused: bool,
     /// Gateways, server, TLS, kinds of message and volume; `None` past Ward.
     pub conversation: Option<v1::Conversation>,
+}
+
+/// Why a peer that was seen past Ward does not count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cleared {
+    Filtered,
+    Routed,
+    OwnEdge,
+    Scan,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -509,6 +536,38 @@ pub(crate) fn is_same(field: Field, a: &str, b: &str) -> bool {
         number.unwrap_or(&text).to_owned()
     };
     a == b || normal(a) == normal(b)
+}
+
+impl Peer {
+    /// Past Ward: its IP address, with the port that is connected to at either end.
+    #[must_use]
+    pub fn direct_address(&self) -> Option<SocketAddr> {
+        match self.device_port {
+            Some(port) => Some(SocketAddr::new(self.name.parse().ok()?, port)),
+            None => self.name.parse().ok(),
+        }
+    }
+
+    /// Its name, with the device's port if it connects to that.
+    #[must_use]
+    pub fn label(&self) -> String {
+        match self.device_port {
+            Some(port) => format!("{} (to its port {port})", self.name),
+            None => self.name.clone(),
+        }
+    }
+}
+
+impl Cleared {
+    #[must_use]
+    pub fn sentence(self) -> &'static str {
+        match self {
+            Self::Filtered => "Its box now drops these connections.",
+            Self::Routed => "A route has replaced these connections.",
+            Self::OwnEdge => "These connections are those of its edge gateway.",
+            Self::Scan => "These connections were part of a scan.",
+        }
+    }
 }
 
 impl RowRoute {

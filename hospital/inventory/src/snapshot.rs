@@ -270,6 +270,7 @@ fn parts_by_device<'a>(
     for route in &declared.routes {
         if let Some(parts) = parts.get_mut(&*route.0.device) {
             parts.routes.push(route);
+            parts.direct.has_inline_route |= route.0.profile.as_deref() == Some(routes::INLINE);
         }
     }
     for stored in &declared.reverse_routes {
@@ -288,12 +289,15 @@ fn parts_by_device<'a>(
         }
     }
     for audit in &observed.port_audits {
-        if let Some(parts) = audit
-            .devices
-            .first()
-            .and_then(|id| parts.get_mut(id.as_str()))
-        {
-            parts.port_flows.extend(&audit.flows);
+        for id in &audit.devices {
+            if let Some(parts) = parts.get_mut(id.as_str()) {
+                parts.direct.audits.push(audit);
+            }
+        }
+    }
+    for client in &observed.clients {
+        if let Some(parts) = parts.get_mut(&*client.device_id) {
+            parts.direct.clients.push(client);
         }
     }
     (parts, unlisted)

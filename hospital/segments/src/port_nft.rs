@@ -11,24 +11,34 @@ use inventory::PortMode;
 /// No table that is named after a gateway has a hyphen.
 pub const TABLE: &str = "bridge ward-port";
 
+/// An element of a set lasts so long after its last packet.
+pub const TIMEOUT_MS: u64 = common::time::DAY_MS;
+
+/// A packet has a payload if it matches one of these. nft cannot subtract the length of
+/// TCP's header, but the end of a write has the flag PSH, and no headers are longer than this.
+pub const HAS_PAYLOAD: [&str; 4] = [
+    "tcp flags & (syn | rst | psh | ack) == psh | ack",
+    "meta protocol ip meta l4proto tcp ip length > 80",
+    "meta protocol ip6 meta l4proto tcp ip6 length > 60",
+    "udp length > 8",
+];
+
 /// The script for `nft -f`. It replaces the rules, and leaves what the sets have counted.
 /// `interface` must be checked by the caller.
 #[must_use]
 pub fn script(filter: &PortFilter, interface: &str) -> String {
-    let mut body = "counter sent {}\n".to_owned();
+    let mut body = "counter sent {}\n".to_owned() + &set("macs", "ether_addr");
     for side in SIDES {
         for (name, key) in SETS {
-            body += &format!(
-                "set {}_{name} {{ type {key}; size 1024; flags dynamic, timeout; timeout 1d; }}\n",
-                side.own
-            );
+            body += &set(&format!("{}_{name}", side.own), key);
         }
     }
     for side in SIDES {
         body += &chain(&format!("observe_{}", side.own), &side.observe());
         body += &chain(&format!("filter_{}", side.own), &side.filter(filter));
     }
-    let hook = |position| format!("type filter hook {position}; policy accept;");
+    body += &transfer_chains(interface);
+
     // Before other programs' filters, whose drops a box counts. A loaded chain cannot change its
     // priority, and releases have one named `forward`.
     let forward = [
@@ -49,6 +59,27 @@ pub fn script(filter: &PortFilter, interface: &str) -> String {
     }
     body += &(chain("bridged", &forward) + &chain("input", &input));
     format!("table {TABLE}\nflush table {TABLE}\ntable {TABLE} {{\n{body}}}\n")
+}
+
+/// The chains that count the data which has passed, for the device's protection.
+fn transfer_chains(interface: &str) -> String {
+    let mut chains = String::new();
+    for side in SIDES {
+        chains += &chain(&format!("data_{}", side.own), &side.count_data());
+        chains += &chain(&format!("passed_{}", side.own), &side.select_data());
+    }
+
+    let learn = [
+        hook("prerouting priority filter"),
+        format!("iifname \"{interface}\" update @macs {{ ether saddr }}"),
+    ];
+    // Behind all filters. Broadcasts and flooded frames reach the port too, and are for others.
+    let passed = [
+        hook("forward priority 1000"),
+        format!("iifname \"{interface}\" goto passed_out"),
+        format!("oifname \"{interface}\" ether daddr @macs goto passed_in"),
+    ];
+    chains + &chain("learn", &learn) + &chain("passed", &passed)
 }
 
 /// The packets from the device, or those to it.
@@ -123,7 +154,6 @@ impl Side {
     /// Counts each packet under an entry that would let it pass.
     fn observe(self) -> Vec<String> {
         let own = self.own;
-        let other = self.other;
         let peer = self.peer;
         let mut rules = Vec::from_iter((own == Direction::Out).then(|| COUNT_SENT.to_owned()));
         rules.push(format!(
@@ -132,14 +162,6 @@ impl Side {
         for family in FAMILIES {
             let address = format!("{} {peer}", family.ip);
             let version = family.version;
-            let [to, from] =
-                ["dport", "sport"].map(|it| format!("{address} . meta l4proto . th {it}"));
-            let [opened, answered] = [own, other].map(|it| format!("@{it}_ports{version}"));
-            let request = format!("update {opened} {{ {to} counter }} return");
-            let answer = format!("update {answered} {{ {from} counter }} return");
-            // A lookup that finds an element counts the packet too, so all are negated.
-            let is_new = format!("{to} != {opened}");
-            let is_no_answer = format!("{from} != {answered}");
             rules.extend([
                 format!("{} return", family.later_fragment),
                 format!("{} type echo-reply return", family.icmp),
@@ -147,14 +169,64 @@ impl Side {
                     "meta l4proto != {{ tcp, udp }} update @{own}_others{version} \
                      {{ {address} . meta l4proto counter }} return"
                 ),
-                format!("tcp flags & (syn | ack) == syn {request}"),
-                format!("{is_no_answer} {is_new} {TO_CLIENT_PORT} {answer}"),
-                format!("{is_no_answer} {request}"),
-                answer,
             ]);
+            rules.extend(self.count(family, "ports"));
         }
         rules
     }
+
+    /// Leaves out what a port scan or a refused connection consists of.
+    fn select_data(self) -> Vec<String> {
+        let later_fragments = FAMILIES.map(|family| family.later_fragment);
+        let ignored = later_fragments.into_iter().chain(self.always);
+
+        // A device does not scan: a connection of its own counts as soon as it is accepted.
+        let accepted =
+            (self.own == Direction::In).then_some("tcp flags & (syn | ack) == syn | ack");
+        let selected = HAS_PAYLOAD.into_iter().chain(accepted);
+
+        let mut rules: Vec<_> = ignored.map(|test| format!("{test} return")).collect();
+        rules.extend(selected.map(|test| format!("{test} goto data_{}", self.own)));
+        rules
+    }
+
+    fn count_data(self) -> Vec<String> {
+        FAMILIES.map(|family| self.count(family, "data")).concat()
+    }
+
+    /// Counts a packet of TCP or UDP in one of these sets, as a request or as an answer.
+    fn count(self, family: Family, sets: &str) -> Vec<String> {
+        let Self { own, other, .. } = self;
+        let version = family.version;
+        let address = format!("{} {}", family.ip, self.peer);
+        let [to, from] = ["dport", "sport"].map(|it| format!("{address} . meta l4proto . th {it}"));
+        let request = format!("update @{own}_{sets}{version} {{ {to} counter }} return");
+        let answer = format!("update @{other}_{sets}{version} {{ {from} counter }} return");
+
+        // A lookup that finds an element counts the packet too, so all are negated.
+        let is_new = format!("{to} != @{own}_ports{version}");
+        let is_no_answer = format!("{from} != @{other}_ports{version}");
+        let is_guessed_answer = format!("{is_no_answer} {is_new} {TO_CLIENT_PORT}");
+
+        // An update fails if its set is full. The packet must then not count for the other side.
+        vec![
+            format!("tcp flags & (syn | ack) == syn {request}"),
+            format!("{is_guessed_answer} {answer}"),
+            format!("{is_guessed_answer} return"),
+            format!("{is_no_answer} {request}"),
+            format!("{is_no_answer} return"),
+            answer,
+        ]
+    }
+}
+
+fn set(name: &str, key: &str) -> String {
+    let seconds = TIMEOUT_MS / 1000;
+    format!("set {name} {{ type {key}; size 1024; flags dynamic, timeout; timeout {seconds}s; }}\n")
+}
+
+fn hook(position: &str) -> String {
+    format!("type filter hook {position}; policy accept;")
 }
 
 fn chain(name: &str, rules: &[String]) -> String {
@@ -208,7 +280,9 @@ const SIDES: [Side; 2] = [
 ];
 
 /// Each holds more than an audit does, so that a full set shows as a full audit.
-const SETS: [(&str, &str); 5] = [
+const SETS: [(&str, &str); 7] = [
+    ("data4", "ipv4_addr . inet_proto . inet_service"),
+    ("data6", "ipv6_addr . inet_proto . inet_service"),
     ("ports4", "ipv4_addr . inet_proto . inet_service"),
     ("ports6", "ipv6_addr . inet_proto . inet_service"),
     ("others4", "ipv4_addr . inet_proto"),

@@ -255,6 +255,9 @@ pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";
 /// The reason in a box's health while another firewall on its host drops traffic without a route.
 pub const BRIDGE_BLOCKED: &str = "BRIDGE_BLOCKED";
 
+/// The reason in a box's health while a flush of nftables would let its device pass in plain text.
+pub const NO_BACKSTOP: &str = "NO_BACKSTOP";
+
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);
 

@@ -106,6 +106,7 @@ declare namespace collector {
     is_firmware_stated: boolean;
     feed: string;
     peer_address: string;
+    client_address: string;
   }
   interface Fact {
     name: string;
@@ -257,6 +258,7 @@ declare namespace collector {
     logged_since_ms: number;
     logged_until_ms: number;
     match_reason: string;
+    scanned_ms: number;
   }
   interface HostAlert {
     kind: string;
@@ -433,6 +435,7 @@ declare namespace collector {
     packets: number;
     last_seen_ms: number;
     kernel_packets: number;
+    forbidden_ms: number;
   }
   interface PortStatus {
     devices: string[];
@@ -465,6 +468,7 @@ declare namespace collector {
     ignored: number;
     first_report_ms: number;
     port: PortStatus | null;
+    source_addresses: string[];
   }
   interface RuleAudit {
     rules: string;

@@ -27,6 +27,9 @@ pub struct ReportRequest {
     /// Sent with `port`.
     #[prost(message, optional, tag = "8")]
     pub port_audit: ::core::option::Option<PortAudit>,
+    /// The IP addresses from which an edge has connected to devices for reverse routes.
+    #[prost(string, repeated, tag = "9")]
+    pub source_addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// What a box does on its device's port.
 #[derive(serde::Serialize)]
@@ -69,6 +72,16 @@ pub struct PortAudit {
     /// Whether they are permitted or not.
     #[prost(message, repeated, tag = "6")]
     pub flows: ::prost::alloc::vec::Vec<PortFlow>,
+    /// The flows in which data of TCP or UDP has passed the box, from the device or to its own MAC
+    /// address. Only such packets are counted, and those that accept a connection of the device.
+    #[prost(message, repeated, tag = "7")]
+    pub transfers: ::prost::alloc::vec::Vec<PortFlow>,
+    /// When there were last too many transfers to store; 0 for never.
+    #[prost(uint64, tag = "8")]
+    pub transfers_overflow_ms: u64,
+    /// When the transfers were last read; 0 if the box or the collector is too old to have them.
+    #[prost(uint64, tag = "9")]
+    pub transfers_read_ms: u64,
 }
 /// The packets between a device and one port of a peer, or a peer and one port of the device.
 #[derive(serde::Serialize)]
@@ -95,6 +108,9 @@ pub struct PortFlow {
     /// The kernel's count at the last reading.
     #[prost(uint64, tag = "7")]
     pub kernel_packets: u64,
+    /// Since when the port's filter forbids it; 0 if it does not.
+    #[prost(uint64, tag = "8")]
+    pub forbidden_ms: u64,
 }
 /// The records are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -186,7 +202,7 @@ pub struct Record {
     /// Absent if the gateway is newer than the reader.
     #[prost(
         oneof = "record::Event",
-        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
+        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
     )]
     pub event: ::core::option::Option<record::Event>,
 }
@@ -231,6 +247,9 @@ pub mod record {
         /// Flows were admitted under the containment level `observe`.
         #[prost(message, tag = "17")]
         FlowsObserved(super::FlowsObserved),
+        /// The gateway's host has lacked its firewall rules, and has them again.
+        #[prost(message, tag = "18")]
+        FirewallGap(super::FirewallGap),
     }
 }
 /// Names a conversation: a device, its peer and the protocol.
@@ -405,6 +424,22 @@ pub struct ArchiveGap {
     /// How many; 0 if that is unknown.
     #[prost(uint64, tag = "2")]
     pub bytes: u64,
+}
+/// A period without firewall rules, which has ended at the record's time.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FirewallGap {
+    /// Its length.
+    #[prost(uint64, tag = "1")]
+    pub duration_ms: u64,
+    /// Whether it was not observed, so that the length counts from the last evidence of the rules.
+    #[prost(bool, tag = "2")]
+    pub upper_bound: bool,
+    /// What was missing: `nftables`, `routing` or `backstop`; a newer gateway may have others.
+    #[prost(string, repeated, tag = "3")]
+    pub missing: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether the remaining rules stopped routed traffic from passing in plain text.
+    #[prost(bool, tag = "4")]
+    pub failed_closed: bool,
 }
 /// A certificate that is used for the record's device.
 #[derive(serde::Serialize)]
@@ -955,6 +990,34 @@ pub struct ListHostsResponse {
     /// The hosts.
     #[prost(message, repeated, tag = "1")]
     pub hosts: ::prost::alloc::vec::Vec<Host>,
+    /// Who has connected to enrolled devices, and exchanged data with them.
+    #[prost(message, repeated, tag = "2")]
+    pub clients: ::prost::alloc::vec::Vec<DeviceClient>,
+}
+/// The connections from one address to one port of a device, as sensors have seen them.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeviceClient {
+    /// The device id.
+    #[prost(string, tag = "1")]
+    pub device_id: ::prost::alloc::string::String,
+    /// The client's IP address. It may be that of an edge gateway.
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+    /// `tcp` or `udp`.
+    #[prost(string, tag = "3")]
+    pub transport: ::prost::alloc::string::String,
+    /// The device's port.
+    #[prost(uint32, tag = "4")]
+    pub port: u32,
+    /// When one was first seen.
+    #[prost(uint64, tag = "5")]
+    pub first_seen_ms: u64,
+    /// When one last carried data.
+    #[prost(uint64, tag = "6")]
+    pub data_ms: u64,
+    /// How many ports of this transport the client has tried on the device, as far as they are stored.
+    #[prost(uint32, tag = "7")]
+    pub tried_ports: u32,
 }
 /// An IP address that was seen outside of Ward's routes.
 #[derive(serde::Serialize)]
@@ -1011,6 +1074,9 @@ pub struct Host {
     /// With a device: why it is or may be that one; a clause for people.
     #[prost(string, tag = "17")]
     pub match_reason: ::prost::alloc::string::String,
+    /// Its latest scan, or 0.
+    #[prost(uint64, tag = "18")]
+    pub scanned_ms: u64,
 }
 /// An open port.
 #[derive(serde::Serialize)]
@@ -2422,6 +2488,9 @@ pub struct Reporter {
     /// Absent unless it is a box, and has reported its port since the collector's start.
     #[prost(message, optional, tag = "12")]
     pub port: ::core::option::Option<PortStatus>,
+    /// Those that it has reported since the collector's start; see `ReportRequest`.
+    #[prost(string, repeated, tag = "13")]
+    pub source_addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Requests the audit of one box.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3377,6 +3446,9 @@ pub struct Evidence {
     /// With `feed`: the IP address at the other end of the connection.
     #[prost(string, tag = "10")]
     pub peer_address: ::prost::alloc::string::String,
+    /// With `open_port`: the IP address that has connected to it without a route.
+    #[prost(string, tag = "11")]
+    pub client_address: ::prost::alloc::string::String,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]

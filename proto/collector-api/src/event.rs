@@ -70,6 +70,9 @@ pub enum EventKind {
     Alarm,
     /// A gateway has admitted flows with the service `subject` under the level `observe`.
     FlowsObserved,
+    /// A gateway's host has lacked the firewall rules `subject`, for at least `before` and at most
+    /// `after` milliseconds.
+    FirewallGap,
 }
 
 /// The events that say that others are missing.

@@ -28,6 +28,15 @@ impl Evidence {
         }
     }
 
+    /// A client has connected to a port of the device without a route.
+    #[must_use]
+    pub fn of_client(transport: &str, client: &str, port: u16) -> Self {
+        Self {
+            client_address: client.to_owned(),
+            ..Self::of_open_port(transport, port.into())
+        }
+    }
+
     /// It was seen on a route of the service that the finding's subject names.
     #[must_use]
     pub fn of_conversation(is_reverse: bool) -> Self {

@@ -25,3 +25,6 @@ pub(crate) const CALL_MAX: Duration = Duration::from_secs(60);
 
 /// While a call waits: the time between pings, and for the answer to one.
 pub(crate) const PING_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The addresses from which one edge connects to devices.
+pub const SOURCE_ADDRESSES_MAX: usize = 256;

@@ -58,6 +58,9 @@ pub enum RefusalReason {
     DeviceUnreachable,
     /// The route's `allow` refuses a message; `detail` is `RULE: KIND`, or what was malformed.
     MessageRefused,
+    /// With `keep_source`, a server has sent to the device what no flow could carry, and the core's
+    /// host has not forwarded it. `detail` has the addresses.
+    AnswerDropped,
 }
 
 impl RefusalReason {

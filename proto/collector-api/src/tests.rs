@@ -29,14 +29,16 @@ fn names_are_the_released_ones() {
          tls_changed, plaintext_fallback, duplicate_hardware, duplicate_ae_title, refused, \
          rejected, flows_cut, archive_gap, silent, active_again, gateway_started, sequence_gap, \
          events_lost, store_lost, log_restored, clock_wrong, records_ignored, feed_added, \
-         feed_removed, advisory_changed, detail_deleted, audited, alarm, flows_observed",
+         feed_removed, advisory_changed, detail_deleted, audited, alarm, flows_observed, \
+         firewall_gap",
     );
     check::<AlarmRule>("unexpected-message, changed-identity, unusual-volume");
     check::<RefusalReason>(
         "SOURCE_DENIED, SERVICE_SOURCE_DENIED, SERVER_SOURCE_DENIED, NO_PROXY_HEADER, \
          DEVICE_CONTAINED, DENIED, NO_LEASE, CERTIFICATE_EXPIRED, SERVICE_UNKNOWN, OVERLOADED, \
          DEVICE_TLS, CORE_UNREACHABLE, TUNNEL_TLS, UPSTREAM_REFUSED, UPSTREAM_UNREACHABLE, \
-         UPSTREAM_TLS, ROUTE_LOOP, EDGE_UNREACHABLE, DEVICE_UNREACHABLE, MESSAGE_REFUSED",
+         UPSTREAM_TLS, ROUTE_LOOP, EDGE_UNREACHABLE, DEVICE_UNREACHABLE, MESSAGE_REFUSED, \
+         ANSWER_DROPPED",
     );
     check::<AlertKind>("vulnerability, clear-text, notice, signature");
     check::<Mechanism>("http-basic, http-bearer, http-query, http-form, mqtt, dicom, astm, ftp");

@@ -2,6 +2,7 @@
 //! printed and never run here. The rules accept every packet, and read only its headers.
 
 use ipnet::IpNet;
+use segments::port_nft::HAS_PAYLOAD;
 
 /// The script. It notes connections from and to `networks` that this host routes, and those that
 /// arrive at the interfaces `mirrors`.
@@ -96,6 +97,10 @@ fn chains(name: &str, ip: &str, own: &str, is_router: bool) -> String {
             answers += &format!("\n        {family} meta l4proto tcp {test} {answered}");
         }
     }
+
+    let data = HAS_PAYLOAD.map(|test| format!("{test} jump {name}_payload"));
+    let data = data.join("\n        ");
+
     // With the MAC address first, nft adds a test of the frame's type that a VLAN tag fails.
     format!(
         "    chain {name}_note {{
@@ -120,7 +125,12 @@ fn chains(name: &str, ip: &str, own: &str, is_router: bool) -> String {
         {family} {reverse} @{name}_first return
         {family} update @{name}_first {{ {key} }} goto {name}_note
     }}
+    chain {name}_payload {{
+        {family} {key} @{name}_in update @{name}_data {{ {key} }} return
+        {family} {reverse} @{name}_in update @{name}_data {{ {reverse} }}
+    }}
     chain {name}_answer {{
+        {data}
         {answers}
     }}
 "
@@ -139,11 +149,12 @@ fn hook(chain: &str, hook: &str, targets: &[&str]) -> String {
 }
 
 /// The ends of the sets' names, and what their elements have besides client, server and port:
-/// connections from the networks, those to them, those that were answered, and those whose client
-/// is a guess.
-const SETS: [(&str, &str); 4] = [
+/// connections from the networks, those to them, those of these with data, those that were
+/// answered, and those whose client is a guess.
+const SETS: [(&str, &str); 5] = [
     ("", " . ether_addr"),
     ("_in", ""),
+    ("_data", ""),
     ("_answered", ""),
     ("_first", ""),
 ];

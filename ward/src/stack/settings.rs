@@ -89,6 +89,7 @@ impl Settings<'_> {
             from: listener.sources(),
             accept_proxy: Vec::new(),
             transparent: false,
+            answer_ports: Vec::new(),
             tls: None,
             core: Some(core.to_string()),
             core_id: Some(ProcessName::Core.to_string()),

@@ -288,6 +288,7 @@ function conversations(data) {
     "conversations",
     peers.length === 0 && none("It has not talked to anybody."),
     byName.map((peer) => conversation(peer, data)),
+    data.row.protection_note !== "" && none(data.row.protection_note),
     rows.length > 0 && simpleTable("Routes", ["Route to", "From", "Connects to", "Server"], rows),
     reverse.length > 0 &&
       simpleTable("Reverse routes", ["Reverse route", "From", "Connects to", "Device"], reverse),
@@ -309,6 +310,7 @@ function conversation(peer, { row, history, now_ms: nowMs }) {
     peer.protocol.toUpperCase(),
     it?.message_kinds.join(", "),
     it?.id.reverse && "the server connects",
+    peer.device_port && `connects to the device's port ${peer.device_port}`,
     peer.refused && "refused",
     `last ${ago(peer.last_seen_ms, nowMs)}`,
     it?.answers?.accepted_ms && `accepted ${ago(it.answers.accepted_ms, nowMs)}`,
@@ -316,7 +318,7 @@ function conversation(peer, { row, history, now_ms: nowMs }) {
   ];
   return h(
     "article",
-    { "data-key": `${peer.name} ${peer.protocol} ${it?.id.reverse}` },
+    { "data-key": `${peer.name} ${peer.protocol} ${peer.device_port ?? it?.id.reverse}` },
     h(
       "header",
       {},

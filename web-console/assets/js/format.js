@@ -65,6 +65,7 @@ export function dateTime(ms) {
 /** @type {Record<string, string>} */
 const REASONS = {
   ARCHIVE_STALLED: "the archive cannot be written",
+  ANSWER_DROPPED: "answers of the server were dropped",
   BRIDGE_BLOCKED: "a firewall on the box drops traffic that has no route",
   CERTIFICATE_EXPIRED: "a certificate has expired",
   CORE_UNREACHABLE: "no core gateway is reached",
@@ -75,6 +76,7 @@ const REASONS = {
   FIREWALL_UNCONFIRMED: "nothing confirms the firewall's rules",
   HOST_FIREWALL: "a firewall on the box drops the traffic of a route",
   MESSAGE_REFUSED: "the route does not allow the message",
+  NO_BACKSTOP: "its host would pass plain text if its firewall were flushed",
   NO_FIREWALL_RULES: "the firewall's rules are missing",
   NO_LEASE: "the gateway has no permission from the cluster",
   NO_PROXY_HEADER: "the load balancer did not name the sender",

@@ -82,6 +82,7 @@ interface Row {
   talks_to: string;
   protection: Protection;
   last_metre: "cable" | "network" | null;
+  protection_note: string;
   declared: Record<Field, string>;
   class: documents.Class | null;
   fingerprint_warning: string;
@@ -122,6 +123,7 @@ interface DiagnosedRow extends Row {
 
 interface Peer {
   name: string;
+  device_port: number | null;
   protocol: string;
   first_seen_ms: number;
   last_seen_ms: number;

@@ -157,7 +157,7 @@ impl Host {
     pub(super) fn join(&self, operator: &Tool, member: &Self) {
         self.configure(Some(member));
         self.copy_seal(&member.seal_file());
-        let mut arguments = operator.invite(&["--role", "node"]);
+        let mut arguments = operator.invite(&["--role", "node"]).to_vec();
         arguments.extend(["--out".to_owned(), path_text(&self.home())]);
         arguments.extend(["--seal".to_owned(), path_text(&self.seal_file())]);
         self.tool.run(&strs(&arguments));

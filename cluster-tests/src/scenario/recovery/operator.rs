@@ -50,17 +50,6 @@ impl Tool {
         })
     }
 
-    /// Creates a token, and returns the arguments that enrol with it.
-    pub(super) fn invite(&self, invited: &[&str]) -> Vec<String> {
-        let token = self.json(&[&["token", "create"], invited].concat());
-        let mut arguments = vec!["enroll".to_owned()];
-        for name in ["endpoint", "ca_sha256", "token"] {
-            arguments.push(format!("--{}", name.replace('_', "-")));
-            arguments.push(text(&token[name]));
-        }
-        arguments
-    }
-
     /// Creates a key and encrypts its name with it.
     pub(super) fn create_sample(&self, name: &str) -> Sample {
         let done = Some(common::reason::Reason::NameTaken);

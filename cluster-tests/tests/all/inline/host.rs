@@ -1,5 +1,8 @@
 //! A box that meets connections older than its routes, and other firewalls on its host.
 
+use cluster_tests::process::wait;
+use serde_json::{Value, json};
+
 use super::lab::{FOLLOW, Lab, OPERATOR, SERVER, SERVER_V6, STATUS, send};
 
 pub(super) fn a_new_route_resets_an_idle_connection_on_both_sides(lab: &mut Lab) {
@@ -36,6 +39,47 @@ pub(super) fn the_rules_outlast_a_stop_of_nftables(lab: &mut Lab) {
     assert_eq!(lab.sh("box", "nft list tables"), own_tables);
 
     lab.start("follow", "box", FOLLOW);
+}
+
+pub(super) fn each_period_without_rules_is_counted(lab: &mut Lab) {
+    let gaps = |lab: &Lab| {
+        let log = lab.run("box", "cat \"$BOX/state/firewall-gaps.json\"").1;
+        let log: Value = serde_json::from_str(&log).unwrap_or_default();
+        log["latest"].as_array().cloned().unwrap_or_default()
+    };
+    let mut count = gaps(lab).len();
+    let mut expect = |lab: &Lab, missing: &str, is_upper_bound: bool| {
+        let gap = wait::until(missing, || gaps(lab).get(count).cloned());
+        count += 1;
+        assert_eq!(gap["missing"], json!([missing]), "{gap}");
+        assert_eq!(gap["is_upper_bound"], is_upper_bound, "{gap}");
+        assert_eq!(gap["failed_closed"], true, "{gap}");
+    };
+
+    // An atomic reload is no gap, and would be taken for the next one.
+    let reload = "nft -f root/etc/ward-gateway-rules.port.nft; sh root/etc/ward-gateway-rules.sh";
+    lab.sh("box", reload);
+    for (damage, missing) in [
+        ("ip -6 rule del fwmark 0x57", "routing"),
+        ("tc qdisc del dev eth0 clsact", "backstop"),
+        ("nft flush ruleset", "nftables"),
+    ] {
+        lab.sh("box", damage);
+        expect(lab, missing, false);
+    }
+
+    lab.kill("follow");
+    lab.sh("box", &format!("nft flush ruleset; {reload}"));
+    lab.start("follow", "box", FOLLOW);
+    expect(lab, "nftables", true);
+
+    let metric = format!("ward_firewall_gaps_total {count}\n");
+    lab.until(
+        "box",
+        "curl -s --noproxy '*' 127.0.0.1:7203/metrics",
+        &metric,
+    );
+    lab.sh("box", "test -L \"$BOX/state/firewall.json\"");
 }
 
 pub(super) fn what_another_firewall_drops_is_reported(lab: &mut Lab) {

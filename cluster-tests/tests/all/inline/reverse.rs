@@ -1,6 +1,6 @@
 //! What a box decrypts for a reverse route reaches its device, or nobody.
 
-use super::lab::{FOLLOW, Lab, PLANTED, SERVER};
+use super::lab::{FOLLOW, Lab, OPERATOR, PLANTED, SERVER};
 
 pub(super) fn only_the_device_gets_what_a_reverse_route_decrypts(lab: &mut Lab) {
     for (name, host) in [("target", "device"), ("neighbour", "near")] {
@@ -27,10 +27,31 @@ pub(super) fn only_the_device_gets_what_a_reverse_route_decrypts(lab: &mut Lab) 
     lab.sh("box", &format!("ip neighbour flush to {TARGET}"));
     assert_unanswered(lab);
 
+    lab.kill("target");
+    lab.until(
+        "box",
+        "tc filter show dev eth0 egress | grep -c 'handle 0x58'",
+        "2",
+    );
     lab.kill("follow");
     lab.sh("box", "nft flush ruleset");
     assert_unanswered(lab);
     assert_eq!(lab.file("neighbour.seen"), "");
+
+    // As to a former address of the box. The search of the uplink's capture would find it.
+    lab.sh(
+        "device",
+        &format!(
+            "ip route add 10.1.0.9 via 10.1.0.1
+         python3 \"$CABLE\" push 2600 10.1.0.9 {PLANTED}
+         ip route del 10.1.0.9"
+        ),
+    );
+    lab.until(
+        "server",
+        &format!("{OPERATOR} route list --state failed"),
+        "to-udp",
+    );
 
     lab.start("follow", "box", FOLLOW);
     for protocol in ["tcp", "udp"] {

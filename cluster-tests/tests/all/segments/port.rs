@@ -51,7 +51,9 @@ fn a_box_audits_its_port_enforces_the_segment_within_the_subnet_and_isolates() {
         let follower = ward.follow();
         ward.declare();
         let [mut alarms, mut share] = ward.audit();
+        ward.fetch_directly();
         ward.enforce();
+        ward.wait_for_direct_peers(&[ALARMS]);
         assert!(!exchanges(&mut share, NO_ANSWER_WAIT), "an open one stops");
         assert!(exchanges(&mut alarms, ANSWER_WAIT) && ward.reaches(ROUTE));
 
@@ -87,6 +89,10 @@ fn a_box_audits_its_port_enforces_the_segment_within_the_subnet_and_isolates() {
         );
         assert!(ward.reaches(ALARMS));
         network.shell("box", &format!("nft -f {saved}"));
+        assert!(connect(&network, "mon-1", ALARMS, NO_ANSWER_WAIT).is_none());
+
+        let backstop = path_text(&ward.home.join("rules.port.sh"));
+        network.shell("box", &format!("sh {backstop}; nft flush ruleset"));
         assert!(connect(&network, "mon-1", ALARMS, NO_ANSWER_WAIT).is_none());
     });
 }
@@ -189,6 +195,44 @@ impl Ward<'_> {
         streams
     }
 
+    /// The station scans the monitor, broadcasts and is flooded to it. Then it reads from it.
+    fn fetch_directly(&self) {
+        for address in [SCANNED, SERIAL] {
+            self.network.within("mon-1", || echo(address));
+        }
+        let open = |address| connect(self.network, "station", address, ANSWER_WAIT);
+        assert!(open(SCANNED).is_some() && open("10.20.0.11:23").is_none());
+
+        let absent = "ip neighbour add 10.20.0.12 lladdr 02:00:00:00:00:12 dev eth0";
+        self.network.shell("station", absent);
+        self.network.within("station", || {
+            let socket = UdpSocket::bind("0.0.0.0:0").unwrap();
+            socket.set_broadcast(true).unwrap();
+            for address in ["10.20.0.255:5000", "10.20.0.12:5001", "10.20.0.11:5002"] {
+                socket.send_to(b"x", address).unwrap();
+            }
+        });
+
+        assert!(exchanges(&mut open(SERIAL).unwrap(), ANSWER_WAIT));
+        self.wait_for_direct_peers(&[ALARMS, SHARE, "port 4001", "port 5002"]);
+    }
+
+    fn wait_for_direct_peers(&self, expected: &[&str]) {
+        let name = |peer: &Value| match peer["device_port"].as_u64() {
+            Some(port) => format!("port {port}"),
+            None => peer["peer"].as_str().unwrap().to_owned(),
+        };
+
+        until("exactly these peers are past Ward", || {
+            let device = self.json("device show mon-1");
+            let peers = device["observed"]["conversations"].as_array()?.iter();
+            let direct = peers.filter(|peer| peer["protection"] == "past_ward");
+            let mut names: Vec<_> = direct.map(name).collect();
+            names.sort();
+            (names == expected).then_some(())
+        });
+    }
+
     fn enforce(&self) {
         assert_refused(&self.run("segment enforce icu --box bed-1"), "0 days of 14");
         assert_refused(&self.run(ENFORCE), "(mon-1)");
@@ -260,5 +304,7 @@ const ENFORCE: &str = "segment enforce icu --box bed-1 --anyway";
 const ALARMS: &str = "10.20.0.9:24105";
 const SHARE: &str = "10.20.0.9:445";
 const ROUTE: &str = "10.20.0.9:2575";
+const SERIAL: &str = "10.20.0.11:4001";
+const SCANNED: &str = "10.20.0.11:80";
 const OWN: &str = "10.20.0.2:22";
 const LAB: &str = "127.0.0.1:2575";

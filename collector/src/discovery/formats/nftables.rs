@@ -92,6 +92,10 @@ fn read_sets(listing: Listing, sink: &mut Sink<'_>) {
             continue;
         }
         let sensor = Sensor::of(set, source, &sets, sink.now_ms);
+        if role == Role::Inbound && sensor.data_ms.is_none() {
+            sink.assume("clients have exchanged data: the rules are outdated, or a set is full");
+        }
+
         for element in &set.elem {
             sink.assume("the sets were listed just now");
             match Element::read(&element["elem"], set.timeout, sink.now_ms) {
@@ -141,9 +145,16 @@ impl Set {
         match &self.name[self.group().len()..] {
             "" => Some((source, Role::Outbound)),
             "_in" => Some((source, Role::Inbound)),
-            "_answered" | "_first" => Some((source, Role::Auxiliary)),
+            "_answered" | "_data" | "_first" => Some((source, Role::Auxiliary)),
             _ => None,
         }
+    }
+
+    /// When each connection had its last packet.
+    fn times(&self, now_ms: u64) -> HashMap<Connection, u64> {
+        let read = |element: &Value| Element::read(&element["elem"], self.timeout, now_ms);
+        let elements = self.elem.iter().filter_map(read);
+        elements.map(|it| (it.connection, it.time_ms)).collect()
     }
 
     fn is_full(&self) -> bool {
@@ -155,6 +166,8 @@ impl Set {
 struct Sensor {
     source: Source,
     answered_ms: HashMap<Connection, u64>,
+    /// `None` with the rules of earlier versions, and if the set is full.
+    data_ms: Option<HashMap<Connection, u64>>,
     /// The rules of earlier versions have one set, and a full one misses connections.
     is_complete: bool,
 }
@@ -163,15 +176,28 @@ impl Sensor {
     fn of(set: &Set, source: Source, all: &[Set], now_ms: u64) -> Self {
         let group: Vec<_> = all.iter().filter(|it| it.group() == set.group()).collect();
         let answers = group.iter().find(|it| it.name.ends_with("_answered"));
-        let elements = answers.into_iter().flat_map(|answers| {
-            let listed = answers.elem.iter();
-            listed.filter_map(|element| Element::read(&element["elem"], answers.timeout, now_ms))
-        });
+        let data = group
+            .iter()
+            .find(|it| it.name.ends_with("_data") && !it.is_full());
+
         Self {
             source,
-            answered_ms: elements.map(|it| (it.connection, it.time_ms)).collect(),
+            answered_ms: answers.map(|set| set.times(now_ms)).unwrap_or_default(),
+            data_ms: data.map(|set| set.times(now_ms)),
             is_complete: answers.is_some() && !group.iter().any(|it| it.is_full()),
         }
+    }
+
+    /// Where the rules do not note data, all that may have had some counts.
+    fn last_data_ms(&self, element: &Element) -> Option<u64> {
+        let connection = &element.connection;
+        if let Some(noted) = &self.data_ms {
+            return noted.get(connection).copied();
+        }
+
+        let (transport, ..) = *connection;
+        let has_passed = transport == Transport::Udp || self.answered_ms.contains_key(connection);
+        has_passed.then_some(element.time_ms)
     }
 
     fn sighting(&self, role: Role, element: Element) -> Sighting {
@@ -191,6 +217,7 @@ impl Sensor {
             return Sighting {
                 client: Some((transport, SocketAddr::new(client, server.port()))),
                 is_only_target: true,
+                data_ms: self.last_data_ms(&element).unwrap_or(0),
                 ..end(server.ip())
             };
         }
@@ -235,5 +262,5 @@ impl Element {
     }
 }
 
-/// Four full sets, whose elements have ten values each.
-const VALUES_MAX: usize = 2_800_000;
+/// Five full sets, whose elements have ten values each.
+const VALUES_MAX: usize = 3_500_000;

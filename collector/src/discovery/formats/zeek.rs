@@ -131,10 +131,29 @@ fn read_connection(field: Fields<'_>, start_ms: u64) -> Option<Vec<Sighting>> {
         open_ports: Vec::from_iter(is_accepted.then(|| Port::new(transport, responder.port()))),
         alerts: alerts(originator, false).collect(),
         has_data,
+        data_ms: if has_payload(field, transport) {
+            time_ms
+        } else {
+            0
+        },
         is_logged: is_seen,
         ..end(responder.ip())
     });
     Some([from].into_iter().chain(to).collect())
+}
+
+/// Zeek counts TCP's bytes by sequence numbers, so a reset alone may seem to have some.
+fn has_payload(field: Fields<'_>, transport: Transport) -> bool {
+    let state = field("conn_state").unwrap_or_default();
+    let counts = ["orig_bytes", "resp_bytes"].map(|name| field(name)?.parse::<u64>().ok());
+
+    // It logs no counts for a single datagram.
+    if counts == [None, None] {
+        return transport == Transport::Udp || ESTABLISHED.contains(&&*state);
+    }
+
+    let is_refused = transport == Transport::Tcp && state == "REJ";
+    !is_refused && counts.into_iter().flatten().any(|bytes| bytes > 0)
 }
 
 fn seconds_to_ms(text: &str) -> Option<u64> {

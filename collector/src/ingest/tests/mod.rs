@@ -173,3 +173,27 @@ fn counted(sequence: u64, time_ms: u64, flows: u64) -> Record {
     };
     record(sequence, time_ms, Content::Counters(counters))
 }
+
+#[test]
+fn a_period_without_rules_is_an_event_with_its_length() {
+    let mut site = Site::new();
+    let gap = |sequence, upper_bound| {
+        let gap = collector_api::v1::FirewallGap {
+            duration_ms: 42,
+            upper_bound,
+            missing: vec!["nftables".to_owned()],
+            failed_closed: !upper_bound,
+        };
+        record(sequence, START_MS, Content::FirewallGap(gap))
+    };
+    site.report("edge-1", &[gap(1, false), gap(2, true)]);
+
+    let events = site.events(EventKind::FirewallGap);
+    let lengths = events.iter().map(|it| [&*it.before, &*it.after]);
+    assert_eq!(Vec::from_iter(lengths), [["42", "42"], ["0", "42"]]);
+    assert!(
+        events[1]
+            .message
+            .contains("at most 42 ms. Routed traffic may have passed")
+    );
+}

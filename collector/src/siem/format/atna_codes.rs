@@ -68,6 +68,7 @@ fn event_type(kind: EventKind) -> Option<Code> {
         | EventKind::FlowsCut
         | EventKind::FlowsObserved
         | EventKind::ArchiveGap
+        | EventKind::FirewallGap
         | EventKind::Silent
         | EventKind::ActiveAgain
         | EventKind::GatewayStarted

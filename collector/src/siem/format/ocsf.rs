@@ -108,6 +108,7 @@ fn event_class(record: &Record, event: &v1::Event, summary: &Summary) -> Class {
             (APPLICATION_LIFECYCLE, 3, json!({ "app": app }))
         }
         EventKind::ArchiveGap
+        | EventKind::FirewallGap
         | EventKind::SequenceGap
         | EventKind::StoreLost
         | EventKind::EventsLost

@@ -303,6 +303,33 @@ fn the_saved_state_is_read_back_and_nothing_else() {
 }
 
 #[test]
+fn only_the_renewal_of_a_running_lease_may_stay_unsaved() {
+    let seconds = Duration::from_secs;
+    let state = |until_s, level| {
+        let mut containment = at(1, level);
+        containment.allowance = seconds(1_000);
+        SavedState {
+            until: Some(seconds(until_s)),
+            containments: vec![(device(), containment)],
+            ..SavedState::default()
+        }
+    };
+
+    let saved = state(500, ContainLevel::None);
+    for (now_s, until_s, level, is_saved) in [
+        (590, 599, ContainLevel::None, false),
+        (591, 600, ContainLevel::None, true),
+        (520, 510, ContainLevel::None, true),
+        (520, 500, ContainLevel::None, false),
+        (490, 499, ContainLevel::None, true),
+        (500, 510, ContainLevel::Isolate, true),
+    ] {
+        let must_replace = state(until_s, level).must_replace(&saved, seconds(now_s));
+        assert_eq!(must_replace, is_saved, "{until_s} at {now_s}");
+    }
+}
+
+#[test]
 fn after_a_reboot_orders_count_and_the_lease_does_not() {
     let dir = tempfile::tempdir().unwrap();
     let store = SavedStateFile::new(dir.path());

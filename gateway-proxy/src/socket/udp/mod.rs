@@ -8,11 +8,14 @@
 
 mod drops;
 mod host_name;
+mod persistent;
 mod port;
 mod queue;
 pub mod record;
+mod repetitions;
 mod route_limits;
 mod session;
+mod source_port;
 
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
@@ -39,6 +42,12 @@ use crate::limits::UDP_BUFFER_BYTES;
 /// # Errors
 /// As [`super::listen`].
 pub fn bind(address: SocketAddr, kind: AddressKind) -> io::Result<UdpSocket> {
+    let socket = unbound(address, kind)?;
+    socket.bind(&address.into())?;
+    Ok(socket.into())
+}
+
+fn unbound(address: SocketAddr, kind: AddressKind) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), Type::DGRAM, None)?;
     socket.set_nonblocking(true)?;
     // Only with CAP_NET_ADMIN can it exceed net.core.rmem_max.
@@ -48,8 +57,7 @@ pub fn bind(address: SocketAddr, kind: AddressKind) -> io::Result<UdpSocket> {
     socket.set_send_buffer_size(UDP_BUFFER_BYTES)?;
     sys::udp::enable_timestamps(&socket)?;
     allow(&socket, address, kind)?;
-    socket.bind(&address.into())?;
-    Ok(socket.into())
+    Ok(socket)
 }
 
 /// Allows a socket to have an address of this kind.

@@ -26,6 +26,10 @@ struct State {
     memory: MemoryReservation,
     reader: Option<Waker>,
     is_closed: bool,
+    /// No datagram was ever added.
+    is_unused: bool,
+    /// Whether the core wants the session to outlast pauses; `None` until that is known.
+    is_persistent: Option<bool>,
 }
 
 /// What a queue has.
@@ -44,6 +48,8 @@ impl Queue {
             memory,
             reader: None,
             is_closed: false,
+            is_unused: true,
+            is_persistent: None,
         };
         Self {
             state: Mutex::new(state),
@@ -64,6 +70,7 @@ impl Queue {
             return Err(DropReason::NoFlow);
         }
         self.mark_active(arrived_ms);
+        state.is_unused = false;
         let bytes = state.records.len() + record.bytes();
         let reserved = bytes + state.unsent;
         if bytes > UDP_QUEUE_BYTES_MAX || !state.memory.take(reserved) {
@@ -127,6 +134,18 @@ impl Queue {
 
     pub(super) fn is_closed(&self) -> bool {
         self.lock().is_closed
+    }
+
+    pub(super) fn is_unused(&self) -> bool {
+        self.lock().is_unused
+    }
+
+    pub(super) fn is_persistent(&self) -> Option<bool> {
+        self.lock().is_persistent
+    }
+
+    pub(super) fn set_persistent(&self, is_persistent: bool) {
+        self.lock().is_persistent = Some(is_persistent);
     }
 
     pub(super) fn mark_active(&self, now_ms: u64) {

@@ -89,6 +89,25 @@ impl PeerClock {
     }
 }
 
+/// Reads whether a core wants a session to persist. It requests that by repeating its first record
+/// of the clock, and withdraws it by repeating a later one. Older gateways ignore repetitions.
+#[derive(Default)]
+pub(crate) struct PersistenceSignal {
+    /// The offset after the last record of the clock, and its time.
+    last: Option<(u64, u32)>,
+}
+
+impl PersistenceSignal {
+    /// Takes the record of the clock at this offset of the stream. `None` if it changes nothing.
+    pub(crate) fn read(&mut self, offset: u64, time_ms: u32) -> Option<bool> {
+        let record_bytes = HEADER_BYTES as u64;
+        match self.last.replace((offset + record_bytes, time_ms)) {
+            None => Some(false),
+            Some(last) => (last == (offset, time_ms)).then_some(offset == record_bytes),
+        }
+    }
+}
+
 /// Of two numbers that wrap.
 fn larger(one: u32, other: u32) -> u32 {
     if one.wrapping_sub(other).cast_signed() > 0 {
@@ -119,6 +138,19 @@ mod tests {
             assert_eq!(&stream[read.bytes()..], b"next");
             assert!(Record::first(&stream[..read.bytes() - 1]).is_none());
         }
+    }
+
+    #[test]
+    fn only_the_repetition_of_the_first_clock_requests_persistence() {
+        let read = |clocks: &[(u64, u32)]| {
+            let mut signal = PersistenceSignal::default();
+            clocks.iter().fold(None, |known, &(offset, time_ms)| {
+                signal.read(offset, time_ms).or(known)
+            })
+        };
+        assert_eq!(read(&[(0, 7), (6, 9)]), Some(false));
+        assert_eq!(read(&[(0, 7), (6, 7), (12, 9), (40, 9)]), Some(true));
+        assert_eq!(read(&[(0, 7), (6, 7), (12, 9), (18, 9)]), Some(false));
     }
 
     /// The age that a receiver finds, given records of its clock as pairs of when they were sent

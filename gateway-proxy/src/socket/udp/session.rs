@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
+use std::time::Duration;
 use std::{fmt, io};
 
 use common::ids::{DeviceId, ServiceName};
@@ -13,12 +14,15 @@ use tokio_util::sync::DropGuard;
 use super::drops::DropReason;
 use super::queue::{Backlog, Queue};
 use super::record::Record;
+use super::repetitions::Repetitions;
 use super::route_limits::RouteLimits;
+use super::source_port::SourcePort;
 use super::{bind, host_name, now_ms, poll_batch};
 use crate::buffers::Buffer;
 use crate::config::AddressKind;
 use crate::drain::Drain;
-use crate::limits::UDP_IDLE_TIMEOUT_MS;
+use crate::firewall::used_sources;
+use crate::limits::{ANSWER_PORT_TIMEOUT, TRACE_PORT_MIN, UDP_IDLE_TIMEOUT_MS};
 
 pub(crate) struct Session {
     socket: SessionSocket,
@@ -28,6 +32,16 @@ pub(crate) struct Session {
     max_delay_ms: u32,
     /// ICMP has reported a loss since the last tick.
     is_unreachable: AtomicBool,
+    device_source: Option<DeviceSource>,
+}
+
+/// Of a session that has the device's own address and port.
+struct DeviceSource {
+    address: SocketAddr,
+    port: Arc<SourcePort>,
+    repetitions: Repetitions,
+    /// It has had neither a tick nor a datagram of the device.
+    is_new: bool,
 }
 
 enum SessionSocket {
@@ -48,6 +62,8 @@ pub(crate) struct SessionOptions {
     pub(crate) device: DeviceId,
     pub(crate) service: ServiceName,
     pub(crate) max_delay_ms: u32,
+    /// With `keep_source`: the address and port of the device.
+    pub(crate) source: Option<SocketAddr>,
     /// The session ends when one of them starts: unlike a connection, it may never end by itself.
     pub(crate) ends: Vec<Drain>,
     /// Gets a description for people, at most once a second.
@@ -69,6 +85,7 @@ impl Session {
             limits,
             max_delay_ms,
             is_unreachable: AtomicBool::new(false),
+            device_source: None,
         }
     }
 
@@ -77,7 +94,7 @@ impl Session {
     pub(crate) fn connect(
         (source, port): (Option<IpAddr>, u16),
         (host, peer): (&str, SocketAddr),
-        mut options: SessionOptions,
+        options: SessionOptions,
     ) -> io::Result<Self> {
         let own = match peer {
             SocketAddr::V4(_) => IpAddr::from([0_u8; 4]),
@@ -85,8 +102,41 @@ impl Session {
         };
         let own = SocketAddr::new(source.unwrap_or(own), port);
         let socket = bind(own, AddressKind::new(source.is_some(), false))?;
-        socket.connect(peer)?;
         let limits = RouteLimits::of(&options.device, &options.service, None);
+        let queue = limits.new_queue(now_ms());
+        Self::connect_with(socket, (host, peer), options, (limits, queue))
+    }
+
+    /// As [`Self::connect`], from the device's own address and port.
+    pub(crate) fn connect_as(
+        source: SocketAddr,
+        (host, peer): (&str, SocketAddr),
+        options: SessionOptions,
+    ) -> io::Result<Self> {
+        let limits = RouteLimits::of(&options.device, &options.service, None);
+        let queue = limits.new_queue(now_ms());
+        let route = (options.device.clone(), options.service.clone());
+        let port = SourcePort::claim(route, (source, peer), &queue)?;
+
+        let mut session = Self::connect_with(port.bind()?, (host, peer), options, (limits, queue))?;
+        session.device_source = Some(DeviceSource {
+            address: source,
+            port,
+            repetitions: Repetitions::default(),
+            is_new: true,
+        });
+        Ok(session)
+    }
+
+    fn connect_with(
+        socket: UdpSocket,
+        (host, peer): (&str, SocketAddr),
+        mut options: SessionOptions,
+        (limits, queue): (Arc<RouteLimits>, Arc<Queue>),
+    ) -> io::Result<Self> {
+        socket.connect(peer)?;
+        queue.set_persistent(options.source.is_some());
+
         let max_delay_ms = options.max_delay_ms;
         let (lookups, moved) = host_name::watch(host, peer.ip());
         options.ends.push(moved);
@@ -98,10 +148,11 @@ impl Session {
                 _lookups: lookups,
             },
             peer,
-            queue: limits.new_queue(now_ms()),
+            queue,
             limits,
             max_delay_ms,
             is_unreachable: AtomicBool::new(false),
+            device_source: None,
         })
     }
 
@@ -115,6 +166,32 @@ impl Session {
 
     pub(crate) fn peer(&self) -> SocketAddr {
         self.peer
+    }
+
+    /// `None` unless it has a socket of its own.
+    pub(crate) fn source_addr(&self) -> Option<SocketAddr> {
+        let SessionSocket::Connected { socket, .. } = &self.socket else {
+            return None;
+        };
+        socket.local_addr().ok()
+    }
+
+    /// Whether its peer has never sent a datagram.
+    pub(crate) fn is_unused(&self) -> bool {
+        self.queue.is_unused()
+    }
+
+    /// Core: whether the edge is to hold it open, and to open it again when it ends.
+    pub(crate) fn requests_persistence(&self) -> bool {
+        matches!(self.socket, SessionSocket::Connected { .. })
+            && self.queue.is_persistent() == Some(true)
+    }
+
+    /// Edge: what the core has requested.
+    pub(crate) fn set_persistent(&self, is_persistent: bool) {
+        if matches!(self.socket, SessionSocket::Port(_)) {
+            self.queue.set_persistent(is_persistent);
+        }
     }
 
     /// Returns what waits for the tunnel. The task is woken when that is no longer nothing.
@@ -156,7 +233,7 @@ impl Session {
     }
 
     /// Sends a datagram to the peer, or counts it as dropped. Returns whether it was sent.
-    pub(crate) fn deliver(&self, datagram: &[u8], age_ms: u32, now_ms: u64) -> bool {
+    pub(crate) fn deliver(&mut self, datagram: &[u8], age_ms: u32, now_ms: u64) -> bool {
         self.queue.mark_active(now_ms);
         let sent = if self.max_delay_ms > 0 && age_ms > self.max_delay_ms {
             Err(DropReason::Late)
@@ -169,7 +246,18 @@ impl Session {
         sent.is_ok()
     }
 
-    fn send(&self, datagram: &[u8]) -> Result<(), DropReason> {
+    fn send(&mut self, datagram: &[u8]) -> Result<(), DropReason> {
+        if let Some(source) = &mut self.device_source {
+            source.is_new = false;
+            source.port.end_others(&self.queue);
+
+            // Nothing answers in a loop.
+            let may_circle = self.queue.is_unused() && source.repetitions.add(datagram);
+            if may_circle && source.trace(datagram, self.peer).is_ok() {
+                return Ok(());
+            }
+        }
+
         let is_sent = match &self.socket {
             SessionSocket::Port(socket) => {
                 let socket = socket.upgrade().ok_or(DropReason::NoFlow)?;
@@ -200,10 +288,19 @@ impl Session {
             SessionSocket::Port(_) => false,
             SessionSocket::Connected { options, .. } => options.ends.iter().any(Drain::has_started),
         };
-        if has_to_end || now_ms() >= self.queue.active_ms() + UDP_IDLE_TIMEOUT_MS {
+        // The edge ends those that need not persist.
+        let idle_ms = now_ms().saturating_sub(self.queue.active_ms());
+        let is_idle = idle_ms >= UDP_IDLE_TIMEOUT_MS;
+        if has_to_end || (is_idle && !self.requests_persistence()) {
             self.close();
         }
         self.count_kernel_drops();
+
+        if let Some(source) = &mut self.device_source
+            && let SessionSocket::Connected { options, .. } = &self.socket
+        {
+            source.tick(options, idle_ms);
+        }
     }
 
     /// Accepts no more datagrams of the peer. At a port, its next one begins another session.
@@ -246,6 +343,25 @@ impl Session {
         let drops = sys::udp::drops(&*socket).unwrap_or(*counted_drops);
         let new = drops.wrapping_sub(std::mem::replace(counted_drops, drops));
         self.limits.count_drops(DropReason::ReceiveBuffer, new);
+    }
+}
+
+impl DeviceSource {
+    /// Sends a datagram from another port, so that it opens a flow if it comes back.
+    fn trace(&self, datagram: &[u8], server: SocketAddr) -> io::Result<usize> {
+        let mut source = self.address;
+        source.set_port(source.port().wrapping_add(1) | TRACE_PORT_MIN);
+        bind(source, AddressKind::Transparent)?.send_to(datagram, server)
+    }
+
+    fn tick(&mut self, options: &SessionOptions, idle_ms: u64) {
+        self.repetitions.tick();
+
+        // The kernel learns ports from datagrams, and forgets them.
+        let is_forgotten_soon = Duration::from_millis(idle_ms) > ANSWER_PORT_TIMEOUT / 2;
+        if std::mem::take(&mut self.is_new) || is_forgotten_soon {
+            used_sources::add_port(&options.device, &options.service, self.address);
+        }
     }
 }
 

@@ -29,6 +29,8 @@ pub struct Peer {
     pub answered_ms: u64,
     #[serde(default)]
     pub unanswered_ms: u64,
+    #[serde(default)]
+    pub data_ms: u64,
 }
 
 impl Peer {
@@ -41,6 +43,7 @@ impl Peer {
         self.refused |= other.refused;
         self.answered_ms = self.answered_ms.max(other.answered_ms);
         self.unanswered_ms = self.unanswered_ms.max(other.unanswered_ms);
+        self.data_ms = self.data_ms.max(other.data_ms);
     }
 
     /// Whether it was tried, and is not known to have ever got through.

@@ -69,6 +69,7 @@ impl Host {
             source: Some(sighting.source),
             answered_ms: sighting.answered_ms.min(now_ms),
             unanswered_ms: sighting.unanswered_ms.min(now_ms),
+            data_ms: sighting.data_ms.min(now_ms),
         };
         let target = Self {
             stored_ms: now_ms,
@@ -111,6 +112,18 @@ impl Host {
         !self.sources.is_empty()
     }
 
+    /// When a client last exchanged data with it, or 0.
+    pub fn client_data_ms(&self) -> u64 {
+        let times = self.clients.iter().map(|client| client.data_ms);
+        times.max().unwrap_or(0)
+    }
+
+    /// The time of its latest scan, or 0.
+    pub fn scanned_ms(&self) -> u64 {
+        let scans = self.watched.0.get(&Source::Nmap);
+        scans.map_or(0, |(_, end_ms)| *end_ms)
+    }
+
     /// What a segment's check reads.
     pub fn traffic(
         &self,
@@ -121,14 +134,13 @@ impl Host {
         let outbound = outbound.map(|peer| peer.to_wire(false, is_forwarded(peer)));
         let inbound = self.clients.iter().map(|it| it.to_wire(true, false));
         let (observed_since_ms, observed_until_ms) = self.observed_ms.unwrap_or_default();
-        let scans = self.watched.0.get(&Source::Nmap);
         v1::HostTraffic {
             address: address.to_string(),
             connections: outbound.chain(inbound).collect(),
             observed_since_ms,
             observed_until_ms,
             dropped_ms: self.dropped_ms.max(self.displaced_peer_ms),
-            scanned_ms: scans.map_or(0, |(_, end_ms)| *end_ms),
+            scanned_ms: self.scanned_ms(),
         }
     }
 
@@ -273,7 +285,7 @@ impl Host {
             return;
         }
         let rank = peer::ranking(&self.clients, latest_ms);
-        let rank = |client: &Peer| (!client.is_only_attempt(), rank(client));
+        let rank = |client: &Peer| (client.data_ms != 0, !client.is_only_attempt(), rank(client));
         if let Some(client) = limit(&mut self.clients, HOST_CLIENTS_MAX, rank)
             && !client.is_only_attempt()
         {

@@ -56,6 +56,8 @@ pub struct Sighting {
     pub answered_ms: u64,
     /// When it got no answer that the tool would have seen, or 0.
     pub unanswered_ms: u64,
+    /// When the connection of `client` carried data in either direction, or 0.
+    pub data_ms: u64,
     /// Whether the tool sees the connections to it as well as those from it.
     pub sees_both_directions: bool,
     /// Without their times, like the alerts.
@@ -82,6 +84,7 @@ impl Sighting {
             is_only_target: false,
             answered_ms: 0,
             unanswered_ms: 0,
+            data_ms: 0,
             sees_both_directions: false,
             open_ports: Vec::new(),
             alerts: Vec::new(),

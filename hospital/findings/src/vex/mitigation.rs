@@ -23,6 +23,8 @@ pub(super) enum NotMitigated {
     PastTunnel { name: String, seen: String },
     #[error("its traffic to {name} goes past Ward ({seen})")]
     PastWard { name: String, seen: String },
+    #[error("the audit of its box is incomplete, so traffic past Ward cannot be ruled out")]
+    IncompleteAudit,
     #[error("the author may not read policies, so an order for plain text cannot be ruled out")]
     UnknownPolicies,
     #[error("an order lets its traffic to {0} go past the tunnel in plain text")]
@@ -82,6 +84,9 @@ fn check_traffic(subject: &Subject) -> Result<(), NotMitigated> {
             Some(_) => NotMitigated::PastTunnel { name, seen },
             None => NotMitigated::PastWard { name, seen },
         });
+    }
+    if subject.row.coverage.is_incomplete() {
+        return Err(NotMitigated::IncompleteAudit);
     }
     let Some(policies) = &subject.policies else {
         return Err(NotMitigated::UnknownPolicies);

@@ -3,6 +3,7 @@
 mod advice;
 mod answers;
 mod diagnosis;
+mod direct;
 mod gateway_absence;
 mod path;
 mod reasons;
@@ -10,6 +11,7 @@ mod refusal;
 mod reverse;
 mod unknown_source;
 
+use collector_api::v1::Reporter;
 use common::released_text::route_errors::RouteFault;
 use common::text::first_of;
 use common::time::age;
@@ -22,7 +24,7 @@ pub use self::diagnosis::{Cause, Diagnosis};
 use self::gateway_absence::GatewayAbsence;
 use self::path::Path;
 use self::unknown_source::UnknownSource;
-use crate::containment::{bridge_note, enrolment_advice};
+use crate::containment::{backstop_note, bridge_note, enrolment_advice};
 use crate::declared::{Gateway, NO_DATA_KEY};
 use crate::gateway_row::GatewayRow;
 use crate::limits::{ARCHIVE_GAP_RECENT_MS, PEER_CURRENT_MS, REPORT_AGE_MAX_MS};
@@ -77,6 +79,7 @@ impl Diagnoser<'_> {
         let diagnosis = found.unwrap_or_else(|| {
             let diagnosis = with_former_service(self.by_traffic(row, &exchanges), row, &removed);
             let diagnosis = with_exposure(diagnosis, row);
+            let diagnosis = direct::with_paths(diagnosis, row);
             let events = self.refusals.of_device(row);
             let diagnosis = refusal::with_lost_datagrams(diagnosis, row, events, now_ms);
             let diagnosis = self.with_edge_fault(diagnosis, row);
@@ -87,8 +90,10 @@ impl Diagnoser<'_> {
             let is_overdue = !exchanges.first().is_some_and(Exchange::is_in_usual_pause);
             source.diagnose(row, diagnosis, is_overdue, now_ms)
         });
+        let diagnosis = reverse::with_box_port(diagnosis, row);
         let diagnosis = reverse::with_other_address(diagnosis, row);
         let diagnosis = self.with_blocked_bridge(diagnosis, row);
+        let diagnosis = self.with_missing_backstop(diagnosis, row);
         let Some(edge) = self.box_without_release(row).filter(|_| unserved.is_none()) else {
             return diagnosis;
         };
@@ -118,6 +123,17 @@ impl Diagnoser<'_> {
             return diagnosis.with_note(&format!("Also, {note}."), advice);
         }
         Diagnosis::bad(Cause::GatewayFailed, format!("{note}."), advice)
+    }
+
+    /// Its routes work all the same, so the status stays.
+    fn with_missing_backstop(&self, diagnosis: Diagnosis, row: &Row) -> Diagnosis {
+        let edge = self.gateway(&row.gateway).map(|edge| &edge.gateway);
+        let Some(note) = edge.and_then(|edge| backstop_note(&edge.id, &edge.condition)) else {
+            return diagnosis;
+        };
+
+        let advice = "On the box, restart ward-gateway-rules-follow, and check that `tc` works.";
+        diagnosis.with_note(&format!("Also, {note}."), advice)
     }
 
     /// The group of the device's routes, if all its gateways are revoked.
@@ -174,6 +190,14 @@ impl Diagnoser<'_> {
         let ids = self.groups.edges_named(group).into_iter();
         ids.filter_map(|id| self.gateway_by_id(id))
             .any(GatewayRow::may_miss_orders)
+    }
+
+    /// What the collector knows of this gateway or group, and of the other gateways of its group.
+    pub(crate) fn group_reporters(&self, name: &str) -> impl Iterator<Item = &Reporter> {
+        let group = self.groups.group_of(name).unwrap_or(name);
+        let ids = self.groups.edges_named(group).into_iter();
+        let rows: Vec<_> = ids.filter_map(|id| self.gateway_by_id(id)).collect();
+        rows.into_iter().filter_map(|row| row.reporter.as_ref())
     }
 
     fn gateway_by_id(&self, id: &str) -> Option<&GatewayRow> {
@@ -603,12 +627,13 @@ fn never_seen(row: &Row) -> Diagnosis {
             "Let the device connect again.",
         );
     }
-    let why = match row.peers.iter().find(|peer| peer.conversation.is_none()) {
+    let mut own = row.peers.iter().filter(|peer| peer.device_port.is_none());
+    let why = match own.find(|peer| peer.conversation.is_none()) {
         Some(peer) => format!(
             "never seen at {edge}: it connects to {}, past Ward.",
             peer.name
         ),
-        None if !row.peers.is_empty() => {
+        None if row.peers.iter().any(|peer| peer.conversation.is_some()) => {
             format!("not known: no connection has reached its new route at {listen}.")
         }
         None => format!("never seen: none of its connections has reached {listen} at {edge}."),

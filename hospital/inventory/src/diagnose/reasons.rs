@@ -74,6 +74,10 @@ pub(super) fn why(reason: RefusalReason) -> &'static str {
             "a server connects to it, and it does not accept the connection"
         }
         RefusalReason::MessageRefused => "it sends a message that its route does not allow",
+        RefusalReason::AnswerDropped => {
+            "{server} has sent answers outside a connection or session, which were dropped so that \
+             they do not pass in plain text"
+        }
     }
 }
 
@@ -142,6 +146,7 @@ pub(super) fn advice(reason: RefusalReason, id: &str, fill: impl Fn(&str) -> Str
             "Check that the device is on, and listens at `target` of its [[reverse_route]]."
         }
         RefusalReason::MessageRefused => ALLOW_MESSAGE,
+        RefusalReason::AnswerDropped => RECEIVE_ANSWERS,
     };
 
     fill(template).into()
@@ -150,6 +155,11 @@ pub(super) fn advice(reason: RefusalReason, id: &str, fill: impl Fn(&str) -> Str
 const ADD_SERVICE: &str = "\
     Add the service (ward service add {service} --protocol PROTOCOL --upstream \
     HOST:PORT), or correct the route ({edit_service}).";
+const RECEIVE_ANSWERS: &str = "\
+    After a gateway's restart, let the device send again. If it receives datagrams at another \
+    port than it sends from, add that port to `answer_ports` of its route's profile in the edge \
+    gateway's gateway.toml. If another host has that address now, remove it from the route's \
+    `from`, and run `ward gateway firewall-rules --prune` on the core's host.";
 const ALLOW_MESSAGE: &str = "\
     Allow the message on the route, beside those that are allowed now ({edit_rules}), or \
     stop the device from sending it.";

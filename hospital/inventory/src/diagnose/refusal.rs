@@ -65,10 +65,11 @@ pub(super) fn with_lost_datagrams(
 ) -> Diagnosis {
     let is_loss = |(event, refused): &Refusal<'_>| {
         let mut peers = row.peers.iter();
-        (refused.is(RefusalReason::UpstreamUnreachable)
+        let is_unreachable = (refused.is(RefusalReason::UpstreamUnreachable)
             || refused.is(RefusalReason::DeviceUnreachable))
+            && peers.any(|peer| peer.name == refused.service && peer.protocol == "udp");
+        (is_unreachable || refused.is(RefusalReason::AnswerDropped))
             && now_ms < event.time_ms + LOST_DATAGRAMS_RECENT_MS
-            && peers.any(|peer| peer.name == refused.service && peer.protocol == "udp")
     };
     let mut refusals = events
         .iter()
@@ -79,7 +80,12 @@ pub(super) fn with_lost_datagrams(
     let (why, advice) = explain(row, route_of(row, refused), refused);
     let gateway = &event.gateway;
     let ago = age(event.time_ms, now_ms);
-    let note = format!("{gateway} lost datagrams {ago} ago: {why}.");
+    let what = if refused.is(RefusalReason::AnswerDropped) {
+        "packets"
+    } else {
+        "datagrams"
+    };
+    let note = format!("{gateway} lost {what} {ago} ago: {why}.");
     diagnosis.with_note(&note, advice)
 }
 

@@ -73,6 +73,19 @@ pub(super) fn advice(row: &Row, refused: &v1::Refused) -> Option<String> {
     }
 }
 
+/// The target may answer everybody else, since another host has taken its address.
+pub(super) fn with_box_port(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
+    let is_unreachable = diagnosis.reason == RefusalReason::DeviceUnreachable.as_str();
+    if !is_unreachable || !row.coverage.has_box() {
+        return diagnosis;
+    }
+
+    diagnosis.with_note(
+        "Its box delivers only by the device's port, and the target may no longer be there.",
+        "Check the device's cable and address.",
+    )
+}
+
 /// Names a target that is not where the device was last seen, if the device may not be reached.
 pub(super) fn with_other_address(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
     let is_suspect = diagnosis.cause == Cause::Unconfirmed

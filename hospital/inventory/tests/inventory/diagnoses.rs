@@ -104,6 +104,11 @@ fn lost_datagrams_are_named_despite_later_traffic() {
     traffic.id.as_mut().unwrap().protocol = "udp".into();
     traffic.answers.as_mut().unwrap().accepted_ms = 0;
     site.observed.devices[0].conversations[0] = traffic;
+
+    let dropped = diagnose(&site, &[refusal(1, "ct-2", RefusalReason::AnswerDropped)]);
+    assert!(dropped.why.contains("were dropped"), "{}", dropped.why);
+    assert!(dropped.advice.to_string().contains("answer_ports"));
+
     let mut events = [refusal(1, "ct-2", RefusalReason::UpstreamUnreachable)];
     let why = diagnose(&site, &events).why;
     assert!(why.contains("lost datagrams"), "{why}");

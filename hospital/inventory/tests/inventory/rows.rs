@@ -223,6 +223,7 @@ fn what_a_box_counts_goes_past_ward_unless_it_is_a_route_or_no_connection() {
     site.enroll("mon-1", &[]);
     site.route("mon-1");
     site.see("mon-1", "N");
+    site.declared.routes[0].1.changed_ms = NOW_MS;
     for (transport, peer, port, is_past) in [
         ("tcp", "10.20.0.9", 23, true),
         ("udp", "10.3.0.1", 2575, true),

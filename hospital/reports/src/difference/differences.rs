@@ -141,7 +141,7 @@ impl Period {
             } else {
                 ""
             };
-            let name = format!("{} ({}{path})", peer.name, peer.protocol);
+            let name = format!("{} ({}{path})", peer.label(), peer.protocol);
             if peer.first_seen_ms >= self.from_ms {
                 return Some(format!(
                     "talks to {name} since {}",

@@ -284,6 +284,7 @@ fn summary(detail: &Detail) -> String {
         ("last seen", seen(row.last_seen_ms)),
         ("protected", row.protected.to_owned()),
         ("last metre", last_metre.to_owned()),
+        ("not covered", row.protection_note.to_owned()),
         ("same hardware as", twins.unwrap_or_default()),
     ];
     let lines = lines.iter().filter(|(_, value)| !value.is_empty());
@@ -332,7 +333,7 @@ fn conversations(detail: &Detail) -> String {
         [
             format!(
                 "{}{}",
-                peer.name,
+                peer.label(),
                 if is_reverse { " (connects to it)" } else { "" }
             ),
             peer.protocol.clone(),

@@ -30,6 +30,7 @@ pub(super) struct ObservedView {
     silent_since: Option<String>,
     protection: Protection,
     last_metre: Option<inventory::LastMetre>,
+    coverage: inventory::Coverage,
     comparison: Vec<Compared>,
     same_hardware_as: Vec<String>,
     conversations: Vec<ConversationView>,
@@ -41,6 +42,9 @@ pub(super) struct ObservedView {
 #[derive(Serialize)]
 struct ConversationView {
     peer: String,
+    /// Only if the peer connects to the device past Ward.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    device_port: Option<u16>,
     protocol: String,
     first_seen: Option<String>,
     last_seen: Option<String>,
@@ -140,6 +144,7 @@ impl ObservedView {
             silent_since: known(row.silent_since_ms()),
             protection: row.protection,
             last_metre: row.last_metre,
+            coverage: row.coverage,
             comparison: row.comparison(),
             same_hardware_as: twins.cloned().collect(),
             conversations: row.peers.iter().map(conversation).collect(),
@@ -179,6 +184,7 @@ impl ObservedView {
 fn conversation(peer: &Peer) -> ConversationView {
     ConversationView {
         peer: peer.name.clone(),
+        device_port: peer.device_port,
         protocol: peer.protocol.clone(),
         first_seen: known(peer.first_seen_ms),
         last_seen: known(peer.last_seen_ms),

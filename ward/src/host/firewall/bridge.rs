@@ -15,17 +15,19 @@ use std::net::IpAddr;
 use common::ids::GatewayId;
 use gateway_proxy::config::Inline;
 use gateway_proxy::firewall::{RuleSet, Transport};
-use gateway_proxy::marks::{DECRYPTED, RECEIVED, UNROUTED};
+use gateway_proxy::marks::{RECEIVED, UNROUTED};
 
-use super::backstop;
-use super::script::{FAMILIES, Family, MARK, set_rule, table};
+use super::script::{FAMILIES, Family, MARK, PRIORITY, set_rule, table};
+use super::{backstop, reverse_table};
 
 /// The script that replaces a box's rules by these.
 pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String {
     let table = table(id);
     let bridge = &inline.bridge;
     let port = &inline.device_port;
-    let tables = host_table(&table, bridge, rules) + &bridge_table(&table, port, rules);
+    let tables = host_table(&table, bridge, rules)
+        + &bridge_table(&table, port, rules)
+        + &reverse_table::script(port);
     let backstop = backstop::for_routes(inline, rules);
     let fragments: String = servers(&rules.only(Transport::Udp))
         .map(|(family, _)| unrouted_fragments(&table, port, family))
@@ -39,7 +41,7 @@ pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String
         routing += &format!("{ip} route replace unreachable default metric 4096 {IN_TABLE}\n");
         for server in servers {
             routing += &format!(
-                "{} ||\n    {ip} rule add iif lo from {server} {IN_TABLE}\n",
+                "{} ||\n    {ip} rule add priority {PRIORITY} iif lo from {server} {IN_TABLE}\n",
                 has_rule(family, server)
             );
         }
@@ -100,11 +102,13 @@ pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> 
     }
 
     let backstop = backstop::for_routes(inline, rules);
+    let reverse = reverse_table::TABLE;
 
     // Traffic changes the named sets, and a changed listing would reload the rules.
     format!(
         "{backstop}if backstop has_filters; then echo {HAS_BACKSTOP}; fi\n\
          echo \"$uplinks\"\n\
+         nft --terse list table {reverse} | cksum\n\
          listed=$(nft -n list table bridge {table} | sed '/^\tset /,/^\t}}/d')\n\
          echo \"$listed\"\n\
          set -- $(ip -br link show dev {bridge} up || true)\n\
@@ -152,7 +156,6 @@ fn bridge_table(table: &str, port: &str, rules: &RuleSet) -> String {
     // Without `meta protocol`, nft would not match those with a VLAN tag.
     let quoting = |it: Family| format!("meta protocol {0} {1} {0} daddr", it.nft, it.errors);
     let errors = server_rules(rules, quoting, "drop");
-    let reverse = reverse_chains(port);
 
     format!(
         "\
@@ -184,31 +187,7 @@ table bridge {table} {{
         icmp type {{ destination-unreachable, redirect, time-exceeded, parameter-problem }} drop
         icmpv6 type {{ 1-4, nd-redirect }} drop
 {answers}    }}
-{reverse}}}
-"
-    )
-}
-
-/// What a reverse route sends leaves by the device's port only. Its answers do not pass either: the
-/// device may send them to its router, or to a host that has the box's former address.
-fn reverse_chains(port: &str) -> String {
-    format!(
-        "    set own_ip {{ type ipv4_addr; size 256; flags dynamic, timeout; timeout 15m; }}
-    set own_ip6 {{ type ipv6_addr; size 256; flags dynamic, timeout; timeout 15m; }}
-    chain decrypted {{
-        type filter hook output priority filter; policy accept;
-        meta mark != {DECRYPTED:#x} accept
-        oifname != \"{port}\" drop
-        update @own_ip {{ ip saddr }}
-        update @own_ip6 {{ ip6 saddr }}
-        # The backstop drops what still has the mark.
-        meta mark set 0
-    }}
-    chain answered {{
-        type filter hook forward priority filter - 2; policy accept;
-        iifname \"{port}\" ip daddr @own_ip update @own_ip {{ ip daddr }} drop
-        iifname \"{port}\" ip6 daddr @own_ip6 update @own_ip6 {{ ip6 daddr }} drop
-    }}
+}}
 "
     )
 }

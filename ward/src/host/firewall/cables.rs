@@ -2,47 +2,38 @@
 //! gateway or a node at the device's port.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::net::IpAddr;
 
 use gateway_proxy::config::Inline;
 
-use super::kernel::shell;
-use crate::error::{Failure, Reason};
+use super::netlink::routing::{Interface, Mac, default_routers, learned_at, neighbours};
 
-pub(super) fn are_swapped(inline: &Inline, ward_hosts: &BTreeSet<IpAddr>) -> Result<bool, Failure> {
-    let bridge = &inline.bridge;
-    let port = &inline.device_port;
-    let output = shell(&format!(
-        "set -e\nip -4 route show default\nip -6 route show default || true\n\
-         ip neigh show dev {bridge}\nbridge fdb show brport {port} dynamic\n"
-    ))?;
-    if !output.status.success() {
-        let sentence = format!("cannot read which hosts are at {port}; see `bridge fdb show`");
-        return Err(Failure::new(Reason::NOT_APPLIED, sentence));
-    }
-    let listed = String::from_utf8_lossy(&output.stdout);
-    Ok(has_network_at_port(&listed, ward_hosts))
+/// Cheap enough for every second. Notifications would come with each host of a ward that sends.
+pub(super) fn are_swapped(inline: &Inline, ward_hosts: &BTreeSet<IpAddr>) -> io::Result<bool> {
+    let interfaces = Interface::all()?;
+    let index = |name: &str| {
+        let interface = interfaces.iter().find(|it| it.name == name);
+        interface.map(|it| it.index).ok_or(io::ErrorKind::NotFound)
+    };
+
+    Ok(has_network_at_port(
+        &learned_at(index(&inline.device_port)?)?,
+        &neighbours(index(&inline.bridge)?)?,
+        &default_routers()?,
+        ward_hosts,
+    ))
 }
 
-/// Reads routes (`default via IP`), neighbours (`IP lladdr MAC`) and the port's hosts (`MAC …`).
-fn has_network_at_port(listed: &str, ward_hosts: &BTreeSet<IpAddr>) -> bool {
-    let mut network = ward_hosts.clone();
-    let mut neighbours = Vec::new();
-    let mut at_port = Vec::new();
-    for line in listed.lines() {
-        match line.split_whitespace().collect::<Vec<_>>()[..] {
-            ["default" | "nexthop", "via", router, ..]
-            | ["default", "nhid", _, "via", router, ..] => {
-                network.extend(router.parse::<IpAddr>().ok());
-            }
-            [ip, "lladdr", mac, ..] => neighbours.push((ip, mac)),
-            [mac, ..] => at_port.push(mac),
-            [] => {}
-        }
-    }
-    let is_network = |ip: &str| ip.parse::<IpAddr>().is_ok_and(|ip| network.contains(&ip));
-    let mut neighbours = neighbours.into_iter();
-    neighbours.any(|(ip, mac)| is_network(ip) && at_port.contains(&mac))
+fn has_network_at_port(
+    at_port: &[Mac],
+    neighbours: &[(IpAddr, Mac)],
+    routers: &[IpAddr],
+    ward_hosts: &BTreeSet<IpAddr>,
+) -> bool {
+    let is_network = |ip: &IpAddr| routers.contains(ip) || ward_hosts.contains(ip);
+    let mut neighbours = neighbours.iter();
+    neighbours.any(|(ip, mac)| is_network(ip) && at_port.contains(mac))
 }
 
 #[cfg(test)]
@@ -51,12 +42,12 @@ mod tests {
 
     #[test]
     fn only_a_router_or_a_host_of_ward_at_the_port_counts() {
-        let neighbours = "default via 10.1.0.1 dev br0\n10.1.0.1 lladdr 02:01 STALE\n\
-            10.1.0.5 lladdr 02:05 REACHABLE\n10.1.0.64 lladdr 02:64 STALE\n10.1.0.9 FAILED\n";
-        let core = BTreeSet::from([IpAddr::from([10, 1, 0, 5])]);
-        for (mac, is_swapped) in [("02:64", false), ("02:01", true), ("02:05", true)] {
-            let listed = format!("{neighbours}{mac} master br0\n");
-            assert_eq!(has_network_at_port(&listed, &core), is_swapped, "{mac}");
+        let ip = |host: u8| IpAddr::from([10, 1, 0, host]);
+        let neighbours = [1, 5, 64].map(|host| (ip(host), [host; 6]));
+        let core = BTreeSet::from([ip(5)]);
+        for (host, is_swapped) in [(64, false), (1, true), (5, true)] {
+            let found = has_network_at_port(&[[host; 6]], &neighbours, &[ip(1)], &core);
+            assert_eq!(found, is_swapped, "{host}");
         }
     }
 }

@@ -7,10 +7,11 @@ use std::process::{Command, Output, Stdio};
 use common::ids::GatewayId;
 use common::networks::parse_network;
 use gateway_proxy::config::Inline;
-use gateway_proxy::firewall::{Rule, RuleSet, Transport};
+use gateway_proxy::firewall::{AnswerRules, Rule, RuleSet, Transport};
 use serde_json::Value;
 
-use super::{bridge, script};
+use super::netlink::nftables::generation;
+use super::{bridge, router, script};
 use crate::error::{Failure, Reason};
 
 /// Whose rules they are.
@@ -19,6 +20,8 @@ pub(super) struct Owner {
     pub(super) id: GatewayId,
     /// Of a box.
     pub(super) inline: Option<Inline>,
+    /// Of a core.
+    pub(super) answers: AnswerRules,
 }
 
 impl Owner {
@@ -26,14 +29,16 @@ impl Owner {
     pub(super) fn script(&self, rules: &RuleSet) -> String {
         match &self.inline {
             Some(inline) => bridge::script(&self.id, inline, rules),
-            None => script::script(&self.id, rules),
+            None => router::script(&self.id, rules, &self.answers),
         }
     }
 
     fn check_script(&self, rules: &RuleSet) -> String {
-        let own = self.inline.as_ref();
-        let own = own.map(|inline| bridge::check_script(&self.id, inline, rules));
-        script::check_script(&self.id, rules, &own.unwrap_or_default())
+        let own = match &self.inline {
+            Some(inline) => bridge::check_script(&self.id, inline, rules),
+            None => router::check_script(&self.id, rules, &self.answers),
+        };
+        script::check_script(&self.id, rules, &own)
     }
 }
 
@@ -72,27 +77,71 @@ impl Listing {
         self.owner.inline.is_some() && !self.table.lines().any(|line| line == bridge::COMPLETE)
     }
 
-    /// Whether it is of a box that passes no plain text even without its tables.
+    /// Whether it is of a host that passes no plain text even without its tables.
     pub(super) fn has_backstop(&self) -> bool {
         self.table.lines().any(|line| line == bridge::HAS_BACKSTOP)
     }
 
+    pub(super) fn is_routed(&self) -> bool {
+        self.is_routed
+    }
+
     fn has(&self, rules: &RuleSet) -> bool {
+        self.is_routed && self.lists(rules)
+    }
+
+    /// Whether the tables have these rules.
+    pub(super) fn lists(&self, rules: &RuleSet) -> bool {
         let listed = self.edge_rules();
         let has_marks = self.table.contains("mark set");
         let is_listed = |rule: Rule| has_marks && (rule.server.is_none() || listed.covers(&rule));
-        self.is_routed && rules.iter().all(is_listed)
+        rules.iter().all(is_listed)
     }
 }
 
 /// Replaces the table in one transaction, and reads it back.
-pub(super) fn load(owner: &Owner, rules: &RuleSet) -> Result<Listing, Failure> {
-    run(&owner.script(rules))?;
-    let listing = Listing::read(owner, rules)?;
+pub(super) fn load(
+    owner: &Owner,
+    rules: &RuleSet,
+    former: Option<&Listing>,
+) -> Result<Listing, Failure> {
+    let script = owner.script(rules);
+    let load_and_list = || run(&script).and_then(|()| Listing::read(owner, rules));
+
+    // A load is slow on a small box, so it is repeated only if another program may have interfered.
+    let transactions = script.matches("nft -f -").count() as u32;
+    let expected = generation().map(|before| before.wrapping_add(transactions));
+    let mut listing = load_and_list()?;
+    let is_undisturbed =
+        listing.has(rules) && expected.is_ok_and(|it| generation().ok() == Some(it));
+    if !is_undisturbed && former != Some(&listing) {
+        listing = load_until_repeated(Some(&listing), load_and_list)?;
+    }
+
     if !listing.has(rules) {
         let sentence = "the firewall rules were removed as soon as they were loaded; check what \
                         else changes this host's packet filter";
         return Err(Failure::new(Reason::NOT_APPLIED, sentence));
+    }
+    Ok(listing)
+}
+
+/// Returns the listing that later checks expect. Another program may change the rules between a
+/// load and its listing, so one counts only if the load before it had the same.
+pub(super) fn load_until_repeated<L: PartialEq>(
+    former: Option<&L>,
+    mut load_and_list: impl FnMut() -> Result<L, Failure>,
+) -> Result<L, Failure> {
+    let mut listing = load_and_list()?;
+    if former == Some(&listing) {
+        return Ok(listing);
+    }
+
+    for _ in 0..REPETITIONS_MAX {
+        let before = std::mem::replace(&mut listing, load_and_list()?);
+        if before == listing {
+            break;
+        }
     }
     Ok(listing)
 }
@@ -172,7 +221,7 @@ pub(super) fn shell(script: &str) -> Result<Output, Failure> {
     run().map_err(|error| not_loaded(&error.to_string()))
 }
 
-fn not_loaded(why: &str) -> Failure {
+pub(super) fn not_loaded(why: &str) -> Failure {
     let sentence = format!(
         "cannot load the firewall rules ({why}); run this as root, with nftables and iproute2 \
          installed"
@@ -180,9 +229,24 @@ fn not_loaded(why: &str) -> Failure {
     Failure::new(Reason::NOT_APPLIED, sentence)
 }
 
+const REPETITIONS_MAX: usize = 3;
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_change_between_a_load_and_its_listing_is_not_expected_later() {
+        for (former, listings) in [
+            (Some("whole"), vec!["whole"]),
+            (Some("whole"), vec!["changed", "whole", "whole"]),
+            (None, vec!["whole", "changed", "whole", "whole"]),
+        ] {
+            let mut listings = listings.into_iter();
+            let expected = load_until_repeated(former.as_ref(), || Ok(listings.next().unwrap()));
+            assert_eq!((expected.ok(), listings.next()), (Some("whole"), None));
+        }
+    }
 
     #[test]
     fn elements_are_read_with_their_transport_and_those_for_fragments_are_no_rules() {

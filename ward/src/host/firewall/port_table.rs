@@ -7,21 +7,28 @@ use std::path::{Path, PathBuf};
 use gateway_proxy::config::{Config, Inline};
 use gateway_proxy::port::{LoadedPort, PortFiles};
 use inventory::PortMode;
+use prost_reflect::prost::Message;
 use segments::port::PortFilter;
 use segments::port_nft::{TABLE, script};
 
 use super::backstop;
-use super::kernel::{run, run_nft, shell};
-use super::port_audit::Auditor;
+use super::kernel::{load_until_repeated, run, run_nft, shell};
+use super::netlink::nftables::{counted_elements, counters};
+use super::port_audit::{Auditor, Reading};
+use super::status_file::{StatusFile, write_if_changed};
 use crate::error::{Failure, Reason};
+use crate::output::json;
 
 pub(crate) struct PortTable {
     files: PortFiles,
     auditor: Auditor,
     boot_script: Option<PathBuf>,
-    /// What this process has loaded and saved last, and what the kernel listed then.
+    /// What this process has loaded last, and what the kernel listed then.
     loaded: Option<(String, Vec<u8>)>,
-    recorded: Option<LoadedPort>,
+    /// What the last check has found or loaded, with the time at which it was last recorded.
+    confirmed: Option<LoadedPort>,
+    evidence: StatusFile,
+    latest_audit: StatusFile,
     state: PortState,
     is_isolated: bool,
 }
@@ -35,15 +42,17 @@ enum PortState {
 }
 
 impl PortTable {
-    /// Its script for the next boot is saved next to `boot_script`, that of the routes.
+    /// Its scripts for the next boot are saved next to `boot_script`, that of the routes.
     pub(crate) fn new(config: &Config, boot_script: Option<&Path>) -> Self {
         let files = PortFiles::new(&config.state_dir);
         Self {
             auditor: Auditor::new(files.audit()),
+            evidence: StatusFile::in_memory(files.loaded_path()),
+            latest_audit: StatusFile::in_memory(files.audit_path()),
             files,
             boot_script: boot_script.map(|path| path.with_extension("port.nft")),
             loaded: None,
-            recorded: None,
+            confirmed: None,
             state: PortState::NotArrived,
             is_isolated: false,
         }
@@ -62,9 +71,16 @@ impl PortTable {
         self.state == PortState::Failed
     }
 
-    /// Makes sure that the kernel has the rules that the gateway has saved, and records that.
+    /// Loads the last table again, without the time that a check takes.
+    pub(super) fn restore(&self) -> Result<(), Failure> {
+        let loaded = self.loaded.as_ref().filter(|_| self.confirmed.is_some());
+        loaded.map_or(Ok(()), |(script, _)| run_nft(script))
+    }
+
+    /// Makes sure that the kernel has the rules that the gateway has saved.
     /// Without them it changes nothing, so that a lost file opens no port.
     pub(crate) fn ensure(&mut self, config: &Config) -> Result<(), Failure> {
+        self.confirmed = None;
         let Some(inline) = &config.inline else {
             return Ok(());
         };
@@ -75,23 +91,57 @@ impl PortTable {
         let filter = PortFilter::new(&rules);
         self.is_isolated = filter.mode == PortMode::Isolate;
         self.load(&filter, inline)?;
-        let now_s = sys::clock::boottime().as_secs();
-        let loaded = LoadedPort {
+        if let (Some(path), Some((script, _))) = (&self.boot_script, &self.loaded) {
+            write_if_changed(path, script.as_bytes(), 0o600).map_err(not_saved)?;
+
+            let backstop = backstop::port_script(inline, &filter);
+            write_if_changed(&path.with_extension("sh"), backstop.as_bytes(), 0o600)
+                .map_err(not_saved)?;
+        }
+
+        self.confirmed = Some(LoadedPort {
             boot_id: sys::clock::boot_id(),
-            checked_s: now_s - now_s % RECORD_INTERVAL_S,
+            checked_s: 0,
             mode: filter.mode.to_string(),
             rules,
-        };
-        if self.recorded.as_ref() == Some(&loaded) {
-            return Ok(());
-        }
-        self.files.save_loaded(&loaded).map_err(not_saved)?;
-        let devices = &self.recorded.insert(loaded).rules.devices;
-        let counters = shell(&format!("nft -j -p list table {TABLE}\n"))?.stdout;
-        if let Some(audit) = self.auditor.add(&counters, devices, sys::clock::wall_ms()) {
-            self.files.save_audit(audit).map_err(not_saved)?;
-        }
+        });
         Ok(())
+    }
+
+    /// Renews the evidence and the audit. The caller knows that the kernel has not lost the rules
+    /// since `ensure`.
+    pub(super) fn refresh(&mut self) -> Result<(), Failure> {
+        let now_s = sys::clock::boottime().as_secs();
+        let checked_s = now_s - now_s % RECORD_INTERVAL_S;
+        let Some(loaded) = self
+            .confirmed
+            .as_mut()
+            .filter(|it| it.checked_s != checked_s)
+        else {
+            return Ok(());
+        };
+        let Some(reading) = read_counters() else {
+            return Ok(());
+        };
+
+        loaded.checked_s = checked_s;
+        let evidence = json(&*loaded)?;
+        self.evidence
+            .write(evidence.as_bytes())
+            .map_err(not_saved)?;
+
+        let now_ms = sys::clock::wall_ms();
+        let Some(update) = self.auditor.add(&reading, &loaded.rules, now_ms) else {
+            return Ok(());
+        };
+        // First, since the link replaces the only copy that a release has saved.
+        let saved = if update.must_be_saved {
+            self.files.save_audit(update.audit)
+        } else {
+            Ok(())
+        };
+        let reported = self.latest_audit.write(&update.audit.encode_to_vec());
+        saved.and(reported).map_err(not_saved)
     }
 
     fn load(&mut self, filter: &PortFilter, inline: &Inline) -> Result<(), Failure> {
@@ -108,21 +158,29 @@ impl PortTable {
             return Ok(());
         }
         self.state = PortState::Failed;
-        run_nft(&script)?;
-        run(&backstop::port_script(inline, filter))?;
-        let listing = list()?;
+        let former = self.loaded.as_ref().map(|(_, listing)| listing);
+        let listing = load_until_repeated(former, || {
+            run_nft(&script)?;
+            run(&backstop::port_script(inline, filter))?;
+            list()
+        })?;
         if listing.is_empty() {
             let sentence = "the rules of the port were removed as soon as they were loaded";
             return Err(Failure::new(Reason::NOT_APPLIED, sentence));
         }
         self.state = PortState::Loaded;
-        if let Some(path) = &self.boot_script {
-            sys::file::write_atomic(path, script.as_bytes(), 0o600).map_err(not_saved)?;
-        }
         tracing::info!("rules of the port loaded");
         self.loaded = Some((script, listing));
         Ok(())
     }
+}
+
+/// `None` without the table.
+fn read_counters() -> Option<Reading> {
+    Some(Reading {
+        sent: *counters(TABLE).ok()?.get("sent")?,
+        elements: counted_elements(TABLE).ok()?,
+    })
 }
 
 fn not_saved(error: io::Error) -> Failure {

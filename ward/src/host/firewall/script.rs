@@ -15,9 +15,9 @@ use gateway_proxy::firewall::{LoadedRules, ROUTING_TABLE as TABLE, Rule, RuleSet
 use crate::error::{Failure, Reason};
 use crate::output::shell_quoted;
 
-/// As [`script`], for those who load rules by hand: it also writes `firewall.json`.
+/// The `script` of these rules, for those who load them by hand: it also writes `firewall.json`.
 pub(crate) fn recording_script(
-    id: &GatewayId,
+    script: &str,
     rules: &RuleSet,
     state_dir: &Path,
 ) -> Result<String, Failure> {
@@ -33,7 +33,6 @@ pub(crate) fn recording_script(
         let entries: Vec<_> = rules.iter().map(|rule| format!("\"{rule}\"")).collect();
         entries.join(",\n")
     });
-    let script = script(id, rules);
     // Root writes into a folder of the gateway's user: `conv=excl` and `-T` follow no link there.
     Ok(format!(
         r#"{script}
@@ -60,14 +59,11 @@ mv -T "$file.new" "$file"
     ))
 }
 
-/// The script that replaces a gateway's rules by these.
+/// The script that replaces a router's first table by these rules.
 pub(super) fn script(id: &GatewayId, rules: &RuleSet) -> String {
     let table = table(id);
-    let tcp = rules.only(Transport::Tcp);
-    let udp = rules.only(Transport::Udp);
     let rules = FAMILIES.map(|family| {
-        let streams = requests(&tcp, family).or_else(|| answers(&tcp, family));
-        let text = streams.unwrap_or_default() + &datagrams(&udp, family);
+        let text = marks(rules, family);
         (!text.is_empty()).then_some(text)
     });
     let families = FAMILIES.iter().zip(&rules);
@@ -139,6 +135,13 @@ pub(super) fn table(id: &GatewayId) -> String {
     )
 }
 
+/// The rules that mark what is for the gateway.
+pub(super) fn marks(rules: &RuleSet, family: Family) -> String {
+    let tcp = rules.only(Transport::Tcp);
+    let streams = requests(&tcp, family).or_else(|| answers(&tcp, family));
+    streams.unwrap_or_default() + &datagrams(&rules.only(Transport::Udp), family)
+}
+
 /// Marks what devices send to their servers.
 fn requests(rules: &RuleSet, family: Family) -> Option<String> {
     let mut closed = Vec::new();
@@ -201,27 +204,19 @@ fn answers(rules: &RuleSet, family: Family) -> Option<String> {
     })
 }
 
-/// Marks datagrams in either role, and all later fragments between the same hosts: only the first
-/// fragment has the ports. Also marks ICMP errors about them, which quote their payload.
+/// Marks datagrams in either role, and at an edge all later fragments between the same hosts: only
+/// the first has the ports. Also marks ICMP errors about them, which quote their payload.
 fn datagrams(rules: &RuleSet, family: Family) -> String {
+    let pairs = host_pairs(rules, family);
     let rules = rules.iter().filter(|rule| family.has(rule.devices.addr()));
-    let without_port = |rule: Rule| Rule {
-        server: rule.server.map(|server| SocketAddr::new(server.ip(), 0)),
-        ..rule
-    };
-    let hosts: RuleSet = rules.clone().map(without_port).collect();
+
     // With the port in the middle, no release reads an element from the kernel as one for TCP.
-    let flows = rules.filter_map(|rule| {
+    let flows = rules.clone().filter_map(|rule| {
         let devices = rule.devices;
         let server = rule.server?;
         Some(format!("{devices} . {} . {}", server.port(), server.ip()))
     });
-    let pairs = hosts.iter().filter_map(|rule| {
-        let server = rule.server?.ip();
-        Some(format!("{} . {server}", rule.devices))
-    });
-    let pairs: Vec<_> = pairs.collect();
-    let devices = hosts.iter().filter(|rule| rule.server.is_none());
+    let devices = rules.filter(|rule| rule.server.is_none());
     let devices: Vec<_> = devices.map(|rule| rule.devices.to_string()).collect();
     let ip = family.nft;
     let later = family.later_fragment;
@@ -250,14 +245,26 @@ fn datagrams(rules: &RuleSet, family: Family) -> String {
         (format!("{errors} {quotes_udp} {both}"), pairs, ""),
         (
             format!("meta l4proto udp {ip} daddr"),
-            devices.clone(),
+            devices,
             "socket transparent 1 ",
         ),
-        (format!("meta l4proto udp {later} {ip} daddr"), devices, ""),
     ]
     .map(|(fields, elements, more)| set_rule(&fields, &elements, &format!("{more}{mark}")))
     .concat()
         + &of_sockets
+}
+
+/// `DEVICES . SERVER` of an edge's rules for one transport. No two overlap.
+pub(super) fn host_pairs(rules: &RuleSet, family: Family) -> Vec<String> {
+    let rules = rules.iter().filter(|rule| family.has(rule.devices.addr()));
+    let without_port = |rule: Rule| Rule {
+        server: rule.server.map(|server| SocketAddr::new(server.ip(), 0)),
+        ..rule
+    };
+    let hosts: RuleSet = rules.map(without_port).collect();
+
+    let pair = |rule: Rule| Some(format!("{} . {}", rule.devices, rule.server?.ip()));
+    hosts.iter().filter_map(pair).collect()
 }
 
 /// A rule for packets whose `fields` are among the `elements`; none without elements.
@@ -280,7 +287,7 @@ pub(super) fn check_script(id: &GatewayId, rules: &RuleSet, more: &str) -> Strin
         .collect();
     let table = table(id);
     format!(
-        "set -eu\ntables=$(nft list tables inet)\n\
+        "set -eu\ntables=$(nft list tables inet || true)\n\
          if echo \"$tables\" | grep -qx 'table inet {table}'; then\n\
          nft -n list table inet {table}\nfi\n{more}{routing}"
     )
@@ -315,7 +322,7 @@ impl Family {
         let ip = self.ip;
         format!(
             "{ip} rule show fwmark {MARK} table {TABLE} | grep -q . ||\n    \
-             {ip} rule add fwmark {MARK} lookup {TABLE} protocol kernel\n\
+             {ip} rule add priority {PRIORITY} fwmark {MARK} lookup {TABLE} protocol kernel\n\
              {ip} route replace local default dev lo table {TABLE} protocol kernel\n"
         )
     }
@@ -363,6 +370,8 @@ pub(super) const FAMILIES: [Family; 2] = [
     },
 ];
 
+/// Of the routing rules: before those of VPNs and the like, which match all packets.
+pub(super) const PRIORITY: u32 = 87;
 /// `W`, which nobody else is likely to use.
 pub(super) const MARK: &str = "0x57";
 
@@ -482,7 +491,6 @@ devices = ["mon-1"]
         let script = printed(&keeping.replace("hl7", "udp"), false);
         for part in [
             "l4proto udp ip daddr {",
-            "udp ip frag-off",
             "meta l4proto icmp socket transparent 1 meta mark set 0x57",
             "ip -4 rule add",
         ] {

@@ -4,14 +4,23 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use common::released_text::segment_script::is_segment_script;
 use segments::nft;
 
-use super::kernel::{run, run_nft, shell};
+use super::kernel::{load_until_repeated, not_loaded, run, run_nft, shell};
+use super::netlink::notifications::{Notification, Part};
+use super::netlink::subscription::Subscription;
 use crate::error::{Failure, Reason};
 
-pub(crate) struct SegmentTable {
+/// A thread restores it whenever the kernel announces a change, also while the caller waits for the
+/// cluster. That thread runs until the process ends.
+#[derive(Clone)]
+pub(crate) struct SegmentTable(Arc<Mutex<Table>>);
+
+struct Table {
     path: Option<PathBuf>,
     /// What the file had at the start.
     saved: Option<String>,
@@ -21,6 +30,8 @@ pub(crate) struct SegmentTable {
     isolated: Option<BTreeSet<IpAddr>>,
     /// What this process has loaded last, and what the kernel listed then.
     loaded: Option<(String, Vec<u8>)>,
+    /// Whether the kernel was seen to have that, and has announced no change since.
+    is_confirmed: bool,
     /// The script that the file has.
     written: Option<String>,
 }
@@ -29,6 +40,56 @@ impl SegmentTable {
     /// Loads the saved rules, or else tests that it may load any.
     pub(crate) fn open(path: Option<PathBuf>) -> Result<Self, Failure> {
         run("nft list tables\n")?;
+        let failed = |error: std::io::Error| not_loaded(&error.to_string());
+        let notifications = Subscription::start().map_err(failed)?;
+        let table = Self(Arc::new(Mutex::new(Table::open(path)?)));
+
+        let shared = table.clone();
+        let thread = std::thread::Builder::new().name("segments".into());
+        let spawned = thread.spawn(move || shared.restore_loop(&notifications));
+        spawned.map(|_| table).map_err(failed)
+    }
+
+    /// Without a script, only the isolated addresses change in the rules of the start.
+    pub(crate) fn set(&self, script: Option<String>, isolated: BTreeSet<IpAddr>) {
+        self.lock().set(script, isolated);
+    }
+
+    /// Makes sure that the kernel has the rules, and the file too. If nft refuses them, the
+    /// isolated addresses change all the same.
+    pub(crate) fn ensure(&self) -> Result<(), Failure> {
+        self.lock().ensure()
+    }
+
+    fn restore_loop(&self, notifications: &Subscription) {
+        let may_concern_table = |(_, notification): &(_, Notification)| {
+            if let Notification::Rules(Part::Table(name), _) = notification {
+                return name == nft::TABLE;
+            }
+            *notification == Notification::Overflow
+        };
+
+        let mut checked = sys::clock::monotonic();
+        loop {
+            notifications.wait(SAFETY_INTERVAL.saturating_sub(checked.elapsed()));
+            let is_announced = notifications.take().iter().any(may_concern_table);
+            if is_announced || checked.elapsed() >= SAFETY_INTERVAL {
+                self.lock().is_confirmed = false;
+                // The caller's next `ensure` tries again, and reports a failure.
+                drop(self.ensure());
+                checked = sys::clock::monotonic();
+                std::thread::sleep(PAUSE_MIN);
+            }
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Table> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Table {
+    fn open(path: Option<PathBuf>) -> Result<Self, Failure> {
         let saved = match path.as_ref().map(std::fs::read_to_string) {
             Some(Ok(script)) if is_segment_script(&script) => Some(script),
             Some(Ok(_)) => {
@@ -47,6 +108,7 @@ impl SegmentTable {
             saved,
             isolated: None,
             loaded: None,
+            is_confirmed: false,
         };
         if let Err(failure) = table.ensure() {
             tracing::error!("{failure}");
@@ -54,16 +116,13 @@ impl SegmentTable {
         Ok(table)
     }
 
-    /// Without a script, only the isolated addresses change in the rules of the start.
-    pub(crate) fn set(&mut self, script: Option<String>, isolated: BTreeSet<IpAddr>) {
+    fn set(&mut self, script: Option<String>, isolated: BTreeSet<IpAddr>) {
         let former = self.saved.as_deref().unwrap_or_default();
         self.script = Some(script.unwrap_or_else(|| nft::with_isolation(former, &isolated)));
         self.isolated = Some(isolated);
     }
 
-    /// Makes sure that the kernel has the rules, and the file too. If nft refuses them, the
-    /// isolated addresses change all the same.
-    pub(crate) fn ensure(&mut self) -> Result<(), Failure> {
+    fn ensure(&mut self) -> Result<(), Failure> {
         let Some(script) = self.script.clone() else {
             return Ok(());
         };
@@ -79,12 +138,15 @@ impl SegmentTable {
     fn load(&mut self, script: &str) -> Result<(), Failure> {
         let list = || shell(&format!("nft list table {}\n", nft::TABLE)).map(|it| it.stdout);
         let is_loaded = match &self.loaded {
-            Some((loaded, listing)) => loaded == script && *listing == list()?,
+            Some((loaded, listing)) => {
+                loaded == script && (self.is_confirmed || *listing == list()?)
+            }
             None => false,
         };
         if !is_loaded {
-            run_nft(script)?;
-            let listing = list()?;
+            self.is_confirmed = false;
+            let former = self.loaded.as_ref().map(|(_, listing)| listing);
+            let listing = load_until_repeated(former, || run_nft(script).and_then(|()| list()))?;
             if listing.is_empty() {
                 let sentence = "the rules were removed as soon as they were loaded";
                 return Err(Failure::new(Reason::NOT_APPLIED, sentence));
@@ -92,6 +154,8 @@ impl SegmentTable {
             self.loaded = Some((script.to_owned(), listing));
             tracing::info!("firewall rules loaded");
         }
+        self.is_confirmed = true;
+
         let is_written = self.written.as_deref() == Some(script);
         if let Some(path) = self.path.as_ref().filter(|_| !is_written) {
             match sys::file::write_atomic(path, script.as_bytes(), 0o600) {
@@ -104,3 +168,7 @@ impl SegmentTable {
         Ok(())
     }
 }
+
+const PAUSE_MIN: Duration = Duration::from_millis(200);
+/// For changes that nothing announces.
+const SAFETY_INTERVAL: Duration = Duration::from_secs(60);

@@ -31,9 +31,8 @@ impl Care {
         let mut routed = Vec::new();
         for stream in Stream::iter().filter(|stream| !self.lost_streams.contains(stream)) {
             let is_permitted = state.permits_unrouted(stream);
-            let resembles_route = stream.has_fragments() && state.lacks_table;
 
-            if state.has_open_route(stream) || (is_permitted && resembles_route) {
+            if state.has_open_route(stream) || (is_permitted && state.resembles_route(stream)) {
                 routed.push(stream);
             } else if is_permitted {
                 unrouted.push(stream);

@@ -27,6 +27,10 @@ pub(crate) struct InlineState {
     pub(crate) stopped: BTreeSet<Unit>,
     /// Whether the box has lost a table while no process follows its rules.
     pub(crate) lacks_table: bool,
+    /// The same for the core's host.
+    pub(crate) core_lacks_table: bool,
+    /// Whether the core's host may have rules for a UDP service. They outlast its routes.
+    pub(crate) had_udp_route: bool,
     /// By the gateway of their host.
     pub(crate) firewalls: BTreeMap<Unit, Firewall>,
 }
@@ -43,6 +47,8 @@ impl InlineState {
             is_enforced: false,
             stopped: BTreeSet::new(),
             lacks_table: false,
+            core_lacks_table: false,
+            had_udp_route: false,
             firewalls: BTreeMap::new(),
         }
     }
@@ -78,6 +84,15 @@ impl InlineState {
         let is_permitted = !is_filtered || self.permitted_ports.contains(&stream.port());
 
         !stream.is_routable() && self.is_sent(stream) && is_permitted && !is_isolated
+    }
+
+    /// Whether a host without its tables cannot tell the stream from that of a route: fragments
+    /// have no port, and a server may answer from any.
+    pub(crate) fn resembles_route(&self, stream: Stream) -> bool {
+        let at_box = self.lacks_table && stream.has_fragments();
+        let at_core = self.core_lacks_table && self.had_udp_route && stream.is_udp();
+
+        at_box || at_core
     }
 
     pub(super) fn apply(&mut self, action: Action, step: &Step) {
@@ -125,6 +140,10 @@ impl InlineState {
 
         self.lacks_table |= removes_table && step.has_argument(BOX);
         self.lacks_table &= self.stopped.contains(&Unit::BoxRules);
+
+        self.core_lacks_table |= removes_table && !step.has_argument(BOX);
+        self.core_lacks_table &= self.stopped.contains(&Unit::CoreRules);
+        self.had_udp_route |= self.routes.keys().any(|stream| stream.is_udp());
     }
 }
 

@@ -1,6 +1,8 @@
 //! What ends the findings that come from scans, logs and kernel sets: a later scan of the same
 //! thing, or 30 days in which the same tool has seen the host without it.
 
+use std::net::SocketAddr;
+
 use collector_api::alert::AlertKind;
 use common::status::Status;
 use common::time::date;
@@ -11,7 +13,7 @@ use kms_client::model::GatewayRole;
 use super::case::{Case, NO_EVIDENCE, ended, port_of};
 use crate::evaluation::register::Register;
 use crate::evaluation::rule::Rule;
-use crate::evaluation::rules::evidence::is_recent;
+use crate::evaluation::rules::evidence::{direct_connection, is_recent};
 use crate::host::{Contact, Host, Peer, Port, Retests, Source, StoredHost};
 use crate::limits::UNUSED_MS;
 
@@ -110,8 +112,13 @@ pub(super) fn logged_alert(case: &Case<'_>, kind: AlertKind, source: Source) -> 
 }
 
 pub(super) fn past_ward(case: &Case<'_>, row: &Row) -> Status {
+    let mut cleared = row.cleared_peers.iter();
+    if let Some((_, reason)) = cleared.find(|(peer, _)| is_about(case, peer)) {
+        return Status::observed_now(reason.sentence());
+    }
+
     let Some(destination) = case.destination() else {
-        return Status::unknown(NO_EVIDENCE);
+        return no_client(case, row);
     };
 
     let name = destination.to_string();
@@ -125,7 +132,48 @@ pub(super) fn past_ward(case: &Case<'_>, row: &Row) -> Status {
             "The services have changed: its connections to {name} go on, under another finding."
         ));
     }
-    ended(no_connection(case, &case.hosts()), NOT_WATCHED)
+
+    let by_box = audited_without(row).filter(|_| latest_peer(case).is_none());
+    ended(no_connection(case, &case.hosts()).or(by_box), NOT_WATCHED)
+}
+
+/// Whether a client no longer reaches the device.
+fn no_client(case: &Case<'_>, row: &Row) -> Status {
+    let address = case
+        .evidence()
+        .and_then(|it| it.client_address.parse().ok());
+    let (Some(address), Some((transport, port))) = (address, port_of(case.former)) else {
+        return Status::unknown(NO_EVIDENCE);
+    };
+
+    let mut peers = row.peers.iter();
+    if peers.any(|peer| is_about(case, peer) && is_recent(case.input, peer.last_seen_ms)) {
+        return Status::observed_now(format!(
+            "The connections from {address} go on, under another finding or its segment's rules."
+        ));
+    }
+
+    let key = (transport, SocketAddr::new(address, port));
+    let by_sensor = case.hosts().into_iter().find_map(|stored| {
+        let mut clients = stored.host.clients.iter();
+        let client = clients.find(|client| (client.transport, client.address) == key)?;
+        let periods = [stored.host.observed_ms].into_iter();
+        watched_without(
+            periods,
+            client.source?,
+            client.data_ms.max(case.former.since_ms),
+        )
+    });
+    ended(by_sensor.or_else(|| audited_without(row)), NOT_WATCHED)
+}
+
+fn is_about(case: &Case<'_>, peer: &inventory::Peer) -> bool {
+    case.evidence() == Some(&direct_connection(peer))
+}
+
+/// The reason, if the device's box would have seen a connection that is not listed.
+fn audited_without(row: &Row) -> Option<String> {
+    (row.audited_ms >= UNUSED_MS).then(|| "Its box has not seen this for 30 days.".to_owned())
 }
 
 /// Whether the finding of a host that was not enrolled has ended.

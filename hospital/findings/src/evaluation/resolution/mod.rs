@@ -43,6 +43,9 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::Mds2 => hardening::mds2(case, row),
         Rule::OldPassword => hardening::old_password(case, row),
         Rule::OldScan => segments::old_scan(case, row),
+        Rule::PastWard if row.coverage.is_incomplete() => {
+            Status::unknown("the audit of its box is incomplete")
+        }
         Rule::PastWard => segments::decided_by_segment(case, row)
             .map_or_else(|| hosts::past_ward(case, row), Status::observed_now),
         Rule::Plaintext => gateways::plaintext(case, row),

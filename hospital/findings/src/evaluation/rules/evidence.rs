@@ -126,6 +126,14 @@ pub(super) fn open_port(name: &str) -> Evidence {
     Evidence::of_open_port(transport, number.parse().unwrap_or(0))
 }
 
+/// The evidence of a peer past Ward.
+pub(in crate::evaluation) fn direct_connection(peer: &Peer) -> Evidence {
+    match peer.device_port {
+        Some(port) => Evidence::of_client(&peer.protocol, &peer.name, port),
+        None => Evidence::of_connection(&peer.protocol, &peer.name),
+    }
+}
+
 /// The port of a peer past Ward.
 pub(super) fn port(address: &str) -> Option<u16> {
     address.rsplit_once(':')?.1.parse().ok()

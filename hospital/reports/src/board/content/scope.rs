@@ -46,8 +46,8 @@ fn encryption(it: &Encryption) -> Option<Text> {
         ),
         (
             it.no_traffic,
-            "has not been seen sending",
-            "have not been seen sending",
+            "has not been seen sending, or is not fully observed",
+            "have not been seen sending, or are not fully observed",
         ),
     ] {
         if value > 0 {
@@ -61,7 +61,8 @@ fn encryption(it: &Encryption) -> Option<Text> {
             number(it.all_but_last_metre)
         );
     }
-    text += ". Encryption does not remove a weakness in a device.";
+    text += ". Connections past Ward are known only where a box or sensor sees them. Encryption \
+             does not remove a weakness in a device.";
     (it.devices > 0).then(|| Text::new("Encryption.", text))
 }
 

@@ -6,20 +6,22 @@
 //! | 2 | passes what a filtered port permits | the rules of the port |
 //! | 3 | drops the rest on such a port | the same |
 //!
-//! They need no process, and only drop what nftables would have dropped or taken.
+//! They need no process.
 
+pub(super) mod misdirected;
 mod packets;
 mod port;
 mod program;
 mod routes;
+mod shell;
 
 use gateway_proxy::config::Inline;
 use gateway_proxy::firewall::RuleSet;
-use ring::digest::{SHA256, digest};
 use segments::Direction;
 use segments::port::PortFilter;
 
-use self::program::{Pattern, Verdict, programs};
+use self::program::{Pattern, Verdict};
+use self::shell::{filters, prelude};
 
 /// Commands that define `backstop ACTION`, for the routes. It fails without the bridge, its uplink
 /// or the device's port. The actions are `load_filters` and `has_filters`.
@@ -94,27 +96,4 @@ pub(super) fn port_check_script(inline: &Inline) -> String {
 done
 "
     )
-}
-
-fn prelude(inline: &Inline) -> String {
-    let bridge = &inline.bridge;
-    let port = &inline.device_port;
-
-    format!(
-        "uplinks=$(ip -br link show master {bridge} 2> /dev/null |\n    \
-         awk -F '[@ ]' '$1 != \"{port}\" {{ print $1 }}')\n\n{}",
-        include_str!("filters.sh")
-    )
-}
-
-/// A line for each program: its priority, its handle, and its code.
-///
-/// A handle is 0x57, a hash of all programs, and an index. So new programs are loaded next to the
-/// former ones, and no frame passes between the two.
-fn filters(priority: u8, patterns: &[Pattern], verdict: Verdict) -> String {
-    let programs = programs(patterns, verdict);
-    let hash = hex::encode(digest(&SHA256, programs.concat().as_bytes()));
-
-    let line = |(index, code)| format!("{priority} 0x57{hash:.3}{index:03x} {code}\n");
-    programs.iter().enumerate().map(line).collect()
 }

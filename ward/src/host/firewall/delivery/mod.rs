@@ -5,13 +5,14 @@ mod balance;
 mod paths;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use gateway_proxy::firewall::{DroppedTraffic, RuleSet};
-use serde_json::Value;
 
 use self::balance::{Balance, Counts};
 use self::paths::{PacketPath, TABLE};
-use super::kernel::{list_json, run_nft};
+use super::kernel::run_nft;
+use super::netlink::nftables::counters;
 use crate::error::Failure;
 
 #[derive(Default)]
@@ -69,6 +70,7 @@ impl Delivery {
 
         let mut pairs = self.balances.values().zip(&counts);
         if pairs.any(|(balance, counts)| balance.has_new_loss(*counts)) {
+            std::thread::sleep(TRANSIT_MAX);
             for (first, later) in counts.iter_mut().zip(self.read()?) {
                 first.delivered = first.delivered.max(later.delivered);
             }
@@ -79,20 +81,25 @@ impl Delivery {
 
     /// In the order of the paths. `None` if a counter is missing.
     fn read(&self) -> Option<Vec<Counts>> {
-        let objects = list_json("counters")?;
-        let counters = objects.iter().map(|object| &object["counter"]);
-        let packets: BTreeMap<&str, &Value> = counters
-            .filter(|counter| counter["table"] == TABLE)
-            .filter_map(|counter| Some((counter["name"].as_str()?, &counter["packets"])))
-            .collect();
+        let mut packets = counters(&format!("bridge {TABLE}")).ok()?;
+        packets.extend(counters(&format!("inet {TABLE}")).ok()?);
 
         let counts = |path: &PacketPath| {
             let [taken, delivered] = path.counters();
             Some(Counts {
-                taken: packets.get(taken.as_str())?.as_u64()?,
-                delivered: packets.get(delivered.as_str())?.as_u64()?,
+                taken: *packets.get(&taken)?,
+                delivered: *packets.get(&delivered)?,
             })
         };
         self.balances.keys().map(counts).collect()
     }
 }
+
+/// Whether the kernel lacks the counters. No script for the boot loads them, so this shows a flush
+/// even after another unit has loaded the rules again.
+pub(super) fn is_flushed() -> bool {
+    counters(&format!("bridge {TABLE}")).is_ok_and(|counters| counters.is_empty())
+}
+
+/// From a packet's first counter to its second.
+const TRANSIT_MAX: Duration = Duration::from_millis(20);

@@ -51,6 +51,7 @@ impl Resets {
         let list = || shell(&format!("nft -t list chain {TABLE} taken\n")).map(|it| it.stdout);
         if let Some((loaded, listing)) = &self.loaded
             && *loaded == script
+            && !listing.is_empty()
             && *listing == list()?
         {
             return Ok(());
@@ -59,6 +60,11 @@ impl Resets {
         run_nft(&script)?;
         self.loaded = Some((script, list()?));
         Ok(())
+    }
+
+    /// Whether its thread has ended, and [`Self::ensure`] must start another.
+    pub(crate) fn has_stopped(&self) -> bool {
+        self.thread.as_ref().is_some_and(JoinHandle::is_finished)
     }
 
     /// Makes the device send a segment on each connection that the new ones among `rules` have cut.
@@ -103,14 +109,14 @@ impl Resets {
         let bridge = Arc::clone(&self.bridge);
 
         thread::Builder::new().name("resets".into()).spawn(move || {
-            if let Err(error) = reset_loop(&log, &sender, &bridge) {
+            if let Err(error) = reset_loop(log, &sender, &bridge) {
                 tracing::warn!("a connection may not be reset at its server: {error}");
             }
         })
     }
 }
 
-fn reset_loop(log: &PacketLog, sender: &FrameSender, bridge: &Mutex<String>) -> io::Result<()> {
+fn reset_loop(mut log: PacketLog, sender: &FrameSender, bridge: &Mutex<String>) -> io::Result<()> {
     loop {
         let logged = log.receive()?;
         let resets = if logged.is_marked {

@@ -2,6 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use crate::host::firewall::netlink::message::field;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Segment {
     pub(super) from: Endpoint,
@@ -114,10 +116,6 @@ impl Segment {
 
         header
     }
-}
-
-pub(super) fn field<const BYTES: usize>(bytes: &[u8], offset: usize) -> Option<[u8; BYTES]> {
-    bytes.get(offset..)?.first_chunk().copied()
 }
 
 fn octets(address: IpAddr) -> Vec<u8> {

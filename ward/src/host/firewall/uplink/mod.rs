@@ -25,11 +25,19 @@ pub(crate) struct UplinkMonitor {
     /// The kernel's count at the last check. It shows a loss between two checks.
     carrier_changes: Option<u64>,
     lease: LastLease,
+    is_settled: bool,
 }
 
 impl UplinkMonitor {
-    /// To be called every second. Does nothing on a host that is no box.
+    /// Whether nothing is to be done until a link, an address or a route changes.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.is_settled
+    }
+
+    /// To be called after such a change, and then every second until it succeeds and is settled.
+    /// Does nothing on a host that is no box.
     pub(crate) fn check(&mut self, config: &Config) -> Result<(), Failure> {
+        self.is_settled = true;
         let Some(inline) = &config.inline else {
             return Ok(());
         };
@@ -63,6 +71,8 @@ impl UplinkMonitor {
             commands.push(format!("ip link set dev {} {state}", port.ifname));
         }
 
+        self.is_settled &= commands.is_empty();
+
         // One that fails must not leave the device's port off.
         let results: Vec<_> = commands.iter().map(|command| execute(command)).collect();
         results.into_iter().collect()
@@ -83,6 +93,9 @@ impl UplinkMonitor {
         self.phase = self
             .phase
             .next(carrier, now, || is_answered(config, &routes));
+        let awaits_cable = self.phase.is_interrupted() && carrier == Carrier::Absent;
+        self.is_settled = self.phase == Phase::Connected || awaits_cable;
+
         if carrier != Carrier::Present || self.phase.is_interrupted() {
             self.lease.expect_loss(now);
         }
