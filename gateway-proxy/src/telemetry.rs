@@ -104,7 +104,7 @@ pub(crate) fn devices_with_fault(reason: &'static str, effect: &'static str, dev
 /// The periods without firewall rules so far, and the sum of their lengths.
 pub(crate) fn firewall_gaps(count: u64, total_ms: u64) {
     counter!("ward_firewall_gaps_total").absolute(count);
-    counter!("ward_firewall_gap_milliseconds_total").absolute(total_ms);
+    counter!("ward_firewall_gap_seconds_total").absolute(total_ms.div_ceil(1_000));
 }
 
 /// How many lines of the log found no room so far.
