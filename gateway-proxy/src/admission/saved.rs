@@ -6,7 +6,9 @@
 //! run: after a reboot only the orders count, until the KMS grants another one.
 
 use std::collections::HashSet;
-use std::io;
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -126,6 +128,7 @@ struct Device {
 }
 
 const VERSION: u32 = 1;
+const LEASE_KEY: &str = "\nlease_until_ns = ";
 
 impl SavedStateFile {
     /// In the folder of what the gateway keeps.
@@ -159,7 +162,12 @@ impl SavedStateFile {
         if size > CONTAINMENT_FILE_BYTES_MAX {
             return Err(io::Error::from(io::ErrorKind::FileTooLarge));
         }
-        let text = std::fs::read_to_string(&self.path)?;
+
+        // A predecessor may be renewing the lease. Where locks fail, it replaces the file instead.
+        let file = File::open(&self.path)?;
+        drop(file.lock_shared());
+        let text = io::read_to_string(file)?;
+
         let written: Written = toml::from_str(&text).map_err(malformed)?;
         if written.version != VERSION {
             return Err(malformed("another version's"));
@@ -213,12 +221,42 @@ impl SavedStateFile {
             devices: saved.containments.iter().map(device).collect(),
         };
         let text = toml::to_string(&written).map_err(malformed)?;
+        if self.overwrite_lease(&text).unwrap_or(false) {
+            return Ok(());
+        }
+
         // The first lease of a new gateway may come before anything else is stored in this folder.
         if let Some(folder) = self.path.parent() {
             sys::file::create_dirs(folder, 0o700)?;
         }
         sys::file::write_atomic(&self.path, text.as_bytes(), 0o600)
     }
+
+    /// Returns whether `text` differs from the file only in the lease's digits, and has written
+    /// them then. They need no sync, since no lease outlasts a boot; that spares a memory card.
+    fn overwrite_lease(&self, text: &str) -> io::Result<bool> {
+        let file = File::options().read(true).write(true).open(&self.path)?;
+        file.try_lock()?;
+        let stored = io::read_to_string((&file).take(CONTAINMENT_FILE_BYTES_MAX))?;
+
+        let (Some(old), Some(new)) = (split_at_lease(&stored), split_at_lease(text)) else {
+            return Ok(false);
+        };
+        let ([old_start, _, old_end], [start, digits, end]) = (old, new);
+        if (old_start, old_end, stored.len()) != (start, end, text.len()) {
+            return Ok(false);
+        }
+
+        file.write_all_at(digits.as_bytes(), (start.len() + LEASE_KEY.len()) as u64)?;
+        Ok(true)
+    }
+}
+
+/// What comes before the lease's key, its digits, and the lines after them.
+fn split_at_lease(text: &str) -> Option<[&str; 3]> {
+    let (start, rest) = text.split_once(LEASE_KEY)?;
+    let (digits, end) = rest.split_once('\n')?;
+    Some([start, digits, end])
 }
 
 fn device((id, containment): &(DeviceId, ContainmentState)) -> Device {

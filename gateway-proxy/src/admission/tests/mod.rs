@@ -330,6 +330,30 @@ fn only_the_renewal_of_a_running_lease_may_stay_unsaved() {
 }
 
 #[test]
+fn a_renewed_lease_is_written_into_the_file_and_an_order_replaces_it() {
+    use std::os::unix::fs::MetadataExt;
+
+    let dir = tempfile::tempdir().unwrap();
+    let store = SavedStateFile::new(dir.path());
+    let save = |until_s, epoch| {
+        let saved = SavedState {
+            until: Some(Duration::from_secs(until_s)),
+            containments: vec![(device(), at(epoch, ContainLevel::Isolate))],
+            ..SavedState::default()
+        };
+        store.save(&saved).unwrap();
+        assert_eq!(store.load().until, saved.until);
+
+        let file = dir.path().join("containment.toml");
+        file.metadata().unwrap().ino()
+    };
+
+    assert_eq!(save(77, 1), save(98, 1));
+    assert_ne!(save(98, 1), save(99, 2));
+    assert_ne!(save(99, 2), save(100, 2), "another digit");
+}
+
+#[test]
 fn after_a_reboot_orders_count_and_the_lease_does_not() {
     let dir = tempfile::tempdir().unwrap();
     let store = SavedStateFile::new(dir.path());
