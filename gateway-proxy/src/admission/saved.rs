@@ -239,10 +239,12 @@ impl SavedStateFile {
         file.try_lock()?;
         let stored = io::read_to_string((&file).take(CONTAINMENT_FILE_BYTES_MAX))?;
 
-        let (Some(old), Some(new)) = (split_at_lease(&stored), split_at_lease(text)) else {
+        let Some([old_start, _, old_end]) = split_at_lease(&stored) else {
             return Ok(false);
         };
-        let ([old_start, _, old_end], [start, digits, end]) = (old, new);
+        let Some([start, digits, end]) = split_at_lease(text) else {
+            return Ok(false);
+        };
         if (old_start, old_end, stored.len()) != (start, end, text.len()) {
             return Ok(false);
         }
