@@ -4,20 +4,20 @@
 
 mod answers;
 mod bridge;
-mod dropped_answers;
 mod gaps;
 mod loaded;
 mod required;
 mod rules;
+mod stray_answers;
 pub mod used_sources;
 mod watched_file;
 
 pub use answers::AnswerRules;
 pub use bridge::{BridgeFault, DroppedTraffic, LoadedBridge};
-pub use dropped_answers::{DroppedAnswer, DroppedAnswers};
 pub use gaps::{FirewallGap, GapLog, Layer};
 pub use loaded::{LoadedRules, ROUTING_TABLE, read_json};
 pub use required::rules_of;
 pub(crate) use required::{REMEDY, RequiredRules, RulesCheck, RulesFault};
 pub use rules::{Rule, RuleSet, Transport};
+pub use stray_answers::{StrayAnswer, StrayAnswers};
 pub use watched_file::WatchedFile;

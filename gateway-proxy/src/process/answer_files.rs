@@ -1,8 +1,8 @@
 //! What a core with `keep_source` exchanges with the process that loads its firewall rules: it
 //! saves the sources that it has used, and counts and reports the answers that its host has
-//! dropped.
+//! dropped. `session_files` has the part of an edge.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,9 +14,10 @@ use common::ids::{DeviceId, ServiceName};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::task::spawn_blocking;
 
+use super::session_files;
 use crate::config::{Config, RoleConfig, Service};
 use crate::firewall::used_sources::{self, UsedSources};
-use crate::firewall::{DroppedAnswer, DroppedAnswers};
+use crate::firewall::{StrayAnswer, StrayAnswers};
 use crate::limits::REFUSAL_LINES_MAX;
 use crate::reporting::{self, Refusal};
 use crate::telemetry;
@@ -46,10 +47,12 @@ impl AnswerFiles {
         }
     }
 
-    /// Never ends at a core.
+    /// Never ends.
     pub(super) async fn follow(self: Arc<Self>) {
         if self.is_core {
             tokio::join!(self.save_sources(), self.report_drops());
+        } else {
+            session_files::follow(&self.state_dir).await;
         }
     }
 
@@ -70,11 +73,11 @@ impl AnswerFiles {
 
     /// Begins with what was dropped shortly before this process started.
     async fn report_drops(&self) {
-        let mut known = DroppedAnswers::default();
+        let mut known = StrayAnswers::default();
         loop {
             tokio::time::sleep(INTERVAL).await;
 
-            let dropped = DroppedAnswers::load(&self.state_dir);
+            let dropped = StrayAnswers::load(&StrayAnswers::dropped_path(&self.state_dir));
             if let Some(dropped) = dropped.filter(|dropped| *dropped != known) {
                 if dropped.is_recent() {
                     self.report_since(&known, &dropped);
@@ -84,16 +87,15 @@ impl AnswerFiles {
         }
     }
 
-    fn report_since(&self, known: &DroppedAnswers, dropped: &DroppedAnswers) {
+    fn report_since(&self, known: &StrayAnswers, dropped: &StrayAnswers) {
         // The count begins again with a new table.
         let packets = dropped.packets.checked_sub(known.packets);
         telemetry::datagrams_dropped("no_session", packets.unwrap_or(dropped.packets));
 
         let services = self.services.load();
         let routes = routes_by_address(&services, &UsedSources::load(&self.state_dir));
-        let reported: HashSet<_> = known.recent.iter().collect();
 
-        for answer in dropped.recent.iter().filter(|it| !reported.contains(it)) {
+        for answer in dropped.since(known) {
             let route = routes.get(&(answer.is_udp, answer.server, answer.device.ip()));
             report(answer, route.copied());
         }
@@ -132,9 +134,9 @@ fn routes_by_address<'a>(
 }
 
 /// There is no `route` if that was removed or changed.
-fn report(answer: &DroppedAnswer, route: Option<RouteName<'_>>) {
+fn report(answer: &StrayAnswer, route: Option<RouteName<'_>>) {
     static LINES: Repeats<SocketAddr> = Repeats::new(REFUSAL_LINES_MAX, REPEATED_LINE_PERIOD);
-    let DroppedAnswer {
+    let StrayAnswer {
         server,
         device,
         packets,
@@ -148,7 +150,7 @@ fn report(answer: &DroppedAnswer, route: Option<RouteName<'_>>) {
     reporting::refused(|| refusal(answer, route));
 }
 
-fn refusal(answer: &DroppedAnswer, route: Option<RouteName<'_>>) -> Refusal {
+fn refusal(answer: &StrayAnswer, route: Option<RouteName<'_>>) -> Refusal {
     let device = answer.device;
     match route {
         Some((id, service)) => Refusal {
@@ -172,7 +174,7 @@ mod tests {
 
     #[test]
     fn a_drop_for_a_former_address_names_it_and_the_remedy() {
-        let answer = DroppedAnswer {
+        let answer = StrayAnswer {
             is_udp: true,
             server: ([10, 3, 0, 7], 4_100).into(),
             device: ([10, 1, 0, 2], 4_001).into(),

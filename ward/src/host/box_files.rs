@@ -72,6 +72,10 @@ pub(crate) fn system_files(inline: &Inline, uplink: &Uplink) -> Vec<SystemFile> 
             include_str!("../../../deploy/systemd/nftables.service.d/ward.conf").to_owned(),
         ),
         (
+            "etc/udev/rules.d/90-ward-uplink.rules",
+            include_str!("../../../deploy/udev/90-ward-uplink.rules").to_owned(),
+        ),
+        (
             "etc/ward-gateway-rules.sh",
             "# ward-gateway-rules-follow saves the rules here.\n".to_owned(),
         ),

@@ -18,7 +18,7 @@ struct Passed {
 #[test]
 #[ignore = "ci: real processes"]
 fn without_its_tables_a_box_drops_routed_frames_and_still_filters_its_port() {
-    let Some(mut lab) = Lab::new(&[("box", "10.1.0.9")], "tc") else {
+    let Some(mut lab) = Lab::new(&[("box", "10.1.0.9")], "tc udevadm") else {
         return;
     };
     lab.sh("box", CABLES);
@@ -49,29 +49,68 @@ fn without_its_tables_a_box_drops_routed_frames_and_still_filters_its_port() {
         let changed: Vec<_> = changed.filter(|frame| has_ports(frame)).collect();
         assert!(changed.is_empty(), "{mode}: a flush changes {changed:#?}");
     }
+
+    a_new_uplink_has_the_backstop_before_it_is_bridged(&mut lab);
+}
+
+/// The box has neither tables nor the process that follows them.
+fn a_new_uplink_has_the_backstop_before_it_is_bridged(lab: &mut Lab) {
+    let before = passed_frames(lab);
+    let rule = include_str!("../../../../deploy/udev/90-ward-uplink.rules");
+    fs::write(lab.dir.path().join("90-ward-uplink.rules"), rule).expect("a file");
+
+    lab.start("udev", "box", UDEV);
+    lab.until("box", "cat udev.log", "90-ward-uplink.rules");
+    lab.sh(
+        "box",
+        "ip link delete wall; ip link add wall up type veth peer name up0",
+    );
+    lab.until("box", "tc filter show dev up0 egress", "handle 0x57");
+    lab.kill("udev");
+
+    lab.sh("box", "ip link set up0 master ward0 up");
+    lab.until("box", "bridge link | grep -c forwarding", "2");
+    assert_eq!(passed_frames(lab), before);
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_box_notes_direct_datagrams_only_for_hosts_at_its_port() {
+    let Some(mut lab) = Lab::new(&[("box", "10.1.0.9")], "tc") else {
+        return;
+    };
+    lab.sh("box", CABLES);
+    fs::write(lab.dir.path().join("box.toml"), settings()).expect("a file");
+    let rules = lab.dir.path().join("s/port-rules.json");
+    fs::write(rules, port_rules("audit").to_string()).expect("a file");
+    start_following(&mut lab);
+
+    lab.sh("box", DIRECT_DATAGRAMS);
+    let noted = lab.until("box", "cat s/firewall-direct.json", "10.1.0.64:4001");
+    assert!(!noted.contains("10.1.0.65"), "{noted}");
+}
+
+fn passed_frames(lab: &Lab) -> BTreeSet<String> {
+    let command = format!("python3 '{}'", script("frames.py").display());
+    lab.sh("box", &command).lines().map(str::to_owned).collect()
 }
 
 fn send_frames(lab: &mut Lab, mode: &str) -> Passed {
     let rules = lab.dir.path().join("s/port-rules.json");
     fs::write(rules, port_rules(mode).to_string()).expect("a file");
 
-    let send = |lab: &Lab| {
-        let command = format!("python3 '{}'", script("frames.py").display());
-        lab.sh("box", &command).lines().map(str::to_owned).collect()
-    };
-
     load_rules(lab);
-    let both = send(lab);
+    let both = passed_frames(lab);
 
     lab.sh(
         "box",
         "tc qdisc del dev up0 clsact; tc qdisc del dev eth1 clsact",
     );
-    let nftables = send(lab);
+    let nftables = passed_frames(lab);
 
     load_rules(lab);
     lab.sh("box", "nft flush ruleset");
-    let backstop = send(lab);
+    let backstop = passed_frames(lab);
 
     Passed {
         both,
@@ -81,12 +120,17 @@ fn send_frames(lab: &mut Lab, mode: &str) -> Passed {
 }
 
 fn load_rules(lab: &mut Lab) {
-    let follow = "\"$WARD\" gateway firewall-rules --config box.toml --follow";
+    start_following(lab);
+    lab.kill("follow");
+}
+
+fn start_following(lab: &mut Lab) {
+    let follow = "\"$WARD\" gateway firewall-rules --config box.toml --follow \
+                  --out ward-gateway-rules.sh";
     lab.sh("box", "rm -f s/firewall.json");
     lab.start("follow", "box", follow);
     lab.until("box", "ls s", "firewall.json\n");
     lab.until("box", "bridge link | grep -c forwarding", "2");
-    lab.kill("follow");
 }
 
 fn may_be_routed(frame: &str) -> bool {
@@ -165,3 +209,30 @@ ip link add ward0 up address 02:00:00:00:00:09 type bridge mcast_snooping 0
 ip link add wall up type veth peer name up0
 ip link add device up type veth peer name eth1
 ip link set up0 master ward0 up";
+
+/// The real udev, with its own `/etc`, `/run` and `/dev`, and no rule but Ward's.
+const UDEV: &str = "unshare --mount sh -ec '
+mkdir -p etc/systemd/network etc/udev/rules.d
+cp -a ward-gateway-rules* /etc/alternatives etc
+cp 90-ward-uplink.rules etc/udev/rules.d
+echo Name=up0 > etc/systemd/network/05-ward-uplink.network
+mount --bind etc /etc
+mount -t tmpfs none /run
+mount -t tmpfs none /dev
+mknod /dev/null c 1 3
+mount -t tmpfs none /lib/udev/rules.d
+SYSTEMD_LOG_TARGET=console SYSTEMD_LOG_LEVEL=debug exec /lib/systemd/systemd-udevd'";
+
+/// The device has sent, and a switch floods a datagram for its neighbour.
+const DIRECT_DATAGRAMS: &str = r#"python3 - <<END
+import socket
+
+def send(interface, frame):
+    with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as raw:
+        raw.sendto(bytes.fromhex(frame), (interface, 0))
+
+send("device", "ffffffffffff 020000000040 88b5 0000")
+for host, checksum in [("41", "6686"), ("40", "6687")]:
+    header = f"4500001c 00000000 4011{checksum} 0a030007 0a0100{host}"
+    send("wall", f"0200000000{host} 020000000001 0800 {header} 0a0f 0fa1 0008 0000")
+END"#;

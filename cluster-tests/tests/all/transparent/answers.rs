@@ -221,12 +221,22 @@ fn through_the_tunnel_or_nowhere(family: Family) {
     let Some(mut site) = Lab::new(family).map(Site::start) else {
         return;
     };
+    let saved = site.lab.home("core").join("nftables.conf");
+    let saved = saved.display();
+    let save = format!("(echo flush ruleset; nft list ruleset) > '{saved}'");
+    let load_saved = format!("nft -f '{saved}'");
+    site.lab.sh("core", &save);
+
     assert_eq!(pass(&site.device, &site.server), address(&site.device));
     site.wait_for_text("boot.sh", " . 4001");
     site.wait_for_text("boot.sh", " . 4100");
     site.answers_arrive();
     site.unrouted_datagrams_pass();
     answers_arrive_despite_the_marks_of_another_program(&site);
+
+    site.lab.sh("core", &load_saved);
+    site.wait_for_text("state/firewall-gaps.json", "nftables");
+    answers_arrive_after_a_restart_of_the_edge(&mut site);
 
     site.segments_of_a_lost_connection_are_reset();
     site.answers_are_dropped();
@@ -243,6 +253,7 @@ fn through_the_tunnel_or_nowhere(family: Family) {
     for change in [
         "nft delete table inet ward_core",
         "nft flush ruleset",
+        &load_saved,
         &boot,
     ] {
         site.lab.sh("core", change);
@@ -250,7 +261,7 @@ fn through_the_tunnel_or_nowhere(family: Family) {
         site.errors_are_dropped();
     }
 
-    site.lab.sh("core", COUNT);
+    site.lab.sh("core", "nft reset counter inet test plain");
     site.lab.sh("edge", &format!("nft flush ruleset; {COUNT}"));
     send(&site.device, &site.server);
     site.lab.send("mon-1", "result", Duration::from_secs(1));
@@ -258,6 +269,7 @@ fn through_the_tunnel_or_nowhere(family: Family) {
 
     a_direct_flow_of_a_used_address_is_answered(&site);
     only_a_prune_lets_a_removed_service_pass(&mut site);
+    the_marks_of_another_program_are_reported(&site);
 }
 
 fn answers_arrive_despite_the_marks_of_another_program(site: &Site) {
@@ -272,6 +284,33 @@ fn answers_arrive_despite_the_marks_of_another_program(site: &Site) {
         "core",
         "nft delete table inet other; echo 1 > /proc/sys/net/ipv4/ip_early_demux",
     );
+}
+
+/// The device sends nothing in between.
+fn answers_arrive_after_a_restart_of_the_edge(site: &mut Site) {
+    site.wait_for_text("../edge/state/udp-sessions.json", ":4100");
+
+    let position = site.lab.running.len() - 3;
+    site.lab.running[position..].rotate_left(1);
+    site.kill_last();
+    site.lab.start("edge");
+    site.lab.running[position..].rotate_right(1);
+
+    site.answers_arrive();
+}
+
+fn the_marks_of_another_program_are_reported(site: &Site) {
+    site.wait_for_text("state/firewall.json", r#""policies":[""#);
+    site.lab.sh(
+        "core",
+        "nft 'table inet other { chain marks { type filter hook prerouting priority 0
+              meta mark set 7; }; }'",
+    );
+    pass(&site.server, &site.device);
+
+    // Otherwise the next check is some minutes away.
+    site.lab.sh("core", "nft delete table inet ward_core");
+    site.wait_for_text("state/firewall.json", r#""policies":[]"#);
 }
 
 /// As for a host without a route that has got the address of mon-1.

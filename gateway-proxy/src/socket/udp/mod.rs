@@ -8,6 +8,7 @@
 
 mod drops;
 mod host_name;
+pub(crate) mod known_sources;
 mod persistent;
 mod port;
 mod queue;

@@ -17,7 +17,8 @@ pub(super) struct LatestSession {
     pub(super) source: SocketAddr,
     /// The last datagram from its address, in any session.
     pub(super) received_ms: u64,
-    queue: Arc<Queue>,
+    /// `None` until an offered source has a session.
+    queue: Option<Arc<Queue>>,
     /// As of the last flow that a core has answered.
     is_persistent: bool,
     backoff: Backoff,
@@ -26,7 +27,7 @@ pub(super) struct LatestSession {
 
 impl LatestSession {
     /// `is_persistent` applies until the core has answered.
-    pub(super) fn new(source: SocketAddr, queue: Arc<Queue>, is_persistent: bool) -> Self {
+    pub(super) fn new(source: SocketAddr, queue: Option<Arc<Queue>>, is_persistent: bool) -> Self {
         Self {
             source,
             received_ms: 0,
@@ -38,19 +39,21 @@ impl LatestSession {
     }
 
     pub(super) fn is_persistent(&self) -> bool {
-        self.queue.is_persistent().unwrap_or(self.is_persistent)
+        let answer = self.queue.as_deref().and_then(Queue::is_persistent);
+        answer.unwrap_or(self.is_persistent)
     }
 
     /// Whether a core may still make it persistent.
     pub(super) fn is_pending(&self) -> bool {
-        self.queue.is_persistent().is_none() && !self.queue.is_closed()
+        let queue = self.queue.as_deref();
+        queue.is_some_and(|queue| queue.is_persistent().is_none() && !queue.is_closed())
     }
 
     /// It continues with this queue, if that is for its own source.
     pub(super) fn reopened(&mut self, source: SocketAddr, queue: Arc<Queue>) {
         if source == self.source {
             self.is_persistent = self.is_persistent();
-            self.queue = queue;
+            self.queue = Some(queue);
         }
     }
 

@@ -18,7 +18,7 @@ use super::persistent::LatestSession;
 use super::queue::Queue;
 use super::route_limits::RouteLimits;
 use super::session::Session;
-use super::{now_ms, poll_batch};
+use super::{known_sources, now_ms, poll_batch};
 use crate::drain::Drain;
 use crate::limits::{
     ANSWER_PORT_TIMEOUT, DATAGRAM_BYTES_MAX, POLL_STEPS_MAX, REFUSAL_LINES_MAX,
@@ -173,7 +173,7 @@ impl Port {
         let was_persistent = all
             .get(&route.device)
             .is_some_and(LatestSession::is_persistent);
-        let latest = LatestSession::new(source, Arc::clone(&entry.queue), was_persistent);
+        let latest = LatestSession::new(source, Some(Arc::clone(&entry.queue)), was_persistent);
         all.insert(route.device.clone(), latest);
 
         for other in route.answer_addresses(source) {
@@ -235,6 +235,28 @@ impl Port {
         });
     }
 
+    /// Takes the sources that this process knows from its files, and passes on the persistent ones.
+    fn exchange_sources(&self, router: &impl Router) {
+        let sessions = self.sessions();
+        let mut latest = self.latest();
+
+        for source in known_sources::take_offered(self.address) {
+            let ip = source.ip();
+            let Some(route) = router.route(ip) else {
+                continue;
+            };
+
+            let known = latest.get(&route.device).map(|it| it.source.ip());
+            let has_session = known == Some(ip) || sessions.contains_key(&source);
+            if !has_session && !router.may_be_reassigned(ip) {
+                latest.insert(route.device, LatestSession::new(source, None, true));
+            }
+        }
+
+        let persistent = latest.values().filter(|session| session.is_persistent());
+        known_sources::set_persistent(self.address, persistent.map(|it| it.source).collect());
+    }
+
     /// Prevents that persistent sessions become idle, and opens again those that have ended.
     fn renew_persistent(&self, router: &impl Router, now_ms: u64) {
         let mut sessions = self.sessions();
@@ -284,6 +306,7 @@ impl Port {
     async fn sweep_loop(&self, router: &impl Router) {
         loop {
             let now_ms = now_ms();
+            self.exchange_sources(router);
             self.renew_persistent(router, now_ms);
             self.sessions()
                 .retain(|_, entry| !(entry.queue.is_closed() && entry.may_reopen(now_ms)));
@@ -462,6 +485,22 @@ mod tests {
 
             port.renew_persistent(&router, now_ms() + idle_ms);
             assert_eq!(port.sessions().len(), left);
+        }
+    }
+
+    #[test]
+    fn an_offered_source_gets_sessions_unless_another_host_may_have_its_address() {
+        for (has_pool, expected) in [(false, &[4_001, 5_000][..]), (true, &[])] {
+            let port = Port::new(UdpSocket::bind("127.0.0.1:0").unwrap()).unwrap();
+            let router = OneRoute {
+                has_pool,
+                ..OneRoute::default()
+            };
+
+            known_sources::offer(port.address(), ([192, 0, 2, 64], 5_000).into());
+            port.exchange_sources(&router);
+            port.renew_persistent(&router, now_ms());
+            assert_eq!(router.end_all(), expected);
         }
     }
 

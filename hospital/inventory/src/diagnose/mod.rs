@@ -237,7 +237,8 @@ impl Diagnoser<'_> {
         }
         let mut note = format!("Its gateway {id} reports {}", faults.join(", "));
         if faults.iter().any(|fault| fault == NO_FIREWALL_RULES) {
-            note += ": devices with a transparent route may pass unencrypted";
+            note += ": devices with a transparent route wait, or may pass unencrypted if its host \
+                     has no backstop";
         }
         diagnosis.with_note(&(note + "."), Advice::check_gateway_status(id))
     }

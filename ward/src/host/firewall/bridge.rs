@@ -15,10 +15,10 @@ use std::net::IpAddr;
 use common::ids::GatewayId;
 use gateway_proxy::config::Inline;
 use gateway_proxy::firewall::{RuleSet, Transport};
-use gateway_proxy::marks::{RECEIVED, UNROUTED};
+use gateway_proxy::marks::RECEIVED;
 
 use super::script::{FAMILIES, Family, MARK, PRIORITY, set_rule, table};
-use super::{backstop, reverse_table};
+use super::{backstop, direct_table, reverse_table};
 
 /// The script that replaces a box's rules by these.
 pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String {
@@ -27,26 +27,15 @@ pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String
     let port = &inline.device_port;
     let tables = host_table(&table, bridge, rules)
         + &bridge_table(&table, port, rules)
-        + &reverse_table::script(port);
+        + &reverse_table::script(port)
+        + &direct_table::script(port, rules);
     let backstop = backstop::for_routes(inline, rules);
     let fragments: String = servers(&rules.only(Transport::Udp))
-        .map(|(family, _)| unrouted_fragments(&table, port, family))
+        .map(|(family, _)| unrouted_fragments(&table, port, rules, family))
         .collect();
 
-    let mut routing = String::new();
-    let mut answers = String::new();
-    for (family, servers) in servers(rules) {
-        let ip = family.ip;
-        routing += &family.deliver();
-        routing += &format!("{ip} route replace unreachable default metric 4096 {IN_TABLE}\n");
-        for server in servers {
-            routing += &format!(
-                "{} ||\n    {ip} rule add priority {PRIORITY} iif lo from {server} {IN_TABLE}\n",
-                has_rule(family, server)
-            );
-        }
-        answers += &format!("    {ip} route replace default dev {bridge} {IN_TABLE}\n");
-    }
+    let (routing, answers) = routing(bridge, rules);
+
     format!(
         "\
 #!/bin/sh
@@ -55,6 +44,12 @@ pub(crate) fn script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String
 set -eu
 
 {backstop}
+# From udev, for an adapter that is not in the bridge yet.
+if [ -n \"${{WARD_NEW_UPLINK-}}\" ]; then
+    backstop load_filters
+    exit
+fi
+
 # Until the bridge exists, frames for the gateway get an address that nobody has.
 set -- $(ip -br link show dev {bridge} 2> /dev/null || true)
 mac=${{3:-02:00:00:00:00:00}}
@@ -86,6 +81,25 @@ fi
     )
 }
 
+/// The commands for routing: those that always work, and those that need the bridge.
+fn routing(bridge: &str, rules: &RuleSet) -> (String, String) {
+    let mut routing = String::new();
+    let mut answers = String::new();
+    for (family, servers) in servers(rules) {
+        let ip = family.ip;
+        routing += &family.deliver();
+        routing += &format!("{ip} route replace unreachable default metric 4096 {IN_TABLE}\n");
+        for server in servers {
+            routing += &format!(
+                "{} ||\n    {ip} rule add priority {PRIORITY} iif lo from {server} {IN_TABLE}\n",
+                has_rule(family, server)
+            );
+        }
+        answers += &format!("    {ip} route replace default dev {bridge} {IN_TABLE}\n");
+    }
+    (routing, answers)
+}
+
 /// Commands that list the bridge's table. They print [`COMPLETE`] if the bridge has all it needs,
 /// and [`HAS_BACKSTOP`].
 pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> String {
@@ -103,12 +117,14 @@ pub(super) fn check_script(id: &GatewayId, inline: &Inline, rules: &RuleSet) -> 
 
     let backstop = backstop::for_routes(inline, rules);
     let reverse = reverse_table::TABLE;
+    let direct = direct_table::TABLE;
 
     // Traffic changes the named sets, and a changed listing would reload the rules.
     format!(
         "{backstop}if backstop has_filters; then echo {HAS_BACKSTOP}; fi\n\
          echo \"$uplinks\"\n\
          nft --terse list table {reverse} | cksum\n\
+         nft --terse --stateless list table {direct} | cksum\n\
          listed=$(nft -n list table bridge {table} | sed '/^\tset /,/^\t}}/d')\n\
          echo \"$listed\"\n\
          set -- $(ip -br link show dev {bridge} up || true)\n\
@@ -150,7 +166,8 @@ fn bridge_table(table: &str, port: &str, rules: &RuleSet) -> String {
     let misdirected = requests(&rules.only(Transport::Tcp), &resets, "drop");
 
     let to_servers = |family: Family| format!("{} daddr", family.nft);
-    let unrouted = server_rules(rules, to_servers, &format!("meta mark set {UNROUTED:#x}"));
+    let checked = format!("meta mark set {:#x}", backstop::unrouted_mark(rules));
+    let unrouted = server_rules(rules, to_servers, &checked);
     let answers = server_rules(rules, |family| format!("{} saddr", family.nft), "drop");
     // The device's errors quote the gateway's answers.
     // Without `meta protocol`, nft would not match those with a VLAN tag.
@@ -230,7 +247,7 @@ fn requests(rules: &RuleSet, condition: &str, action: &str) -> String {
 /// An id may next be that of a route's datagram. So it is removed with the last fragment, with any
 /// other first fragment, and after a second; and it is not added while a route's datagram with that
 /// id may be unfinished. Whatever is not in the set stays in the box.
-fn unrouted_fragments(table: &str, port: &str, family: Family) -> String {
+fn unrouted_fragments(table: &str, port: &str, rules: &RuleSet, family: Family) -> String {
     let ip = family.nft;
     let set = format!("unrouted_{ip}");
     let routed = format!("routed_{ip}");
@@ -245,7 +262,7 @@ fn unrouted_fragments(table: &str, port: &str, family: Family) -> String {
     let is_unrouted = format!("meta mark != {MARK} udp dport != 0 {key} != @{routed}");
     let taken = format!("meta mark {MARK} update @{routed} {{ {key} }}");
     let any_later = family.later_fragment;
-    let pass = format!("meta mark set {UNROUTED:#x} accept");
+    let pass = format!("meta mark set {:#x} accept", backstop::unrouted_mark(rules));
 
     format!(
         "

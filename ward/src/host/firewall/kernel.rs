@@ -93,9 +93,19 @@ impl Listing {
     /// Whether the tables have these rules.
     pub(super) fn lists(&self, rules: &RuleSet) -> bool {
         let listed = self.edge_rules();
-        let has_marks = self.table.contains("mark set");
+        let has_marks = self.has_marks();
         let is_listed = |rule: Rule| has_marks && (rule.server.is_none() || listed.covers(&rule));
         rules.iter().all(is_listed)
+    }
+
+    /// Whether the tables are there, but from before some of these rules.
+    pub(super) fn is_outdated(&self, rules: &RuleSet) -> bool {
+        let has_former_guard = self.table.lines().any(|line| line == router::OUTDATED);
+        has_former_guard || (self.has_marks() && !self.lists(rules))
+    }
+
+    fn has_marks(&self) -> bool {
+        self.table.contains("mark set")
     }
 }
 

@@ -12,16 +12,16 @@ use std::time::Duration;
 
 use gateway_proxy::config::{Config, Inline, RoleConfig, SavedRoutes};
 use gateway_proxy::firewall::{
-    AnswerRules, BridgeFault, LoadedBridge, LoadedRules, Rule, RuleSet, Transport, read_json,
-    rules_of,
+    AnswerRules, BridgeFault, LoadedBridge, LoadedRules, Rule, RuleSet, StrayAnswers, Transport,
+    read_json, rules_of,
 };
 use gateway_proxy::limits::FIREWALL_CHECK_AGE_MAX;
 
 use super::delivery::Delivery;
 use super::kernel::{self, Listing, Owner};
-use super::router::{self, DropRecorder};
 use super::status_file::{READABLE, StatusFile, write_if_changed};
-use super::{backstop, cables};
+use super::stray_answers::AnswerRecorder;
+use super::{backstop, cables, direct_table, router};
 use crate::error::Failure;
 use crate::output::json;
 
@@ -40,8 +40,10 @@ pub(crate) struct Loader {
     has_backstop: bool,
     evidence: StatusFile,
     delivery: Delivery,
-    /// From the first rules of a core on.
-    drops: Option<DropRecorder>,
+    /// Whether the last check has found tables that lack some of the loaded rules.
+    was_outdated: bool,
+    /// From the first rules that need it on.
+    stray_answers: Option<AnswerRecorder>,
 }
 
 impl Loader {
@@ -60,7 +62,8 @@ impl Loader {
             has_backstop: false,
             evidence: StatusFile::on_disk(LoadedRules::path(&config.state_dir)),
             delivery: Delivery::default(),
-            drops: None,
+            was_outdated: false,
+            stray_answers: None,
         }
     }
 
@@ -110,6 +113,11 @@ impl Loader {
         self.is_confirmed
     }
 
+    /// True once after a check that has replaced an older copy of the tables.
+    pub(super) fn take_outdated(&mut self) -> bool {
+        std::mem::take(&mut self.was_outdated)
+    }
+
     pub(super) fn has_backstop(&self) -> bool {
         self.has_backstop
     }
@@ -150,6 +158,11 @@ impl Loader {
             drop(self.write_evidence(&self.evidence_of(&rules, Some(BridgeFault::Incomplete))));
         }
 
+        // Not those that a prune has removed.
+        let former = self.rules().into_iter().flat_map(RuleSet::iter);
+        let expected: RuleSet = former.filter(|rule| rules.covers(rule)).collect();
+        self.was_outdated = self.has_loaded() && listing.is_outdated(&expected);
+
         let loaded = self.loaded.as_ref();
         if loaded.is_none_or(|loaded| (&loaded.0, &loaded.1) != (&rules, &listing)) {
             self.load(&rules)?;
@@ -179,18 +192,26 @@ impl Loader {
             (Some(inline), Some((rules, _))) => self.delivery.check(rules, &inline.device_port),
             (_, _) => Ok(()),
         };
-        self.record().and(counted).and(self.record_drops())
+        self.record().and(counted).and(self.record_stray_answers())
     }
 
-    fn record_drops(&mut self) -> Result<(), Failure> {
-        if self.owner.answers.is_empty() {
+    fn record_stray_answers(&mut self) -> Result<(), Failure> {
+        let is_udp = |rule: Rule| rule.transport == Transport::Udp;
+        let has_udp = self.rules().is_some_and(|rules| rules.iter().any(is_udp));
+
+        let (table, path) = if self.owner.inline.is_some() && has_udp {
+            let path = StrayAnswers::direct_path(&self.state_dir);
+            (direct_table::TABLE.to_owned(), path)
+        } else if !self.owner.answers.is_empty() {
+            let path = StrayAnswers::dropped_path(&self.state_dir);
+            (router::table(&self.owner.id), path)
+        } else {
             return Ok(());
-        }
-        let drops = self
-            .drops
-            .get_or_insert_with(|| DropRecorder::new(&self.state_dir));
-        drops
-            .record(&router::table(&self.owner.id))
+        };
+
+        self.stray_answers
+            .get_or_insert_with(|| AnswerRecorder::new(path))
+            .record(&table)
             .map_err(not_recorded)
     }
 
@@ -252,7 +273,10 @@ impl Loader {
         self.loaded = Some((rules.clone(), listing));
 
         if self.owner.inline.is_none() && self.has_table() && !self.has_backstop {
-            tracing::warn!("a flush of nftables would let plain text pass; run modprobe xfrm_user");
+            tracing::warn!(
+                "a flush of nftables would let plain text pass; run modprobe xfrm_user, and let \
+                 no other program mark packets between devices and their servers"
+            );
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ mod backstop;
 mod bridge;
 mod cables;
 mod delivery;
+mod direct_table;
 mod follow;
 mod kernel;
 mod loader;
@@ -17,6 +18,7 @@ mod router;
 mod script;
 mod segment_table;
 mod status_file;
+mod stray_answers;
 mod uplink;
 
 pub(crate) use bridge::{GROUP_FORWARD_MASK, script as box_script};

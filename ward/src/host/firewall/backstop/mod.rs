@@ -21,6 +21,7 @@ use segments::Direction;
 use segments::port::PortFilter;
 
 use self::program::{Pattern, Verdict};
+pub(super) use self::routes::unrouted_mark;
 use self::shell::{filters, prelude};
 
 /// Commands that define `backstop ACTION`, for the routes. It fails without the bridge, its uplink

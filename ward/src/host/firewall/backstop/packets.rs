@@ -37,6 +37,13 @@ pub(super) fn bridged() -> Pattern {
     Pattern::default().and(Field::PacketType, IsNot(PACKET_HOST))
 }
 
+/// The frames to a MAC address, which is written as `ip` prints it.
+pub(super) fn to_mac(mac: &str) -> Option<Pattern> {
+    let number = u64::from_str_radix(&mac.replace(':', ""), 16).ok()?;
+    let start = Pattern::default().and(Field::Frame(0, Bits16), Is((number >> 32) as u32));
+    Some(start.and(Field::Frame(2, Bits32), Is(number as u32)))
+}
+
 pub(super) fn with_ether_type(frames: &Pattern, ether_type: u32) -> Pattern {
     frames.and(Field::Frame(12, Bits16), Is(ether_type))
 }

@@ -7,8 +7,16 @@ use gateway_proxy::marks;
 use ipnet::IpNet;
 
 use super::packets::{End, Packets, TCP, UDP, VERSIONS, bridged, own};
-use super::program::Comparison::{Is, IsNot};
+use super::program::Comparison::{AtMost, Is, IsNot};
 use super::program::{Field, Pattern};
+
+/// The mark of a table that has these rules. It grows with their number: a newer table is loaded
+/// before its filters and must pass the former ones, but a saved copy of an older table must not.
+pub(crate) fn unrouted_mark(rules: &RuleSet) -> u32 {
+    let servers = rules.iter().map(|rule| (rule.transport, rule.server));
+    let version = BTreeSet::from_iter(servers).len() as u32;
+    (version.min(u32::MAX / VERSION_UNIT) * VERSION_UNIT) | marks::UNROUTED
+}
 
 /// What no port may send. The device's port counts too, since the cables may be swapped.
 pub(super) fn at_each_port(rules: &RuleSet) -> Vec<Pattern> {
@@ -30,8 +38,9 @@ pub(super) fn at_each_port(rules: &RuleSet) -> Vec<Pattern> {
 
         // Only nftables can find out whose these are.
         let unclear = sent.without_ports(protocol);
-        let unchecked = unclear.and(Field::Mark, IsNot(marks::UNROUTED));
-        dropped.extend([requests.pattern, unchecked]);
+        let unchecked = unclear.and_bits(Field::Mark, VERSION_UNIT - 1, IsNot(marks::UNROUTED));
+        let outdated = unclear.and(Field::Mark, AtMost(unrouted_mark(rules) - 1));
+        dropped.extend([requests.pattern, unchecked, outdated]);
     }
 
     // The device's errors quote the gateway's answers.
@@ -67,3 +76,5 @@ fn servers(rules: &RuleSet) -> BTreeSet<IpNet> {
     let servers = rules.iter().filter_map(|rule| rule.server);
     servers.map(|server| server.ip().into()).collect()
 }
+
+const VERSION_UNIT: u32 = 1 << 20;

@@ -12,7 +12,8 @@ pub(super) fn prelude(inline: &Inline) -> String {
 
     format!(
         "uplinks=$(ip -br link show master {bridge} 2> /dev/null |\n    \
-         awk -F '[@ ]' '$1 != \"{port}\" {{ print $1 }}')\n\n{}",
+         awk -F '[@ ]' '$1 != \"{port}\" {{ print $1 }}')\n\
+         uplinks=${{WARD_NEW_UPLINK:-$uplinks}}\n\n{}",
         include_str!("filters.sh")
     )
 }

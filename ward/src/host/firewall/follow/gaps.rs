@@ -17,6 +17,8 @@ pub(super) struct Gaps {
     unobserved: Option<Loss>,
     /// What has returned while other parts are still missing, and when the last of it did.
     restored: Option<(Loss, Duration)>,
+    /// When a table was first replaced since the last check began.
+    replaced: Option<Duration>,
     /// Until they are recorded.
     pub(super) ended: Vec<FirewallGap>,
 }
@@ -45,6 +47,10 @@ impl Gaps {
     }
 
     pub(super) fn added(&mut self, part: &Part, at: Duration) {
+        if matches!(part, Part::Table(_)) {
+            self.replaced.get_or_insert(at);
+        }
+
         for part in part.all_versions().iter().chain([part]) {
             if let Some(loss) = self.removed.remove(part) {
                 self.restore(loss, at);
@@ -56,6 +62,19 @@ impl Gaps {
     /// It lasts until the next check that succeeds.
     pub(super) fn found(&mut self, loss: Loss) {
         self.unobserved = Some(loss.merged(self.unobserved.take()));
+    }
+
+    /// A check that began then has read the tables. Outdated ones lack rules since their load.
+    pub(super) fn listed(&mut self, began: Duration, are_outdated: bool, had_backstop: bool) {
+        let since = self.replaced.take().unwrap_or(began);
+        if are_outdated {
+            self.found(Loss {
+                since,
+                layers: [Layer::Nftables].into(),
+                had_backstop,
+                is_upper_bound: true,
+            });
+        }
     }
 
     /// The notification that a part has returned may be among the lost ones.
@@ -135,6 +154,7 @@ mod tests {
 
     /// A letter for each millisecond: two tables and a filter are removed (`a`, `b`, `f`) or added
     /// (capitals), all filters are removed (`q`), notifications are lost (`!`), a check ends (`=`).
+    /// It has found the tables current (`+`) or outdated (`-`).
     /// A gap has its length, whether that is an upper bound, and whether the box failed closed.
     #[track_caller]
     fn check(steps: &str, expected: &[(u64, bool, bool)]) {
@@ -151,6 +171,7 @@ mod tests {
             match step {
                 'a'..='z' => gaps.removed(part, at, true),
                 'A'..='Z' => gaps.added(&part, at),
+                '+' | '-' => gaps.listed(at, step == '-', true),
                 '!' => gaps.overflowed(),
                 '=' => gaps.checked(at, at),
                 _ => {}
@@ -174,6 +195,11 @@ mod tests {
         check("ABF=!=", &[]);
         check("f=..F=", &[]);
         check("f.aA.=", &[(1, false, true)]);
+    }
+
+    #[test]
+    fn an_older_copy_of_the_tables_is_a_gap_from_its_load_on() {
+        check("A+=..A..-A=+=", &[(5, true, true)]);
     }
 
     #[test]

@@ -232,7 +232,11 @@ impl Follower {
             self.gaps.found(loss);
         }
 
+        let had_backstop = self.loader.has_backstop() && self.knows_all_servers;
         let failures = self.load_what_is_missing()?;
+        self.gaps
+            .listed(began, self.loader.take_outdated(), had_backstop);
+
         // Under the lock, these changes were its own.
         for file in &mut self.outputs {
             file.has_changed();

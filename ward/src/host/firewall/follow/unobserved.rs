@@ -30,7 +30,9 @@ pub(super) fn loss(owner: &Owner, state_dir: &Path) -> Option<Loss> {
     let rules: RuleSet = sets.chain(backstop).flat_map(RuleSet::iter).collect();
     let listing = Listing::read(owner, &rules).ok()?;
 
-    let lacks_rules = evidence.missing_since_ms.is_some() || !listing.lists(&rules);
+    let lacks_rules = evidence.missing_since_ms.is_some()
+        || !listing.lists(&rules)
+        || listing.is_outdated(&rules);
     let mut layers = BTreeSet::from_iter(lacks_rules.then_some(Layer::Nftables));
     layers.extend((!listing.is_routed()).then_some(Layer::Routing));
     // A release has loaded less than today's checks expect, and no backstop.

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use gateway_proxy::firewall::{AnswerRules, DroppedAnswers, Rule, RuleSet, Transport};
+use gateway_proxy::firewall::{AnswerRules, Rule, RuleSet, StrayAnswers, Transport};
 use gateway_proxy::limits::ANSWER_PORT_TIMEOUT;
 use ipnet::IpNet;
 
@@ -127,12 +127,7 @@ impl AnswerTable<'_> {
             expiring("direct", &flow, DIRECT_TIMEOUT_S, ELEMENTS_MAX),
             expiring("requested", &flow, DIRECT_TIMEOUT_S, ELEMENTS_MAX),
             expiring("fragments", &fragment, 1, ELEMENTS_MAX),
-            expiring(
-                DROPPED,
-                &flow,
-                DroppedAnswers::RECENT.as_secs(),
-                DROPPED_MAX,
-            ),
+            expiring(DROPPED, &flow, StrayAnswers::RECENT.as_secs(), DROPPED_MAX),
         ];
 
         let key = format!("type {address} . {address} . inet_service");
@@ -426,5 +421,5 @@ const ELEMENTS_MAX: usize = 1 << 20;
 const DIRECT_TIMEOUT_S: u64 = 3 * 3_600;
 
 const IPPROTO_TCP: u8 = 6;
-pub(super) const IPPROTO_UDP: u8 = 17;
+pub(crate) const IPPROTO_UDP: u8 = 17;
 const IPPROTO_FRAGMENT: u8 = 44;

@@ -4,22 +4,23 @@
 //! ```text
 //! first table ──▶ guard table ──────────────▶ XFRM policies ──▶ forwarded
 //! takes           takes or drops; gives all   block what has
-//!                 else the mark `CHECKED`     no mark
+//!                 else a `CheckedMark`        no current mark
 //! ```
 //!
 //! Each table is enough without the other, and the policies outlast `nft flush ruleset`. The guard
 //! table is never replaced whole, so that it retains what it has learned. No release reads it.
 
 mod answers;
-mod drops;
+mod checked_mark;
 mod fragments;
 mod policies;
 
 use common::ids::GatewayId;
 use gateway_proxy::firewall::{AnswerRules, RuleSet};
 
-pub(super) use self::drops::DropRecorder;
-use self::policies::Policies;
+pub(super) use self::answers::IPPROTO_UDP;
+use self::checked_mark::CheckedMark;
+use self::policies::{CHECKED, CHECKED_BITS, Policies};
 use super::bridge::HAS_BACKSTOP;
 use super::script::{self, FAMILIES, MARK, set_rule};
 
@@ -35,17 +36,21 @@ fn guard_script(id: &GatewayId, rules: &RuleSet, answers: &AnswerRules) -> Strin
     }
 
     let table = table(id);
-    let chains = chains(rules, answers, &policies);
-    let policies = policies.script();
+    let chains = chains(rules, answers);
+    let mark = CheckedMark::of(&(policies.condition() + &chains));
+    let checked = checked_chains(&mark, &policies);
+    let exemption = mark.exemption(id);
+    let policies = policies.script() + &mark.removal_of_others(id);
+
     format!(
         "
 # What the gateway does not take of a route is not forwarded either. To undo it:
 #   nft delete table {table}
-nft -f - <<'END'
+{exemption}nft -f - <<'END'
 table {table}
 flush table {table}
 table {table} {{
-{chains}}}
+{chains}{checked}}}
 END
 {policies}"
     )
@@ -55,11 +60,20 @@ END
 pub(super) fn check_script(id: &GatewayId, rules: &RuleSet, answers: &AnswerRules) -> String {
     let table = table(id);
     let policies = Policies::new(id, rules, answers).condition();
+    let exempt = checked_mark::list_exempt(id);
 
     // Without what traffic changes, and without elements that look like an edge's rules.
     format!(
-        "nft --terse --stateless list table {table} | cksum\n\
-         if {policies}; then echo {HAS_BACKSTOP}; fi\n"
+        r#"guard=$(nft --terse --stateless list table {table} || true)
+exempt=$({exempt})
+echo "$guard $exempt" | cksum
+if echo "$guard" | grep -q 'mark set' && ! echo "$guard" | grep -qF "$exempt"; then
+    echo {OUTDATED}
+fi
+if {policies} && ! nft list set {table} other_marks | grep -q elements; then
+    echo {HAS_BACKSTOP}
+fi
+"#
     )
 }
 
@@ -74,19 +88,13 @@ pub(super) fn table(id: &GatewayId) -> String {
     format!("inet {}.guard", script::table(id))
 }
 
-fn chains(rules: &RuleSet, answers: &AnswerRules, policies: &Policies) -> String {
+fn chains(rules: &RuleSet, answers: &AnswerRules) -> String {
     let mut marks = String::new();
     let mut of_role = String::new();
-    let mut checked = String::new();
     for family in FAMILIES {
         marks += &script::marks(rules, family);
         of_role += &fragments::declarations(rules, family);
         of_role += &answers::declarations(rules, answers, family);
-
-        let ip = family.nft;
-        let fields = format!("meta mark 0 {ip} saddr . {ip} daddr");
-        let action = format!("meta mark set {CHECKED}");
-        checked += &set_rule(&fields, &policies.hosts(family), &action);
     }
 
     format!(
@@ -94,11 +102,7 @@ fn chains(rules: &RuleSet, answers: &AnswerRules, policies: &Policies) -> String
     chain deliver {{
         type filter hook prerouting priority 298; policy accept;
 {marks}    }}
-{of_role}    # Last, and only where no other program has set a mark of its own.
-    chain checked {{
-        type filter hook prerouting priority 300; policy accept;
-{checked}    }}
-    chain kept {{
+{of_role}    chain kept {{
         type filter hook forward priority filter; policy accept;
         meta mark {MARK} drop
     }}
@@ -106,5 +110,41 @@ fn chains(rules: &RuleSet, answers: &AnswerRules, policies: &Policies) -> String
     )
 }
 
-/// The guard table has seen the packet, and it belongs to no route.
-const CHECKED: &str = "0x5b";
+/// The chains that let all other packets pass the policies.
+///
+/// Another program's mark stays, since routing may depend on it. The policies do not stop such a
+/// packet, so the table notes that there are some.
+fn checked_chains(mark: &CheckedMark, policies: &Policies) -> String {
+    let mut checked = String::new();
+    let mut noted = String::new();
+    for family in FAMILIES {
+        let ip = family.nft;
+        let both = format!("{ip} saddr . {ip} daddr");
+        let hosts = policies.hosts(family);
+
+        let unmarked = format!("meta mark 0 {both}");
+        checked += &set_rule(&unmarked, &hosts, &format!("meta mark set {mark}"));
+        let marked = format!("meta mark != {{ 0, {MARK} }} {both}");
+        noted += &set_rule(&marked, &hosts, "update @other_marks { meta mark }");
+    }
+
+    format!(
+        "    set other_marks {{ type mark; size 16; flags dynamic, timeout; timeout 10m; }}
+    chain marked {{
+        type filter hook prerouting priority 297; policy accept;
+        meta mark & {CHECKED_BITS:#x} == {CHECKED:#x} accept
+{noted}    }}
+    chain checked {{
+        type filter hook prerouting priority 300; policy accept;
+{checked}    }}
+    # After the policies, and before the rules of other programs.
+    chain unmarked {{
+        type filter hook forward priority raw; policy accept;
+        meta mark & {CHECKED_BITS:#x} == {CHECKED:#x} meta mark set 0
+    }}
+"
+    )
+}
+
+/// What [`check_script`] prints for a guard table whose mark is not exempt.
+pub(super) const OUTDATED: &str = "outdated";

@@ -52,7 +52,7 @@ impl Policies {
         Self {
             is_core: rules.iter().any(|rule| rule.server.is_none()),
             servers,
-            priority: PRIORITY_MIN + 4 * (checksum(id.as_str()) >> 8),
+            priority: first_priority(id),
         }
     }
 
@@ -68,6 +68,7 @@ impl Policies {
     pub(super) fn script(&self) -> String {
         let commands = self.commands();
         let version = self.version(&commands);
+        let exempt = self.priority - EXEMPTION_OFFSET;
         let [allow, block, next_allow, next_block] = [0, 1, 2, 3].map(|it| self.priority + it);
 
         format!(
@@ -75,9 +76,12 @@ impl Policies {
 # These policies block routed traffic while the tables are missing. To undo them:
 #   {DELETE} {allow}
 #   {DELETE} {block}
+#   {DELETE} {exempt}
 set_policies() {{
-    allow=\"action allow mark 0 mask 0xffffffff priority $1\"
-    block=\"action block mark 0 mask 0xffffffff priority $2\"
+    allow=\"action allow priority $1\"
+    block=\"action block priority $2\"
+    unchecked='mark 0 mask 0xffffffff'
+    outdated='mark {CHECKED:#x} mask {CHECKED_BITS:#x}'
     ip -batch - <<END
 {commands}END
     {DELETE} $3
@@ -106,6 +110,7 @@ fi
     pub(super) fn removal(&self) -> String {
         let priorities = self.priority..self.priority + 4;
         let commands: String = priorities
+            .chain([self.priority - EXEMPTION_OFFSET])
             .map(|it| format!("    {DELETE} {it}\n"))
             .collect();
         format!("if {IS_SUPPORTED}; then\n{commands}fi\n")
@@ -123,7 +128,8 @@ fi
         let server_port = if self.is_core { "sport" } else { "dport" };
         let forwarded = |devices: IpNet, protocol: &str, action: &str| {
             let (source, destination) = self.ends(ip, devices);
-            format!("src {source} dst {destination} proto {protocol} dir fwd ${action}")
+            let selector = format!("src {source} dst {destination} proto {protocol} dir fwd");
+            ["unchecked", "outdated"].map(|mark| format!("{selector} ${mark} ${action}"))
         };
         let mut policies = Vec::new();
 
@@ -163,10 +169,8 @@ fi
 
         // This host would quote the gateway's packets to the host whose address they have.
         let (_, impersonated) = self.ends(ip, server.all_devices);
-        policies.push(format!(
-            "dst {impersonated} proto {icmp} {host_unreachable} dir out $block"
-        ));
-        policies
+        let own = format!("dst {impersonated} proto {icmp} {host_unreachable} dir out");
+        [policies.concat(), vec![format!("{own} $unchecked $block")]].concat()
     }
 
     /// The source and the destination of what must not be forwarded.
@@ -185,8 +189,17 @@ fi
     }
 }
 
+fn first_priority(id: &GatewayId) -> u32 {
+    PRIORITY_MIN + 4 * (checksum(id.as_str()) >> 8)
+}
+
+/// Of the policies that let checked packets pass. It comes before the others of every gateway.
+pub(super) fn exemption_priority(id: &GatewayId) -> u32 {
+    first_priority(id) - EXEMPTION_OFFSET
+}
+
 /// FNV-1a. Later versions must find the same priorities.
-fn checksum(text: &str) -> u32 {
+pub(super) fn checksum(text: &str) -> u32 {
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     text.bytes().fold(0x811c_9dc5, step)
 }
@@ -194,7 +207,13 @@ fn checksum(text: &str) -> u32 {
 /// DNS, DHCP and NTP, which the server of a route may offer too.
 pub(super) const INFRASTRUCTURE_PORTS: [u16; 4] = [53, 67, 123, 547];
 
+/// A guard table has seen the packet, and it belongs to none of that table's routes.
+pub(super) const CHECKED: u32 = 0x5b;
+/// The higher bits, which other programs seldom test, have the table's version.
+pub(super) const CHECKED_BITS: u32 = 0x000f_ffff;
+
 /// Large numbers come last, so the host's own policies for IPsec stay in force.
 const PRIORITY_MIN: u32 = 4_000_000_000;
+const EXEMPTION_OFFSET: u32 = 1 << 27;
 const DELETE: &str = "ip xfrm policy deleteall priority";
 const IS_SUPPORTED: &str = "ip xfrm policy count > /dev/null 2>&1";

@@ -1,26 +1,26 @@
-//! Passes on to a core what its guard table has dropped.
+//! Passes on to a gateway the answers that a table has counted outside its flows.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::path::Path;
+use std::path::PathBuf;
 
-use gateway_proxy::firewall::{DroppedAnswer, DroppedAnswers};
+use gateway_proxy::firewall::{StrayAnswer, StrayAnswers};
 
-use super::answers::IPPROTO_UDP;
-use crate::host::firewall::netlink::nftables::{Element, counted_elements, counters};
-use crate::host::firewall::status_file::StatusFile;
+use super::netlink::nftables::{Element, counted_elements, counters};
+use super::router::IPPROTO_UDP;
+use super::status_file::StatusFile;
 
-pub(crate) struct DropRecorder {
+pub(crate) struct AnswerRecorder {
     file: StatusFile,
     /// What the file has.
     packets: u64,
 }
 
-impl DropRecorder {
-    pub(crate) fn new(state_dir: &Path) -> Self {
+impl AnswerRecorder {
+    pub(crate) fn new(path: PathBuf) -> Self {
         Self {
-            file: StatusFile::in_memory(DroppedAnswers::path(state_dir)),
-            packets: DroppedAnswers::load(state_dir).map_or(0, |dropped| dropped.packets),
+            packets: StrayAnswers::load(&path).map_or(0, |answers| answers.packets),
+            file: StatusFile::in_memory(path),
         }
     }
 
@@ -31,24 +31,24 @@ impl DropRecorder {
             return Ok(());
         }
 
-        let dropped = DroppedAnswers {
+        let answers = StrayAnswers {
             boot_id: sys::clock::boot_id(),
             read_s: sys::clock::boottime().as_secs(),
             packets,
             recent: counted_elements(table)?.iter().filter_map(answer).collect(),
         };
-        self.file.write(&serde_json::to_vec(&dropped)?)?;
+        self.file.write(&serde_json::to_vec(&answers)?)?;
         self.packets = packets;
         Ok(())
     }
 }
 
-fn answer(element: &Element) -> Option<DroppedAnswer> {
+fn answer(element: &Element) -> Option<StrayAnswer> {
     parse::<16>(element).or_else(|| parse::<4>(element))
 }
 
 /// Reads the key of a flow whose addresses have so many bytes.
-fn parse<const BYTES: usize>(element: &Element) -> Option<DroppedAnswer>
+fn parse<const BYTES: usize>(element: &Element) -> Option<StrayAnswer>
 where
     IpAddr: From<[u8; BYTES]>,
 {
@@ -57,7 +57,7 @@ where
     let (device, ports) = rest.split_first_chunk::<BYTES>()?;
     let port = |at: usize| Some(u16::from_be_bytes(*ports.get(at..)?.first_chunk()?));
 
-    Some(DroppedAnswer {
+    Some(StrayAnswer {
         is_udp: *transport == IPPROTO_UDP,
         server: SocketAddr::new(IpAddr::from(*server), port(0)?),
         device: SocketAddr::new(IpAddr::from(*device), port(4)?),
