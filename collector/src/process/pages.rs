@@ -8,14 +8,23 @@ use axum::http::StatusCode;
 use axum::routing::get;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use net::listener::Listener;
-use net::page_server::{PageListener, with_help};
+use net::page_server::{PageListener, with_help, with_upkeep};
 use tokio::net::TcpListener;
 
 use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX};
 use crate::state::Collector;
 
-/// Serves the pages, if there is a listener for them.
+/// Serves the pages, if there is a listener for them. The recorder needs its upkeep in any case.
 pub(super) async fn serve(
+    listener: Option<TcpListener>,
+    collector: Arc<Collector>,
+    recorder: PrometheusHandle,
+) -> Infallible {
+    let server = serve_pages(listener, collector, recorder.clone());
+    with_upkeep(server, || recorder.run_upkeep()).await
+}
+
+async fn serve_pages(
     listener: Option<TcpListener>,
     collector: Arc<Collector>,
     recorder: PrometheusHandle,

@@ -9,7 +9,7 @@ use axum::Router;
 use axum::http::{StatusCode, Uri};
 use axum::routing::get;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
-use net::page_server::{PageListener, with_help, with_released_names};
+use net::page_server::{PageListener, with_help, with_released_names, with_upkeep};
 use sys::task::AbortOnDrop;
 use tokio::net::TcpStream;
 
@@ -47,6 +47,10 @@ pub(crate) fn ready(health: &Health, uri: &Uri) -> (StatusCode, String) {
 pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<AbortOnDrop<()>> {
     let listener = PageListener::new(Listener::new(listener)?, OPS_CONNECTIONS_MAX);
     let recorder = recorder();
+    let upkeep = {
+        let recorder = recorder.clone();
+        move || recorder.run_upkeep()
+    };
     let live = {
         let health = health.clone();
         move || async move {
@@ -63,7 +67,8 @@ pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<Abort
         )
         .route("/metrics", get(move || async move { page(&recorder) }));
     Ok(AbortOnDrop(sys::task::spawn("ops", async move {
-        if let Err(error) = axum::serve(listener, app).await {
+        let server = axum::serve(listener, app).into_future();
+        if let Err(error) = with_upkeep(server, upkeep).await {
             tracing::error!(%error, "metrics and health pages ended");
         }
     })))

@@ -31,6 +31,13 @@ pub(super) fn install() {
     });
 }
 
+/// Moves the samples of histograms into their buckets.
+pub(super) fn run_upkeep() {
+    if let Some(Some(handle)) = HANDLE.get() {
+        handle.run_upkeep();
+    }
+}
+
 /// The page of `node`; `cache` has what its members answered for other pages.
 pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let status = cache.get_or_request(cluster::status::gather(node)).await;
@@ -50,13 +57,17 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let unreadable = node.policies.with_current(|set| set.unreadable().count());
     gauge!("ward_policies_unreadable").set(count(unreadable as u64));
     audit(node);
+    for disk in node.disks.reports() {
+        for (name, value) in disk.gauges() {
+            gauge!(name, "folder" => disk.folder.clone()).set(value);
+        }
+    }
     for (key_exchange, total) in net::tls::Handshakes::since_start().labelled() {
         metrics::counter!("ward_tls_handshakes_total", "key_exchange" => key_exchange)
             .absolute(total);
     }
     match HANDLE.get().and_then(Option::as_ref) {
         Some(handle) => {
-            handle.run_upkeep();
             with_released_names(with_help(&handle.render(), include_str!("metrics.txt")))
         }
         None => String::new(),
@@ -122,6 +133,11 @@ fn backups(status: &GetClusterStatusResponse, health: &Health) {
 
     let is_failing = health.is_healthy(&Subject::BackupSchedule) == Some(false);
     gauge!("ward_backup_failing").set(flag(is_failing));
+
+    let nodes = status.nodes.iter();
+    let unable = nodes.filter_map(|node| health.problem(&Subject::NodeBackups(node.node_id)));
+    gauge!("ward_backup_nodes_unable").set(count(unable.count() as u64));
+
     let is_postponed = health.problem(&Subject::Deletions).is_some();
     gauge!("ward_deletions_postponed").set(flag(is_postponed));
 }

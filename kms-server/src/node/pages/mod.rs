@@ -17,7 +17,7 @@ use axum::routing::get;
 use common::status::Status;
 use common::time::rfc3339;
 use net::listener::Listener;
-use net::page_server::PageListener;
+use net::page_server::{PageListener, with_upkeep};
 use tokio::net::TcpListener;
 
 use self::status_cache::StatusCache;
@@ -102,9 +102,9 @@ impl Ops {
         let listener = Listener::new("ops", listener);
         let listener = PageListener::new(listener, OPS_CONNECTIONS_MAX)
             .with_connection_age_max(OPS_CONNECTION_AGE_MAX);
-        axum::serve(listener, pages)
-            .with_graceful_shutdown(stop)
-            .await
+
+        let server = axum::serve(listener, pages).with_graceful_shutdown(stop);
+        with_upkeep(server.into_future(), metrics::run_upkeep).await
     }
 }
 

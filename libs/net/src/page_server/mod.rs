@@ -1,8 +1,9 @@
 //! What the pages of nodes, gateways and the collector have in common: a listener for few
-//! connections, HELP texts, and metrics under their names of the first release.
+//! connections, HELP texts, upkeep, and metrics under their names of the first release.
 
 mod metric_help;
 mod metric_names;
+mod upkeep;
 
 use std::io;
 use std::net::SocketAddr;
@@ -13,6 +14,7 @@ pub use metric_help::with_help;
 pub use metric_names::with_released_names;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
+pub use upkeep::with_upkeep;
 
 use crate::listener::{Connection, Listener};
 
