@@ -5,6 +5,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
+use sys::disk::Space;
+
 use super::limits::{
     DISK_RESERVE_BYTES_MAX, DISK_RESERVE_DIVISOR, LOG_RESERVE_BYTES, LOG_RESERVE_INTERVAL,
     QUORUM_RESERVE_BYTES_MAX,
@@ -12,7 +14,7 @@ use super::limits::{
 use crate::{LogShared, Reserve};
 
 /// Watches the file system of the data directory.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Disk {
     dir: PathBuf,
     log: Weak<LogShared>,
@@ -29,6 +31,14 @@ impl Disk {
         self.has_free(DISK_RESERVE_BYTES_MAX)
     }
 
+    /// Whether a write could still start after a file of this size was written.
+    pub(super) fn has_space_for(&self, bytes: u64) -> bool {
+        Space::of(&self.dir).ok().is_none_or(|space| {
+            let left = space.free_bytes.saturating_sub(bytes);
+            is_enough(left, space.total_bytes, DISK_RESERVE_BYTES_MAX)
+        })
+    }
+
     /// Whether the log has space for ordinary writes that another node started.
     pub(super) fn accepts_entries(&self) -> bool {
         self.has_free(QUORUM_RESERVE_BYTES_MAX)
@@ -38,7 +48,8 @@ impl Disk {
         if self.log.upgrade().is_some_and(|log| log.is_full()) {
             return false;
         }
-        space_in(&self.dir).is_none_or(|(free, total)| is_enough(free, total, bytes_max))
+        let space = Space::of(&self.dir).ok();
+        space.is_none_or(|space| is_enough(space.free_bytes, space.total_bytes, bytes_max))
     }
 }
 
@@ -54,24 +65,18 @@ pub(super) async fn reserve_loop(dir: PathBuf, reserve: Arc<Reserve>) {
 }
 
 fn take_reserve(dir: &Path, reserve: &Reserve) {
-    let enough = |(free, total): (u64, u64)| {
-        let left = free.saturating_sub(LOG_RESERVE_BYTES);
-        is_enough(left, total, DISK_RESERVE_BYTES_MAX)
+    let enough = |space: Space| {
+        let left = space.free_bytes.saturating_sub(LOG_RESERVE_BYTES);
+        let has_inodes = space.free_inodes >= space.headroom_inodes();
+        has_inodes && is_enough(left, space.total_bytes, DISK_RESERVE_BYTES_MAX)
     };
     // Also during an urgent write: with so much free space, it does not need the reserve.
-    if reserve.is_allocated() || !space_in(dir).is_some_and(enough) {
+    if reserve.is_allocated() || !Space::of(dir).is_ok_and(enough) {
         return;
     }
     if let Err(error) = reserve.allocate() {
         tracing::warn!(%error, "no disk space could be reserved for urgent writes");
     }
-}
-
-/// Free bytes and all.
-fn space_in(dir: &Path) -> Option<(u64, u64)> {
-    let found = rustix::fs::statvfs(dir).ok()?;
-    let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
-    Some((bytes(found.f_bavail), bytes(found.f_blocks)))
 }
 
 fn is_enough(free: u64, total: u64, bytes_max: u64) -> bool {

@@ -10,6 +10,7 @@
 //! * Opening the disk, and openraft's settings: `open.rs`
 //! * The values of those settings: `limits.rs`
 //! * How the log is stored: `log/`
+//! * When changes are large enough for a snapshot: `compaction.rs`
 //! * How snapshots are stored: `snapshot/`
 //! * How the applied state is stored: `store/`
 //! * Which changes wake a member of an edge group: `machine/member_changes.rs`
@@ -19,6 +20,7 @@ mod applied;
 mod candidacy;
 mod catch_up;
 mod clock;
+mod compaction;
 mod config;
 mod contact;
 mod disk;
@@ -179,6 +181,8 @@ impl Replica {
         let watch = RestrictionEnd::new(config.node_id, &raft, &peers, &shared, torn);
         let keeping = disk::reserve_loop(config.dir.clone(), reserve);
         let raising = stop::raise_with_snapshots(raft.clone(), shared.clone(), floor.clone());
+        let disk = Disk::new(config.dir, shared.clone());
+        let compacting = compaction::snapshot_loop(raft.clone(), core.clone(), disk.clone());
         let tasks = vec![
             sys::task::spawn("read-barrier", confirming),
             sys::task::spawn("membership", membership.clone().run()),
@@ -187,9 +191,10 @@ impl Replica {
             sys::task::spawn("format", membership.clone().raise_formats()),
             sys::task::spawn("log-reserve", keeping),
             sys::task::spawn("log-floor", raising),
+            sys::task::spawn("compaction", compacting),
         ];
         raft.run();
-        let inner = Inner {
+        let inner = Arc::new(Inner {
             node_id: config.node_id,
             member: config.member,
             raft,
@@ -199,7 +204,7 @@ impl Replica {
             recent: Recent::default(),
             clock: Clock::default(),
             membership,
-            disk: Disk::new(config.dir, shared.clone()),
+            disk,
             floor,
             log: shared,
             vote_restriction,
@@ -207,8 +212,7 @@ impl Replica {
             removing: tokio::sync::Mutex::new(()),
             handing_over: tokio::sync::Mutex::new(()),
             tasks: Mutex::new(tasks),
-        };
-        let inner = Arc::new(inner);
+        });
         Ok(Self { inner })
     }
 

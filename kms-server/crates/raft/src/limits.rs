@@ -13,7 +13,8 @@ pub const LOG_FILE_BYTES: u64 = 32 * 1024 * 1024;
 pub const LOG_PURGE_BYTES: u64 = 256 * 1024 * 1024;
 
 /// How many of the newest log entries are kept in memory, for replication without disk reads.
-pub const LOG_RECENT_ENTRIES_MAX: usize = 4096;
+/// Each takes about a KiB, and a node under any load adds one a second.
+pub const LOG_RECENT_ENTRIES_MAX: usize = 512;
 
 /// How many bytes of them.
 pub const LOG_RECENT_BYTES_MAX: usize = 8 * 1024 * 1024;
@@ -36,6 +37,7 @@ pub const LOG_RESERVE_BYTES: u64 = 4 * 1024 * 1024;
 /// How often a node checks whether it can reserve that space again.
 pub const LOG_RESERVE_INTERVAL: Duration = Duration::from_secs(2);
 
+const _: () = assert!(LOG_READ_ENTRIES_MAX < LOG_RECENT_ENTRIES_MAX as u64);
 const _: () = assert!(LOG_FILE_BYTES < LOG_PURGE_BYTES);
 const _: () = assert!((LOG_GROUP_BYTES_MAX as u64) < LOG_FILE_BYTES);
 
@@ -104,7 +106,7 @@ pub const QUORUM_LOSS_PROBE_MS: u64 = 1_000;
 // The rest is for two vote requests and their fsync.
 const _: () = assert!(3 * ELECTION_TIMEOUT_MAX_MS < QUORUM_LOSS_PROBE_MS);
 
-/// How many entries after a snapshot the next one is taken.
+/// How many entries after a snapshot the next one is taken at the latest.
 pub const SNAPSHOT_ENTRIES: u64 = 50_000;
 
 /// What part of that many entries is retained below a snapshot, for followers that are slightly

@@ -84,6 +84,11 @@ impl AppliedState {
         self.store().applied().clone()
     }
 
+    /// The size of the stored changes that a snapshot would make obsolete. Waits for apply.
+    pub(crate) fn changed_bytes(&self) -> u64 {
+        self.store().changed_bytes()
+    }
+
     pub(crate) fn format(&self) -> u32 {
         let index = self.state.index();
         index
@@ -102,7 +107,7 @@ impl AppliedState {
         read(self.store().applied())
     }
 
-    /// Applies entries in order: each to the index in memory, then all of them to sled. Then they
+    /// Applies entries in order: each to the index in memory and to the store's batch. Then they
     /// are published and answered.
     ///
     /// The index may be read meanwhile. What it has is committed, and sled only saves the next
@@ -110,7 +115,6 @@ impl AppliedState {
     pub(crate) fn apply(&self, chunk: Vec<EntryResponder<TypeConfig>>) -> io::Result<()> {
         crash::at(Point::Unapplied);
         let mut store = self.store();
-        let mut stored = store.begin();
         let mut changes = Vec::new();
         let mut answers = Vec::with_capacity(chunk.len());
         let mut ended = Ok(());
@@ -123,13 +127,13 @@ impl AppliedState {
                     break;
                 }
             };
-            stored.add(entry.log_id(), membership_of(&entry), &writes);
+            store.add(entry.log_id(), membership_of(&entry), &writes);
             changes.extend(self.state.put(writes, entry.index()));
             answers.extend(responder.map(|responder| (responder, answer)));
         }
-        let last = stored.applied().index();
+        let last = store.applied().index();
         crash::at(Point::Indexed);
-        stored.commit();
+        store.write_full_batch();
         crash::at(Point::Stored);
         self.state.publish(changes, last);
         crash::at(Point::Published);

@@ -103,7 +103,7 @@ impl SharedState {
     }
 
     /// Sends the changes up to `log_index`, then publishes that index: a reader that sees an index
-    /// was sent every change up to it. The store on disk already has them.
+    /// was sent every change up to it.
     pub(crate) fn publish(&self, changes: Vec<Change>, log_index: u64) {
         for change in changes {
             self.member_changes.send(&self.index(), &change);
@@ -217,6 +217,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::OperatorKey(_) | RecordId::TokenKeyEnd(_) | RecordId::UnusedLimit
         | RecordId::SettledByStatement(_) | RecordId::Document(_)
         | RecordId::DocumentBytes | RecordId::Secret(_) | RecordId::SecretValue(..)
+        | RecordId::SecretDetails(_) | RecordId::HiddenVersion(..) | RecordId::SecretErasure
         | RecordId::SecretBytes | RecordId::LatestDate | RecordId::VersionFloor
         | RecordId::LoginProvider
         | RecordId::Authorities | RecordId::NextAuthority | RecordId::Renewals(..)

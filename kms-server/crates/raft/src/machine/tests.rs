@@ -105,6 +105,15 @@ async fn apply(machine: &mut StateMachine, entries: Vec<EntryOf<TypeConfig>>) {
     machine.apply(stream).await.unwrap();
 }
 
+/// Leaves a store that has a value for each entry.
+async fn store_one_by_one(dir: &Path, entries: Vec<EntryOf<TypeConfig>>) {
+    let mut machine = StateMachine::new(open(dir));
+    for entry in entries {
+        apply(&mut machine, vec![entry]).await;
+        machine.core.flush().unwrap();
+    }
+}
+
 async fn snapshot_bytes(machine: &mut StateMachine) -> Vec<u8> {
     let mut builder = machine.get_snapshot_builder().await;
     let built = builder.build_snapshot().await.unwrap();
@@ -292,9 +301,7 @@ async fn only_a_newer_format_that_was_not_refused_stops_an_older_program() {
 #[tokio::test]
 async fn a_damaged_store_is_not_used() {
     let dir = tempfile::tempdir().unwrap();
-    let mut machine = StateMachine::new(open(dir.path()));
-    apply(&mut machine, entries(10)).await;
-    drop(machine);
+    store_one_by_one(dir.path(), entries(10)).await;
     let tree = first_generation(dir.path());
     let (key, value) = tree.iter().nth(3).unwrap().unwrap();
     tree.insert(&key, &value[..value.len() - 1]).unwrap();
@@ -305,9 +312,7 @@ async fn a_damaged_store_is_not_used() {
 #[tokio::test]
 async fn a_store_that_lost_a_record_is_not_used() {
     let dir = tempfile::tempdir().unwrap();
-    let mut machine = StateMachine::new(open(dir.path()));
-    apply(&mut machine, entries(10)).await;
-    drop(machine);
+    store_one_by_one(dir.path(), entries(10)).await;
     let tree = first_generation(dir.path());
     let (key, _) = tree.iter().nth(3).unwrap().unwrap();
     tree.remove(&key).unwrap();
@@ -352,9 +357,7 @@ async fn a_record_rolled_back_in_the_store_or_a_snapshot_does_not_open() {
         Some(Record::Policy(rolled_back)),
     );
     let newest = store.applied().log_id.unwrap();
-    let mut changes = store.begin();
-    changes.add(newest, None, &[write]);
-    changes.commit();
+    store.add(newest, None, &[write]);
     drop(store);
 
     let (store, index, _) = reopen(dir.path());

@@ -301,6 +301,14 @@ impl SnapshotFolder {
         })
     }
 
+    /// The size of the newest snapshot; 0 where there is none.
+    pub(crate) fn newest_bytes(&self) -> io::Result<u64> {
+        match self.current() {
+            Some(newest) => Ok(newest.snapshot.content.file.metadata()?.len()),
+            None => Ok(0),
+        }
+    }
+
     /// Reads the newest snapshot again; the state before any where there is none.
     pub(crate) fn load_newest(&self) -> io::Result<Index> {
         match self.current() {

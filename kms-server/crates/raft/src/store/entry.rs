@@ -1,49 +1,48 @@
-//! What one entry of the log changed, as sled stores it.
+//! What consecutive entries of the log changed, as sled stores it.
 //!
-//! The key is the entry's index in eight bytes, so that changes have the order of the log. The
+//! The key is the last entry's index in eight bytes, so that changes have the order of the log. The
 //! value is the CRC-32 of index and change, then the change. Each names the entry before it, so a
 //! start detects a missing one in between; one that is missing at the end is applied again.
 
-use std::borrow::Cow;
 use std::io;
 
 use kms_server_state::{FORMAT_VERSION, Write};
 use openraft::alias::{LogIdOf, StoredMembershipOf};
 use serde::{Deserialize, Serialize};
 
-use super::{LogId, sled_error};
+use super::LogId;
 use crate::{AppliedPosition, TypeConfig};
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct StoredChange<'a> {
+pub(super) struct StoredChange {
     format_version: u32,
     pub(super) follows: LogId,
     pub(super) log_id: LogIdOf<TypeConfig>,
-    /// The membership that began with it.
-    membership: Option<Cow<'a, StoredMembershipOf<TypeConfig>>>,
-    writes: Cow<'a, [Write]>,
+    /// The last membership that began with them.
+    membership: Option<StoredMembershipOf<TypeConfig>>,
+    writes: Vec<Write>,
 }
 
-impl<'a> StoredChange<'a> {
+impl StoredChange {
     pub(super) fn new(
         follows: LogId,
         log_id: LogIdOf<TypeConfig>,
-        membership: Option<&'a StoredMembershipOf<TypeConfig>>,
-        writes: &'a [Write],
+        membership: Option<StoredMembershipOf<TypeConfig>>,
+        writes: Vec<Write>,
     ) -> Self {
         Self {
             format_version: FORMAT_VERSION,
             follows,
             log_id,
-            membership: membership.map(Cow::Borrowed),
-            writes: Cow::Borrowed(writes),
+            membership,
+            writes,
         }
     }
 
     /// Moves `applied` forward, and returns what changed.
     pub(super) fn take(self, applied: &mut AppliedPosition) -> Vec<Write> {
-        applied.move_to(self.log_id, self.membership.map(Cow::into_owned));
-        self.writes.into_owned()
+        applied.move_to(self.log_id, self.membership);
+        self.writes
     }
 
     pub(super) fn seal(&self) -> io::Result<([u8; 8], Vec<u8>)> {
@@ -54,7 +53,9 @@ impl<'a> StoredChange<'a> {
         Ok((key, sealed))
     }
 
-    fn unseal(key: &[u8], sealed: &[u8]) -> io::Result<Self> {
+    /// # Errors
+    /// `InvalidData` if anything is inconsistent.
+    pub(super) fn unseal(key: &[u8], sealed: &[u8]) -> io::Result<Self> {
         let Some((stored, step)) = sealed.split_first_chunk::<CHECKSUM_BYTES>() else {
             return Err(corrupt("a change without a checksum"));
         };
@@ -70,15 +71,9 @@ impl<'a> StoredChange<'a> {
     }
 }
 
-/// The changes of one tree, in order.
-///
-/// # Errors
-/// `InvalidData` if anything is inconsistent.
-pub(super) fn steps(tree: &sled::Tree) -> impl Iterator<Item = io::Result<StoredChange<'static>>> {
-    tree.iter().map(|pair| {
-        let (key, value) = pair.map_err(sled_error)?;
-        StoredChange::unseal(&key, &value)
-    })
+/// The size of a write in a stored change.
+pub(super) fn encoded_bytes(write: &Write) -> io::Result<usize> {
+    postcard::experimental::serialized_size(write).map_err(invalid)
 }
 
 fn checksum(key: &[u8], step: &[u8]) -> [u8; CHECKSUM_BYTES] {

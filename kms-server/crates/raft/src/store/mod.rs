@@ -1,14 +1,15 @@
 //! Stores in sled what changed since the newest snapshot. It can be rebuilt at any time, and
 //! nothing depends on it.
 //!
-//! The state is that snapshot with these changes applied, one [`StoredChange`] for each entry, in
-//! order. So the amount that is written, and read at a start, does not grow with the state, and
+//! The state is that snapshot with these changes applied, one [`StoredChange`] for each [`Batch`],
+//! in order. So the amount that is written, and read at a start, does not grow with the state, and
 //! sled only appends. Each tree is a generation of changes. A snapshot begins a new generation, and
 //! once it is stored the earlier ones are dropped. Nothing here waits for the disk: after a power
 //! cut the store is deleted, and the entries after the snapshot are applied again. Nothing depends
 //! on sled either: after a failure, as on a full disk, it is not used until the next start, which
 //! applies more entries again.
 
+mod batch;
 mod entry;
 #[cfg(test)]
 mod tests;
@@ -21,7 +22,8 @@ use std::time::Duration;
 use kms_server_state::{Index, Write};
 use openraft::alias::{LogIdOf, StoredMembershipOf};
 
-use self::entry::{StoredChange, corrupt, steps};
+use self::batch::Batch;
+use self::entry::{StoredChange, corrupt};
 use super::AppliedPosition;
 use crate::TypeConfig;
 use crate::limits::SLED_CACHE_BYTES;
@@ -44,6 +46,10 @@ pub(crate) struct Store {
     began: LogId,
     /// How far the log is applied, whatever sled has of it.
     applied: AppliedPosition,
+    /// What is applied, and not yet in sled.
+    batch: Option<Batch>,
+    /// The size of the changes that sled got since the last snapshot began.
+    changed_bytes: u64,
     /// The generation has to end here.
     is_pinned: bool,
     /// sled has failed, and is not used any more.
@@ -99,11 +105,13 @@ impl Store {
         let numbers = generations(&db);
         let mut applied = snapshot.clone();
         let mut former = Vec::new();
+        let mut changed_bytes = 0;
         for &number in &numbers {
             let tree = db.open_tree(name(number)).map_err(sled_error)?;
             let before = applied.log_id;
-            for step in steps(&tree) {
-                let step = step?;
+            for pair in &tree {
+                let (key, value) = pair.map_err(sled_error)?;
+                let step = StoredChange::unseal(&key, &value)?;
                 if Some(step.log_id) <= snapshot.log_id {
                     continue;
                 }
@@ -111,6 +119,7 @@ impl Store {
                     return Err(corrupt("changes are missing"));
                 }
                 index.put_all(step.take(&mut applied));
+                changed_bytes += value.len() as u64;
             }
             let ended = applied.log_id;
             if ended == before {
@@ -131,6 +140,8 @@ impl Store {
             number,
             began: applied.log_id,
             applied,
+            batch: None,
+            changed_bytes,
             is_pinned: false,
             is_given_up: false,
             former,
@@ -142,23 +153,53 @@ impl Store {
         &self.applied
     }
 
+    pub(crate) fn changed_bytes(&self) -> u64 {
+        self.changed_bytes
+    }
+
     /// The present point, for a snapshot: later changes are stored apart, so that those before can
     /// be dropped.
     pub(crate) fn pin(&mut self) -> AppliedPosition {
         self.is_pinned = true;
+        self.changed_bytes = 0;
         self.applied.clone()
     }
 
-    /// Begins to write the changes of several entries.
-    pub(crate) fn begin(&mut self) -> PendingWrites<'_> {
+    /// Adds what the next entry changed, and the membership that begins with it, if one does.
+    pub(crate) fn add(
+        &mut self,
+        log_id: LogIdOf<TypeConfig>,
+        membership: Option<StoredMembershipOf<TypeConfig>>,
+        writes: &[Write],
+    ) {
         if self.is_pinned {
             self.attempt(Self::turn);
             self.is_pinned = false;
         }
-        PendingWrites {
-            store: self,
-            sealed: Vec::new(),
+
+        self.attempt(|store| {
+            let follows = store.applied.log_id;
+            let batch = store.batch.get_or_insert_with(|| Batch::after(follows));
+            batch.add(membership.as_ref(), writes)
+        });
+        self.applied.move_to(log_id, membership);
+    }
+
+    /// Writes what was added to sled, if it fills a batch. The log has the rest.
+    pub(crate) fn write_full_batch(&mut self) {
+        if self.batch.as_ref().is_some_and(Batch::is_full) {
+            self.attempt(Self::write_batch);
         }
+    }
+
+    fn write_batch(&mut self) -> io::Result<()> {
+        let Some((batch, last)) = self.batch.take().zip(self.applied.log_id) else {
+            return Ok(());
+        };
+
+        let (key, value) = batch.into_change(last).seal()?;
+        self.changed_bytes += value.len() as u64;
+        self.tree.insert(key, value).map(drop).map_err(sled_error)
     }
 
     /// Does something with sled, and stops using it if that fails; does nothing after that.
@@ -205,12 +246,14 @@ impl Store {
         });
         self.began = snapshot.log_id;
         self.applied = snapshot;
+        self.changed_bytes = 0;
         let all = std::mem::take(&mut self.former);
         self.make_obsolete(all)
     }
 
     /// Writes what is buffered to the kernel, so that the next start need not apply it again.
-    pub(crate) fn flush(&self) -> io::Result<()> {
+    pub(crate) fn flush(&mut self) -> io::Result<()> {
+        self.attempt(Self::write_batch);
         if self.is_given_up {
             return Ok(());
         }
@@ -219,6 +262,9 @@ impl Store {
 
     /// Begins another generation; returns the previous one.
     fn begin_generation(&mut self) -> io::Result<ObsoleteGeneration> {
+        // A batch must not span the point of a snapshot: a start could not continue from there.
+        self.write_batch()?;
+
         let number = self.number + 1;
         let tree = self.db.open_tree(name(number)).map_err(sled_error)?;
         let former = ObsoleteGeneration {
@@ -241,45 +287,10 @@ impl Store {
     }
 }
 
-/// The changes of some entries, not yet written to sled.
-#[derive(Debug)]
-pub(crate) struct PendingWrites<'a> {
-    store: &'a mut Store,
-    /// The changes, as sled stores them.
-    sealed: Vec<([u8; 8], Vec<u8>)>,
-}
-
-impl PendingWrites<'_> {
-    /// How far the log is applied, with what was added.
-    pub(crate) fn applied(&self) -> &AppliedPosition {
-        &self.store.applied
-    }
-
-    /// Adds what the next entry changed, and the membership that begins with it, if one does.
-    pub(crate) fn add(
-        &mut self,
-        log_id: LogIdOf<TypeConfig>,
-        membership: Option<StoredMembershipOf<TypeConfig>>,
-        writes: &[Write],
-    ) {
-        let Self { store, sealed } = self;
-        store.attempt(|store| {
-            let step = StoredChange::new(store.applied.log_id, log_id, membership.as_ref(), writes);
-            sealed.push(step.seal()?);
-            Ok(())
-        });
-        store.applied.move_to(log_id, membership);
-    }
-
-    /// Writes it all to sled. If the process ends in between, the log has the rest.
-    pub(crate) fn commit(self) {
-        let Self { store, sealed } = self;
-        store.attempt(|store| {
-            for (key, step) in sealed {
-                store.tree.insert(key, step).map_err(sled_error)?;
-            }
-            Ok(())
-        });
+impl Drop for Store {
+    fn drop(&mut self) {
+        // sled flushes when it is dropped.
+        self.attempt(Self::write_batch);
     }
 }
 

@@ -8,6 +8,7 @@ use openraft::alias::LeaderIdOf;
 use openraft::vote::RaftLeaderId;
 
 use super::Store;
+use super::batch::ENTRIES_MAX;
 use crate::{AppliedPosition, TypeConfig};
 
 /// Where the entry at `index` leaves the log.
@@ -28,10 +29,16 @@ fn removed(id: u8) -> Write {
     (put(id, 0).0, None)
 }
 
+/// Applies an entry as the state machine does.
+fn add(store: &mut Store, index: u64, writes: &[Write]) {
+    store.add(at(index).log_id.unwrap(), None, writes);
+    store.write_full_batch();
+}
+
+/// Applies an entry that ends its batch.
 fn apply(store: &mut Store, index: u64, writes: &[Write]) {
-    let mut changes = store.begin();
-    changes.add(at(index).log_id.unwrap(), None, writes);
-    changes.commit();
+    add(store, index, writes);
+    store.attempt(Store::write_batch);
 }
 
 /// Opens it over a snapshot at `index` whose records do not matter.
@@ -62,6 +69,48 @@ fn the_newest_change_counts_and_a_removal_stays() {
     assert_eq!(state(dir.path(), 0, &[]), whole);
     // Opening begins a generation; as many as there are, the state is the same.
     assert_eq!(state(dir.path(), 0, &[]), whole);
+}
+
+// Mutations: a value for each entry; a batch that counts the bytes of replaced values.
+#[test]
+fn a_record_that_every_entry_rewrites_is_stored_once_a_batch() {
+    let id = RecordId::Acknowledgement("x".repeat(6_000), String::new());
+    let large = |value| (id.clone(), Some(Record::Acknowledgement(value)));
+    let last = 3 * ENTRIES_MAX + 5;
+
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = open(dir.path(), 0).unwrap();
+    for index in 1..=last {
+        add(&mut store, index, &[large(index)]);
+    }
+    assert_eq!(store.tree.len(), 3);
+    assert_eq!(store.changed_bytes() / 6_000, 3);
+
+    drop(store);
+    assert_eq!(state(dir.path(), 0, &[]), (last, vec![large(last)]));
+
+    // What a start loads counts towards the next snapshot, and not towards the one after it.
+    let mut store = open(dir.path(), 0).unwrap();
+    assert_eq!(store.changed_bytes() / 6_000, 4);
+    store.pin();
+    assert_eq!(store.changed_bytes(), 0);
+}
+
+#[test]
+fn a_batch_ends_at_a_snapshot_and_has_the_last_change_of_each_record() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = open(dir.path(), 0).unwrap();
+    let snapshot = [put(1, 1), put(2, 1)];
+
+    add(&mut store, 1, &snapshot);
+    store.pin();
+    add(&mut store, 2, &[put(1, 2), removed(2)]);
+    add(&mut store, 3, &[removed(1), put(2, 3)]);
+    drop(store);
+
+    // The process ended before the snapshot was stored, or afterwards.
+    assert_eq!(state(dir.path(), 0, &[]), (3, vec![put(2, 3)]));
+    assert_eq!(state(dir.path(), 1, &snapshot), (3, vec![put(2, 3)]));
 }
 
 /// The snapshot at 2 is stored, and the process ends before, between and after the steps.

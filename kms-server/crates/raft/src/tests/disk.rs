@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
-use kms_server_state::NodeId;
+use kms_server_seal::KeyRing;
 use kms_server_state::commands::testing::{create_key, genesis};
+use kms_server_state::commands::{Command, PutPolicy};
+use kms_server_state::{NodeId, RecordPath};
 use openraft::alias::{LeaderIdOf, LogIdOf};
 use openraft::vote::RaftLeaderId;
 
@@ -44,6 +46,27 @@ fn sled_of(cluster: &Cluster) -> sled::Db {
 fn keys(cluster: &Cluster) -> usize {
     let replica = &cluster.nodes[&1].replica;
     replica.read(|index| index.keys_by_name("", "").count())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn few_large_changes_cause_a_snapshot_on_leader_and_follower() {
+    let cluster = Cluster::of(2).await;
+    let ring = KeyRing::generate_for_tests(genesis().cluster_id);
+
+    for number in 0..48 {
+        let policy_id = format!("p{number}");
+        let sealed = ring.seal(&RecordPath::policy(&policy_id), 1, 1, &vec![0; 30_000]);
+        let put = PutPolicy {
+            policy_id,
+            expected_revision: 0,
+            sealed: sealed.unwrap(),
+        };
+        cluster.write(Command::PutPolicy(put)).await;
+    }
+
+    for node in cluster.nodes.values() {
+        until("a snapshot", || node.replica.status().snapshot_index > 0).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
