@@ -14,6 +14,10 @@ use crate::reader::{Scanner, SegmentScan};
 /// Less than this is left for later, or for when the segment is closed.
 const UNREAD_BYTES_MIN: u64 = 2 * 1024 * 1024;
 
+/// A segment that grows by less between two steps, at most a second, gets no large transfer. To
+/// follow it would save little time, and its index would grow in memory until it is closed.
+const TRANSFER_BYTES_MIN: u64 = 512 * 1024;
+
 /// So much is read in one step of the job.
 const STEP_BYTES: u64 = 8 * 1024 * 1024;
 
@@ -27,6 +31,10 @@ pub(super) struct Follower {
     sequence: u64,
     scanner: Option<Scanner>,
     entries: usize,
+    /// The length of the file at the last step.
+    length: u64,
+    /// Its length when it last grew as in a large transfer.
+    transfer_end: u64,
 }
 
 impl Follower {
@@ -56,8 +64,14 @@ impl Follower {
 
     fn read(&mut self, dir: &Path, before: Option<&Summary>) -> io::Result<bool> {
         let path = dir.join(segment_name(self.sequence));
+        let length = path.metadata()?.len();
+        if length >= self.length + TRANSFER_BYTES_MIN {
+            self.transfer_end = length;
+        }
+        self.length = length;
+
         let from = self.scanner.as_ref().map_or(0, Scanner::position);
-        if self.entries >= ENTRIES_MAX || path.metadata()?.len() < from + UNREAD_BYTES_MIN {
+        if self.entries >= ENTRIES_MAX || self.transfer_end < from + UNREAD_BYTES_MIN {
             return Ok(false);
         }
         let scanner = match &mut self.scanner {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use envelope::segment::{ENTRY_HEADER_BYTES, index_name, segment_name};
 
 use super::*;
+use crate::maintenance::retention::follow::Follower;
 use crate::reader::{Direction, Index, SegmentReader, Step, scan};
 
 /// Writes zeros over the payloads of a segment, so that reading them is noticed.
@@ -129,6 +130,27 @@ fn a_large_transfer_is_read_once_and_gets_the_index_that_a_later_scan_makes() {
     run_until_done(&mut job, 0);
     assert!(std::fs::read(rig.path().join(index_name(2))).ok() == later.index);
     assert!(!rig.reader().verify_structure().unwrap().is_sound());
+}
+
+// Mutation: every open segment is followed, so that its index grows in memory for an hour.
+#[test]
+fn a_segment_that_fills_slowly_is_not_read_while_it_is_open() {
+    let rig = TestArchive::start();
+    let mut follower = Follower::default();
+    for _ in 0..12 {
+        let mut flow = rig.open(Protocol::Tcp);
+        flow.taps.to_service.record(&vec![1; 256 << 10]);
+        rig.close(flow);
+        rig.flush();
+        follower.follow(&rig.path(), 1, None);
+    }
+
+    let mut sees_all_at_once = Follower::default();
+    sees_all_at_once.follow(&rig.path(), 1, None);
+    rig.end_segment();
+
+    assert!(follower.finish(1).is_none());
+    assert!(sees_all_at_once.finish(1).is_some());
 }
 
 // Mutation: the index has entries that a failed sync has cut off.
