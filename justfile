@@ -27,7 +27,7 @@ quick:
 test-all:
     .ci/test
 
-# What needs another build or a campaign: all, or versions, fuzz, planted, measurements or systemd.
+# Other builds and campaigns: all, or versions, fuzz, planted, measurements, memory or systemd.
 release-check *args:
     .ci/release-check {{ args }}
 
@@ -120,7 +120,7 @@ alias show := scenario
 # A scenario of the whole stack at any size: hl7, dicom, mqtt, http, clients, wire, canaries, keys,
 # tls, kills, unaccounted, days, abuse, disabled, contain, failmodes, endings, histories, failover,
 # routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start, captures,
-# fingerprints, collector-outage, hospital, siem, soak, sequences.
+# fingerprints, collector-outage, kms-outage, hospital, siem, soak, sequences.
 scenario name *args:
     cargo build --release -p cluster-tests --no-default-features --bins
     cargo build --release -p ward

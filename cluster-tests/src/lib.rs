@@ -9,6 +9,7 @@
 
 pub mod attack;
 pub mod cluster;
+mod console;
 pub mod history;
 pub mod hosts;
 pub mod network;

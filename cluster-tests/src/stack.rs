@@ -233,6 +233,11 @@ impl Stack {
         })
     }
 
+    /// The process id of `ward up` itself.
+    pub fn supervisor_pid(&self) -> Pid {
+        Pid::from_child(&self.up)
+    }
+
     /// The names of the processes that have a pid file.
     pub fn processes(&self) -> Vec<String> {
         let entries = fs::read_dir(self.dir().join("run")).expect("the run folder");

@@ -37,8 +37,17 @@ pub fn memory_bytes(pids: &[Pid]) -> u64 {
 
 /// What a process has resident, in bytes.
 pub fn resident_bytes(pid: Pid) -> Option<u64> {
+    status_bytes(pid, "VmRSS:")
+}
+
+/// Its resident heap and stacks, without the pages of files, which the kernel can take back.
+pub fn anonymous_bytes(pid: Pid) -> Option<u64> {
+    status_bytes(pid, "RssAnon:")
+}
+
+fn status_bytes(pid: Pid, field: &str) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find(|line| line.starts_with("VmRSS:"))?;
+    let line = status.lines().find(|line| line.starts_with(field))?;
     Some(line.split_whitespace().nth(1)?.parse::<u64>().ok()? * 1024)
 }
 

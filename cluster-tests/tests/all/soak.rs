@@ -3,16 +3,17 @@
 use std::fs;
 use std::time::Duration;
 
-use cluster_tests::scenario::soak::{self, Growth};
+use cluster_tests::scenario::soak::{self, Growth, Workload};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
+const TIME: Duration = Duration::from_secs(1);
 
 #[test]
 #[ignore = "ci: real processes"]
 fn a_short_soak_loses_nothing_and_reports_growth_as_unknown() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let out = dir.path().join("out");
-    let report = soak::run(WARD.as_ref(), dir.path(), Duration::from_secs(1), &out);
+    let report = soak::run(WARD.as_ref(), dir.path(), Workload::Mixed, TIME, &out);
     assert!(
         report.problems.is_empty() && report.messages >= 4,
         "{report}"
@@ -32,4 +33,20 @@ fn a_short_soak_loses_nothing_and_reports_growth_as_unknown() {
         );
     }
     assert!(samples.contains(",p99_ms,root-key-rotation,"), "{samples}");
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_steady_soak_samples_every_kind_of_process() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let out = dir.path().join("out");
+    let report = soak::run(WARD.as_ref(), dir.path(), Workload::Steady, TIME, &out);
+    assert!(report.problems.is_empty(), "{report}");
+
+    let samples = fs::read_to_string(out.join("samples.csv")).expect("it was written");
+    for process in "node-1 node-2 node-3 edge core collector agent console up".split(' ') {
+        let series = format!(",anonymous_mib,{process},");
+        assert!(samples.contains(&series), "{process}");
+    }
+    assert!(!samples.contains("rotation"), "{samples}");
 }

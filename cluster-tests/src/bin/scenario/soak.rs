@@ -3,21 +3,31 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cluster_tests::scenario::soak::{self, Growth, RUN_MIN};
+use cluster_tests::scenario::soak::{self, Growth, RUN_MIN, Workload};
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {
     /// Seconds of load: 1800 or more for slopes, and less than a certificate's lifetime.
     #[arg(default_value_t = 7200, value_parser = clap::value_parser!(u64).range(1..=72_000))]
     seconds: u64,
+    /// A light load without rotations, and a tight bound for the anonymous memory of each process.
+    #[arg(long)]
+    steady: bool,
     /// The folder for samples.csv and the plots.
     #[arg(long, default_value = "target/soak")]
     out: PathBuf,
 }
 
-pub(super) fn run(ward: &Path, dir: &Path, Arguments { seconds, out }: &Arguments) {
+pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
+    let Arguments { seconds, out, .. } = arguments;
+    let workload = if arguments.steady {
+        Workload::Steady
+    } else {
+        Workload::Mixed
+    };
+
     println!("{seconds} s of load; samples and plots: {}", out.display());
-    let report = soak::run(ward, dir, Duration::from_secs(*seconds), out);
+    let report = soak::run(ward, dir, workload, Duration::from_secs(*seconds), out);
     println!("{report}");
     assert!(report.problems.is_empty(), "see the problems above");
     match report.growth() {

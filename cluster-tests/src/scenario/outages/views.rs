@@ -1,60 +1,26 @@
 //! What the commands and the console's pages say of the monitor.
 
-use std::fs;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::thread;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::peers::raw_http::exchange_plaintext;
-use crate::process::service::{Running, Service};
-use crate::process::tool::{Tool, path_text};
-use crate::process::wait;
+use crate::console::Console;
+use crate::process::tool::Tool;
 
 pub(super) struct Views {
     tool: Tool,
-    _console: Running,
-    address: SocketAddr,
-    /// The header lines of the console's session.
-    session: String,
+    console: Console,
 }
 
 impl Views {
     pub(super) fn open(tool: &Tool, dir: &Path) -> Self {
         let program = tool.program.clone();
         let operator = tool.operator.clone();
-        let arguments = format!(
-            "exec \"$0\" --data-dir {} console --no-browser >&2",
-            path_text(&operator)
-        );
-        let service = Service {
-            name: "console".to_owned(),
-            program: "sh".into(),
-            arguments: vec!["-c".to_owned(), arguments, path_text(&program)],
-            environment: Vec::new(),
-            folder: dir.to_owned(),
-        };
-        let console = service.start();
-        let (address, token) = wait::until("the console's address", || {
-            let log = fs::read_to_string(service.log()).ok()?;
-            let (address, rest) = log.split_once("http://")?.1.split_once("/#token=")?;
-            let (token, _) = rest.split_once(char::is_whitespace)?;
-            Some((address.parse().ok()?, json!({ "token": token })))
-        });
-        let mut views = Self {
+        Self {
             tool: Tool { program, operator },
-            _console: console,
-            address,
-            session: String::new(),
-        };
-        let (head, body) = views.request("POST /api/token", &token.to_string());
-        let cookie = head
-            .split_once("set-cookie: ")
-            .and_then(|(_, rest)| rest.split(';').next());
-        let (cookie, key) = cookie.zip(body["key"].as_str()).expect("a session");
-        views.session = format!("Cookie: {cookie}\r\nX-Ward-Key: {key}\r\n");
-        views
+            console: Console::open(tool, dir),
+        }
     }
 
     /// The diagnosis, and whether each view calls the monitor well.
@@ -71,7 +37,7 @@ impl Views {
             commands.map(|command| command.join().expect("it does not panic"))
         });
         let listed_json: Value = serde_json::from_str(&listed_json).unwrap_or_default();
-        let page = |path: &str| self.request(&format!("GET /api/{path}"), "").1;
+        let page = |path: &str| self.console.get(path);
         let device = page("device?id=mon-1");
         let overview = page("overview");
         let is_good = |state: &str| ["active", "new"].contains(&state);
@@ -122,20 +88,5 @@ impl Views {
             output.stderr
         };
         String::from_utf8_lossy(&text).into_owned()
-    }
-
-    fn request(&self, line: &str, body: &str) -> (String, Value) {
-        let address = self.address;
-        let session = &self.session;
-        let length = body.len();
-        let request = format!(
-            "{line} HTTP/1.1\r\nHost: {address}\r\nOrigin: http://{address}\r\n{session}\
-             Connection: close\r\nContent-Type: application/json\r\n\
-             Content-Length: {length}\r\n\r\n{body}"
-        );
-        let response = exchange_plaintext(address, request.as_bytes());
-        let response = String::from_utf8_lossy(&response);
-        let (head, body) = response.split_once("\r\n\r\n").expect("a response");
-        (head.to_owned(), serde_json::from_str(body).expect("JSON"))
     }
 }

@@ -10,6 +10,7 @@ use envelope::context::EncryptionContext;
 use kms_client::Client;
 use sys::clock::monotonic;
 
+use super::clients::Clients;
 use crate::peers::hl7::{self, Hl7Client};
 use crate::process::wait;
 use crate::stack::Stack;
@@ -34,33 +35,16 @@ pub(super) struct Traffic {
     pub(super) bytes_answered: AtomicU64,
 }
 
-/// The whole load. `ports` are those of [`DEVICES`].
-pub(super) fn all<'a>(
+/// Messages, KMS calls, queries and rotations. `ports` are those of [`DEVICES`].
+pub(super) fn mixed<'a>(
     stack: &'a Stack,
     ports: [SocketAddr; 4],
     traffic: &'a Traffic,
 ) -> Vec<Load<'a>> {
     stack.json(&["key", "create", KEY]);
-    let lasting = |port: SocketAddr| {
-        let mut open = None;
-        Load::new("lasting-connection", CALL_PERIOD, move |number| {
-            // A connection that failed is not put back, so the next message opens another.
-            let mut client = open.take().map_or_else(|| Hl7Client::open(port), Ok)?;
-            traffic.exchange(&mut client, number)?;
-            open = Some(client);
-            Ok(())
-        })
-    };
-    let reconnecting = |port: SocketAddr| {
-        Load::new("new-connection", CALL_PERIOD, move |number| {
-            traffic.exchange(&mut Hl7Client::open(port)?, number)
-        })
-    };
-    vec![
-        lasting(ports[0]),
-        lasting(ports[1]),
-        reconnecting(ports[2]),
-        reconnecting(ports[3]),
+
+    let mut loads = messages(ports, traffic, CALL_PERIOD);
+    loads.extend([
         encrypt_and_decrypt(stack),
         Load::new("collector-query", QUERY_PERIOD, move |_| {
             command(stack, &["device", "list"])?;
@@ -74,6 +58,58 @@ pub(super) fn all<'a>(
         Load::new("root-key-rotation", ROOT_KEY_PERIOD, move |_| {
             command(stack, &["seal", "rotate", "root"])
         }),
+    ]);
+    loads
+}
+
+/// Messages, an application's calls and an open console. Nothing here causes a snapshot.
+pub(super) fn steady<'a>(
+    clients: &'a Clients,
+    ports: [SocketAddr; 4],
+    traffic: &'a Traffic,
+) -> Vec<Load<'a>> {
+    let encryption = Load::new("agent-encrypt", STEADY_PERIOD, move |_| {
+        let response = clients.agent.encrypt();
+        if !response.starts_with("HTTP/1.1 200") {
+            return Err(response.into());
+        }
+        Ok(())
+    });
+
+    let overview = Load::new("console-overview", QUERY_PERIOD, move |_| {
+        let overview = clients.console.get("overview");
+        if overview["totals"]["devices"] != DEVICES.len() {
+            return Err(overview.to_string().into());
+        }
+        Ok(())
+    });
+
+    let mut loads = messages(ports, traffic, STEADY_PERIOD);
+    loads.extend([encryption, overview]);
+    loads
+}
+
+fn messages(ports: [SocketAddr; 4], traffic: &Traffic, period: Duration) -> Vec<Load<'_>> {
+    let lasting = |port: SocketAddr| {
+        let mut open = None;
+        Load::new("lasting-connection", period, move |number| {
+            // A connection that failed is not put back, so the next message opens another.
+            let mut client = open.take().map_or_else(|| Hl7Client::open(port), Ok)?;
+            traffic.exchange(&mut client, number)?;
+            open = Some(client);
+            Ok(())
+        })
+    };
+    let reconnecting = |port: SocketAddr| {
+        Load::new("new-connection", period, move |number| {
+            traffic.exchange(&mut Hl7Client::open(port)?, number)
+        })
+    };
+    vec![
+        lasting(ports[0]),
+        lasting(ports[1]),
+        reconnecting(ports[2]),
+        reconnecting(ports[3]),
     ]
 }
 
@@ -153,6 +189,7 @@ fn command(stack: &Stack, arguments: &[&str]) -> CallResult {
 pub(super) const DEVICES: [&str; 4] = ["mon-1", "mon-2", "lab-1", "lab-2"];
 const KEY: &str = "soak";
 const CALL_PERIOD: Duration = Duration::from_millis(200);
+const STEADY_PERIOD: Duration = Duration::from_secs(1);
 const QUERY_PERIOD: Duration = Duration::from_secs(15);
 const KEY_PERIOD: Duration = Duration::from_mins(1);
 const ROOT_KEY_PERIOD: Duration = Duration::from_mins(10);

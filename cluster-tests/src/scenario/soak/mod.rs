@@ -3,6 +3,7 @@
 //! Certificates are not rotated: they are renewed after nine hours, and no command renews those of
 //! a running process. The scenarios `days` and `authority` move the clocks for that.
 
+mod clients;
 mod load;
 mod plot;
 mod samples;
@@ -15,12 +16,23 @@ use std::{fmt, thread};
 
 use serde_json::Value;
 
+use self::clients::Clients;
 use self::load::{DEVICES, Load, Traffic};
 pub use self::samples::{Growth, RUN_MIN};
-use self::samples::{Sampler, Series};
+use self::samples::{Memory, Sampler, Series};
 use crate::peers::hl7::AckServer;
 use crate::process::wait;
 use crate::stack::{Plan, Stack};
+
+/// No workload reads `/metrics`.
+#[derive(Clone, Copy)]
+pub enum Workload {
+    /// Five messages and calls a second, queries, and rotations.
+    Mixed,
+    /// One message and call a second, with an agent and a console. It has no rotations, because
+    /// their snapshots free memory and so hide its growth.
+    Steady,
+}
 
 pub struct Report {
     /// Messages that were answered.
@@ -34,15 +46,29 @@ pub struct Report {
 ///
 /// # Panics
 /// When a process ends, or `out` cannot be written.
-pub fn run(ward: &Path, dir: &Path, time: Duration, out: &Path) -> Report {
+pub fn run(ward: &Path, dir: &Path, workload: Workload, time: Duration, out: &Path) -> Report {
     let server = AckServer::start();
     let mut plan = Plan::new(ward, dir.join("data"));
     let ports = DEVICES.map(|device| plan.route(device, "hl7", server.address));
     let stack = plan.start();
     let traffic = Traffic::default();
-    let loads = load::all(&stack, ports, &traffic);
-    let mut sampler = Sampler::new(&stack, out);
-    let mut problems = apply(loads, time, &mut sampler);
+
+    let mut sampler = Sampler::new(&stack, workload.memory(), out);
+    let mut problems = match workload {
+        Workload::Mixed => {
+            let loads = load::mixed(&stack, ports, &traffic);
+            let interval = (time / SAMPLES).max(INTERVAL_MIN);
+            apply(loads, time, interval, &mut sampler)
+        }
+        Workload::Steady => {
+            let clients = Clients::start(ward, &stack, dir);
+            sampler.include(clients.processes());
+            sampler.include([("up".to_owned(), stack.supervisor_pid())]);
+
+            let loads = load::steady(&clients, ports, &traffic);
+            apply(loads, time, STEADY_INTERVAL, &mut sampler)
+        }
+    };
     let series = sampler.into_series();
     plot::write_all(&series, out);
 
@@ -58,6 +84,15 @@ pub fn run(ward: &Path, dir: &Path, time: Duration, out: &Path) -> Report {
         messages: traffic.messages.load(Ordering::Relaxed),
         problems,
         series,
+    }
+}
+
+impl Workload {
+    fn memory(self) -> Memory {
+        match self {
+            Self::Mixed => Memory::Resident,
+            Self::Steady => Memory::Anonymous,
+        }
     }
 }
 
@@ -86,9 +121,13 @@ impl fmt::Display for Report {
 }
 
 /// Runs each load on a thread of its own, and samples on this one. Returns the first failures.
-fn apply(loads: Vec<Load<'_>>, time: Duration, sampler: &mut Sampler) -> Vec<String> {
+fn apply(
+    loads: Vec<Load<'_>>,
+    time: Duration,
+    interval: Duration,
+    sampler: &mut Sampler,
+) -> Vec<String> {
     let begun = sys::clock::monotonic();
-    let interval = (time / SAMPLES).max(INTERVAL_MIN);
     thread::scope(|scope| {
         // A panic of this thread drops the receiver, which ends the loads.
         let (sender, outcomes) = mpsc::channel();
@@ -163,4 +202,5 @@ fn unexpected_output(
 /// Of a run of any length: a slope takes time by the square of their number.
 const SAMPLES: u32 = 720;
 const INTERVAL_MIN: Duration = Duration::from_millis(500);
+const STEADY_INTERVAL: Duration = Duration::from_mins(1);
 const FAILURES_MAX: usize = 20;

@@ -16,11 +16,19 @@ use crate::statistics::{percentile, slope};
 pub(super) struct Sampler {
     /// The ids are those of the start: `ward up` restarts a process, which would hide its leak.
     processes: Vec<(String, Pid)>,
+    memory: Memory,
     data_dir: PathBuf,
     /// Those since the last sample, by load.
     latencies: BTreeMap<&'static str, Vec<Duration>>,
     points: BTreeMap<(&'static str, String), Vec<(f64, f64)>>,
     csv: File,
+}
+
+/// Which memory of a process is sampled.
+#[derive(Clone, Copy)]
+pub(super) enum Memory {
+    Resident,
+    Anonymous,
 }
 
 /// One measure of one process or load.
@@ -40,18 +48,24 @@ pub enum Growth {
 }
 
 impl Sampler {
-    pub(super) fn new(stack: &Stack, out: &Path) -> Self {
+    pub(super) fn new(stack: &Stack, memory: Memory, out: &Path) -> Self {
         let csv = fs::create_dir_all(out).and_then(|()| File::create(out.join("samples.csv")));
         let mut csv = csv.unwrap_or_else(|error| panic!("{}: {error}", out.display()));
         writeln!(csv, "seconds,measure,subject,value").expect("space for the samples");
         let with_pid = |name: String| (name.clone(), stack.pid(&name));
         Self {
             processes: stack.processes().into_iter().map(with_pid).collect(),
+            memory,
             data_dir: stack.dir().to_owned(),
             latencies: BTreeMap::new(),
             points: BTreeMap::new(),
             csv,
         }
+    }
+
+    /// Samples these processes too.
+    pub(super) fn include(&mut self, processes: impl IntoIterator<Item = (String, Pid)>) {
+        self.processes.extend(processes);
     }
 
     pub(super) fn record(&mut self, load: &'static str, latency: Duration) {
@@ -60,7 +74,7 @@ impl Sampler {
 
     pub(super) fn sample(&mut self, now: Duration) {
         for (name, pid) in self.processes.clone() {
-            let measures = measure_process(pid, &self.data_dir.join(&name));
+            let measures = measure_process(pid, self.memory, &self.data_dir.join(&name));
             let measures = measures.unwrap_or_else(|| panic!("{name} ended after {now:.0?}"));
             for (measure, value) in measures {
                 self.add(now, measure, &name, value);
@@ -130,7 +144,7 @@ impl Series {
 impl fmt::Display for Series {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let last = self.points.last().map_or(f64::NAN, |(_, value)| *value);
-        write!(out, "{:<13}{:<20}{last:>10.2}", self.measure, self.subject)?;
+        write!(out, "{:<14}{:<19}{last:>10.2}", self.measure, self.subject)?;
         match self.slope_per_hour() {
             Some(per_hour) => write!(out, "{per_hour:>+12.2}")?,
             None => write!(out, "{:>12}", "unknown")?,
@@ -153,10 +167,15 @@ impl fmt::Display for Growth {
 }
 
 /// `None` when the process has ended.
-fn measure_process(pid: Pid, folder: &Path) -> Option<[(&'static str, f64); 5]> {
+fn measure_process(pid: Pid, memory: Memory, folder: &Path) -> Option<[(&'static str, f64); 5]> {
     let count = |what: &str| Some(fs::read_dir(format!("/proc/{pid}/{what}")).ok()?.count() as f64);
+    let (measure, bytes) = match memory {
+        Memory::Resident => (MEMORY, usage::resident_bytes(pid)?),
+        Memory::Anonymous => (ANONYMOUS, usage::anonymous_bytes(pid)?),
+    };
+
     Some([
-        (MEMORY, usage::resident_bytes(pid)? as f64 / MIB),
+        (measure, bytes as f64 / MIB),
         // Only root can list those of a process that is not dumpable.
         (DESCRIPTORS, count("fd").unwrap_or(f64::NAN)),
         ("threads", count("task")?),
@@ -171,8 +190,9 @@ pub const RUN_MIN: Duration = Duration::from_mins(30);
 const WARM_UP: Duration = Duration::from_mins(10);
 const POINTS_MIN: usize = 10;
 /// For each process. They are about 120 bytes a message, and a descriptor for every third rotation
-/// of the root key.
-const BOUNDS_PER_HOUR: [(&str, f64); 2] = [(MEMORY, 8.0), (DESCRIPTORS, 2.0)];
+/// of the root key. Anonymous memory has room for the index of the Raft log, and the allocator.
+const BOUNDS_PER_HOUR: [(&str, f64); 3] = [(MEMORY, 8.0), (DESCRIPTORS, 2.0), (ANONYMOUS, 1.5)];
+const ANONYMOUS: &str = "anonymous_mib";
 const MEMORY: &str = "memory_mib";
 const DESCRIPTORS: &str = "descriptors";
 const MIB: f64 = 1_048_576.0;
@@ -199,6 +219,7 @@ mod tests {
         let beyond = Some(Growth::BeyondBound);
         assert_eq!(growth(MEMORY, 120, |minute| minute * 7.0 / 60.0), within);
         assert_eq!(growth(MEMORY, 120, |minute| minute * 9.0 / 60.0), beyond);
+        assert_eq!(growth(ANONYMOUS, 60, |minute| minute * 2.0 / 60.0), beyond);
         assert_eq!(growth(MEMORY, 30, |minute| minute.min(10.0) * 50.0), within);
         assert_eq!(
             growth(DESCRIPTORS, 120, |minute| (minute / 10.0).floor()),
