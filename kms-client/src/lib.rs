@@ -92,6 +92,7 @@ pub mod model;
 pub mod stream;
 
 pub use client::{BackupStream, Batch, Client, ClientBuilder, KeyStream, Watch};
+pub use common::backup_warning::BackupWarning;
 pub use common::error::{Error, Result};
 pub use common::{error, reason};
 pub use envelope::context::EncryptionContext;
@@ -111,6 +112,6 @@ pub use ward_proto::health;
 /// not hide the crates `log` and `time`.
 #[doc(hidden)]
 pub mod internal {
-    pub use common::time;
+    pub use common::{secret, time};
     pub use sys::{clock, log};
 }

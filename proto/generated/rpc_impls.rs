@@ -1002,6 +1002,46 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::DeleteSecretVersionsRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/DeleteSecretVersions";
+type Response = crate::admin::v1::DeleteSecretVersionsResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::UndeleteSecretRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/UndeleteSecret";
+type Response = crate::admin::v1::UndeleteSecretResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::EraseSecretRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/EraseSecret";
+type Response = crate::admin::v1::EraseSecretResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ConfigureSecretRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/ConfigureSecret";
+type Response = crate::admin::v1::ConfigureSecretResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::SetLoginProviderRequest {
 const PATH: &'static str = "/ward.admin.v1.LoginAdminService/SetLoginProvider";
 type Response = crate::admin::v1::SetLoginProviderResponse;

@@ -12035,7 +12035,7 @@ pub struct PutSecretResponse {
     #[prost(message, optional, tag = "3")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
-/// Stores a value, and retains all versions.
+/// Stores a value, and retains all versions unless the secret has `max_versions`.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct AddSecretVersionRequest {
@@ -12045,8 +12045,8 @@ pub struct AddSecretVersionRequest {
     /// 1 byte to 48 KiB.
     #[prost(bytes = "bytes", tag = "2")]
     pub value: ::prost::bytes::Bytes,
-    /// If present: fails with CONFLICT unless this is the newest retained version. 0 stands for a
-    /// secret that does not exist, or was deleted.
+    /// If present: fails with CONFLICT unless this is the current version, or a newest one after it.
+    /// 0 stands for a secret that has had no version, or was deleted as a whole.
     #[prost(uint32, optional, tag = "3")]
     pub expected_version: ::core::option::Option<u32>,
     /// As in `PutSecretRequest`.
@@ -12152,6 +12152,125 @@ pub struct DeleteSecretRequest {
 pub struct DeleteSecretResponse {
     /// The log position of the write.
     #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// False if it was erased at once, because a node of the cluster is older than 0.4.0.
+    #[prost(bool, tag = "2")]
+    pub undoable: bool,
+}
+/// Deletes versions.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeleteSecretVersionsRequest {
+    /// As in `Secret`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// If empty, the current version. Numbers that the secret lacks are skipped.
+    #[prost(uint32, repeated, tag = "2")]
+    pub versions: ::prost::alloc::vec::Vec<u32>,
+    /// Whether only an operator can undo it. This also applies to versions that are hidden already.
+    #[prost(bool, tag = "3")]
+    pub destroy: bool,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "4")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The versions are hidden.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeleteSecretVersionsResponse {
+    /// The secret now.
+    #[prost(message, optional, tag = "1")]
+    pub secret: ::core::option::Option<super::super::v1::Secret>,
+    /// The log position of the write.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Brings versions back.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct UndeleteSecretRequest {
+    /// As in `Secret`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// If empty, those of the last deletion. For an application, numbers that it cannot bring back
+    /// are skipped. For an operator they fail with OBJECT_NOT_FOUND.
+    #[prost(uint32, repeated, tag = "2")]
+    pub versions: ::prost::alloc::vec::Vec<u32>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "3")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The versions are readable.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct UndeleteSecretResponse {
+    /// The secret now.
+    #[prost(message, optional, tag = "1")]
+    pub secret: ::core::option::Option<super::super::v1::Secret>,
+    /// The log position of the write.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Erases hidden versions.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EraseSecretRequest {
+    /// As in `Secret`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// If empty, all hidden versions. Any other number fails with OBJECT_NOT_FOUND.
+    #[prost(uint32, repeated, tag = "2")]
+    pub versions: ::prost::alloc::vec::Vec<u32>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "3")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The versions are erased, and a rotation of terms follows.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EraseSecretResponse {
+    /// The secret now.
+    #[prost(message, optional, tag = "1")]
+    pub secret: ::core::option::Option<super::super::v1::Secret>,
+    /// The log position of the write.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Changes the settings that are present.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ConfigureSecretRequest {
+    /// As in `Secret`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// As in `Secret`. It takes effect with the next version.
+    #[prost(uint32, optional, tag = "2")]
+    pub max_versions: ::core::option::Option<u32>,
+    /// As in `Secret`.
+    #[prost(bool, optional, tag = "3")]
+    pub cas_required: ::core::option::Option<bool>,
+    /// Whether all custom metadata is removed first.
+    #[prost(bool, tag = "4")]
+    pub clear_metadata: bool,
+    /// The keys to remove.
+    #[prost(string, repeated, tag = "5")]
+    pub remove_metadata: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The entries to add or replace. A secret has at most 64.
+    #[prost(message, repeated, tag = "6")]
+    pub set_metadata: ::prost::alloc::vec::Vec<super::super::v1::SecretMetadataEntry>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "7")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The settings are stored.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ConfigureSecretResponse {
+    /// The secret now.
+    #[prost(message, optional, tag = "1")]
+    pub secret: ::core::option::Option<super::super::v1::Secret>,
+    /// The log position of the write.
+    #[prost(message, optional, tag = "2")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
 /// Generated client implementations.
@@ -12273,8 +12392,8 @@ pub mod secret_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
-        /// As PutSecret, but it can compare the newest version first, and it never deletes a version: with
-        /// 16 versions it fails with INVALID_ARGUMENT.
+        /// As PutSecret, but it can compare the newest version first, and it displaces versions only by
+        /// `max_versions`. Without that setting, the 17th version fails with INVALID_ARGUMENT.
         pub async fn add_secret_version(
             &mut self,
             request: impl tonic::IntoRequest<super::AddSecretVersionRequest>,
@@ -12358,7 +12477,7 @@ pub mod secret_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
-        /// Deletes a secret, or one version that is not in use.
+        /// Deletes a secret, or one version that is not in use. An operator can undo it for seven days.
         pub async fn delete_secret(
             &mut self,
             request: impl tonic::IntoRequest<super::DeleteSecretRequest>,
@@ -12385,6 +12504,121 @@ pub mod secret_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Deletes versions, also the one in use. It needs the action DeleteSecret.
+        pub async fn delete_secret_versions(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DeleteSecretVersionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DeleteSecretVersionsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.SecretAdminService/DeleteSecretVersions",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.SecretAdminService",
+                        "DeleteSecretVersions",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Brings hidden versions back under their numbers. It needs the action DeleteSecret.
+        pub async fn undelete_secret(
+            &mut self,
+            request: impl tonic::IntoRequest<super::UndeleteSecretRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::UndeleteSecretResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.SecretAdminService/UndeleteSecret",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.SecretAdminService", "UndeleteSecret"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Erases hidden versions at once. It needs an operator with the action DeleteSecret.
+        pub async fn erase_secret(
+            &mut self,
+            request: impl tonic::IntoRequest<super::EraseSecretRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::EraseSecretResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.SecretAdminService/EraseSecret",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.SecretAdminService", "EraseSecret"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Changes settings, and creates the secret without a version if there is none. It needs the
+        /// action PutSecret, and to set or lower `max_versions` also DeleteSecret.
+        pub async fn configure_secret(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ConfigureSecretRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfigureSecretResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.SecretAdminService/ConfigureSecret",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.SecretAdminService",
+                        "ConfigureSecret",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -12408,8 +12642,8 @@ pub mod secret_admin_service_server {
             tonic::Response<super::PutSecretResponse>,
             tonic::Status,
         >;
-        /// As PutSecret, but it can compare the newest version first, and it never deletes a version: with
-        /// 16 versions it fails with INVALID_ARGUMENT.
+        /// As PutSecret, but it can compare the newest version first, and it displaces versions only by
+        /// `max_versions`. Without that setting, the 17th version fails with INVALID_ARGUMENT.
         async fn add_secret_version(
             &self,
             request: tonic::Request<super::AddSecretVersionRequest>,
@@ -12433,12 +12667,45 @@ pub mod secret_admin_service_server {
             tonic::Response<super::UpdateSecretResponse>,
             tonic::Status,
         >;
-        /// Deletes a secret, or one version that is not in use.
+        /// Deletes a secret, or one version that is not in use. An operator can undo it for seven days.
         async fn delete_secret(
             &self,
             request: tonic::Request<super::DeleteSecretRequest>,
         ) -> std::result::Result<
             tonic::Response<super::DeleteSecretResponse>,
+            tonic::Status,
+        >;
+        /// Deletes versions, also the one in use. It needs the action DeleteSecret.
+        async fn delete_secret_versions(
+            &self,
+            request: tonic::Request<super::DeleteSecretVersionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DeleteSecretVersionsResponse>,
+            tonic::Status,
+        >;
+        /// Brings hidden versions back under their numbers. It needs the action DeleteSecret.
+        async fn undelete_secret(
+            &self,
+            request: tonic::Request<super::UndeleteSecretRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::UndeleteSecretResponse>,
+            tonic::Status,
+        >;
+        /// Erases hidden versions at once. It needs an operator with the action DeleteSecret.
+        async fn erase_secret(
+            &self,
+            request: tonic::Request<super::EraseSecretRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::EraseSecretResponse>,
+            tonic::Status,
+        >;
+        /// Changes settings, and creates the secret without a version if there is none. It needs the
+        /// action PutSecret, and to set or lower `max_versions` also DeleteSecret.
+        async fn configure_secret(
+            &self,
+            request: tonic::Request<super::ConfigureSecretRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfigureSecretResponse>,
             tonic::Status,
         >;
     }
@@ -12736,6 +13003,193 @@ pub mod secret_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = DeleteSecretSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.SecretAdminService/DeleteSecretVersions" => {
+                    #[allow(non_camel_case_types)]
+                    struct DeleteSecretVersionsSvc<T: SecretAdminService>(pub Arc<T>);
+                    impl<
+                        T: SecretAdminService,
+                    > tonic::server::UnaryService<super::DeleteSecretVersionsRequest>
+                    for DeleteSecretVersionsSvc<T> {
+                        type Response = super::DeleteSecretVersionsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DeleteSecretVersionsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as SecretAdminService>::delete_secret_versions(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DeleteSecretVersionsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.SecretAdminService/UndeleteSecret" => {
+                    #[allow(non_camel_case_types)]
+                    struct UndeleteSecretSvc<T: SecretAdminService>(pub Arc<T>);
+                    impl<
+                        T: SecretAdminService,
+                    > tonic::server::UnaryService<super::UndeleteSecretRequest>
+                    for UndeleteSecretSvc<T> {
+                        type Response = super::UndeleteSecretResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::UndeleteSecretRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as SecretAdminService>::undelete_secret(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = UndeleteSecretSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.SecretAdminService/EraseSecret" => {
+                    #[allow(non_camel_case_types)]
+                    struct EraseSecretSvc<T: SecretAdminService>(pub Arc<T>);
+                    impl<
+                        T: SecretAdminService,
+                    > tonic::server::UnaryService<super::EraseSecretRequest>
+                    for EraseSecretSvc<T> {
+                        type Response = super::EraseSecretResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EraseSecretRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as SecretAdminService>::erase_secret(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = EraseSecretSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.SecretAdminService/ConfigureSecret" => {
+                    #[allow(non_camel_case_types)]
+                    struct ConfigureSecretSvc<T: SecretAdminService>(pub Arc<T>);
+                    impl<
+                        T: SecretAdminService,
+                    > tonic::server::UnaryService<super::ConfigureSecretRequest>
+                    for ConfigureSecretSvc<T> {
+                        type Response = super::ConfigureSecretResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ConfigureSecretRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as SecretAdminService>::configure_secret(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ConfigureSecretSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -23,6 +23,23 @@ pub struct GetKeyStatusResponse {
     /// With `try_seals`: the names of the seals that it can open, a pending one included.
     #[prost(string, repeated, tag = "4")]
     pub seals: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Absent from older nodes.
+    #[prost(message, optional, tag = "5")]
+    pub backups: ::core::option::Option<BackupReport>,
+}
+/// A node's part in scheduled backups.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct BackupReport {
+    /// Whether it has `\[backup\]` in its settings.
+    #[prost(bool, tag = "1")]
+    pub scheduled: bool,
+    /// Its setting `refuse_unsaved_keys`.
+    #[prost(bool, tag = "2")]
+    pub refuses_unsaved_keys: bool,
+    /// Whether it is the leader, and cannot write backups.
+    #[prost(bool, tag = "3")]
+    pub failing: bool,
 }
 /// Requests an erase key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -2560,6 +2560,9 @@ pub struct BatchRefusal {
     /// For QUOTA: milliseconds until quota is available, assuming no other requests; 0 if unknown.
     #[prost(uint64, tag = "3")]
     pub retry_after_ms: u64,
+    /// As the metadata `ward-detail` of a request by itself; usually empty.
+    #[prost(string, tag = "4")]
+    pub detail: ::prost::alloc::string::String,
 }
 /// Generated client implementations.
 pub mod batch_service_client {
@@ -4332,6 +4335,42 @@ pub struct NodeStatus {
     /// Secrets that are in its data folder. For operators only; absent from older nodes.
     #[prost(message, optional, tag = "22")]
     pub data_folder: ::core::option::Option<DataFolder>,
+    /// Present while its audit log is not the one that it wrote before. For operators only.
+    #[prost(message, optional, tag = "40")]
+    pub audit_log_fault: ::core::option::Option<Assessment>,
+    /// Whether it could write backups as the leader. For operators only; absent from older nodes, and
+    /// if no node has a schedule.
+    #[prost(message, optional, tag = "23")]
+    pub backup_status: ::core::option::Option<Assessment>,
+    /// The disks that it writes to; empty for nodes of older versions.
+    #[prost(message, repeated, tag = "25")]
+    pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
+}
+/// The file system of a folder that a process writes to.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DiskSpace {
+    /// What the folder is for, such as `archive`. It is no path.
+    #[prost(string, tag = "1")]
+    pub folder: ::prost::alloc::string::String,
+    /// What a process without privileges can still write.
+    #[prost(uint64, tag = "2")]
+    pub free_bytes: u64,
+    /// Used and free bytes; 0 if there is no recent measurement.
+    #[prost(uint64, tag = "3")]
+    pub total_bytes: u64,
+    /// How many more files fit.
+    #[prost(uint64, tag = "4")]
+    pub free_inodes: u64,
+    /// 0 if the number of files has no limit.
+    #[prost(uint64, tag = "5")]
+    pub total_inodes: u64,
+    /// Seconds until it is full; absent if it was not seen to fill.
+    #[prost(uint64, optional, tag = "6")]
+    pub time_left_s: ::core::option::Option<u64>,
+    /// The seconds of history behind that forecast; 0 if there are too few for one.
+    #[prost(uint64, tag = "7")]
+    pub observed_s: u64,
 }
 /// A node's attempt to open a seal without a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4423,6 +4462,9 @@ pub struct GatewayCondition {
     /// The floating addresses in its settings; empty for gateways of older versions.
     #[prost(message, repeated, tag = "5")]
     pub floating: ::prost::alloc::vec::Vec<FloatingAddress>,
+    /// The disks that it writes to; empty for gateways of older versions.
+    #[prost(message, repeated, tag = "10")]
+    pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
 }
 /// An address that moves between the hosts of an edge group.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -6486,6 +6528,20 @@ pub struct RetentionReport {
     /// The number of segments that have expired by its wall clock, but not by confirmed time.
     #[prost(uint64, tag = "3")]
     pub postponed_segments: u64,
+    /// Where the holds are from. Absent from a release that takes a missing archive for an empty one.
+    #[prost(message, optional, tag = "4")]
+    pub archive: ::core::option::Option<CheckedArchive>,
+}
+/// An archive that its gateway has found to be the one that it used before.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CheckedArchive {
+    /// The id in its ledger; empty without one, as when the gateway does not archive.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub archive_id: ::prost::bytes::Bytes,
+    /// Whether an operator has given up the gateway's former archives, with their holds.
+    #[prost(bool, tag = "2")]
+    pub accepted: bool,
 }
 /// A size-limited report on part of an archive.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -9503,21 +9559,72 @@ pub mod access_service_server {
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct Secret {
-    /// At most 128 letters, digits and `/ - . _`, such as `device/pump-7/admin`.
+    /// At most 240 letters, digits and `/ - . _`, such as `device/pump-7/admin`. After the first `/`
+    /// also `= + @ : ~ ,`.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
     /// The person or team that is responsible for it.
     #[prost(string, tag = "2")]
     pub owner: ::prost::alloc::string::String,
-    /// The retained versions, oldest first; at most 16.
+    /// The readable versions, oldest first.
     #[prost(message, repeated, tag = "3")]
     pub versions: ::prost::alloc::vec::Vec<SecretVersion>,
-    /// The version that was put or confirmed last, which is always retained; 0 if there is none.
+    /// The version that was put or confirmed last; 0 if there is none, or if it is deleted.
     #[prost(uint32, tag = "4")]
     pub version_in_use: u32,
     /// The rules of the last generated version; absent if none was generated.
     #[prost(message, optional, tag = "5")]
     pub rules: ::core::option::Option<PasswordRules>,
+    /// The version that applications get: the one in use, also if it is deleted, or the oldest while
+    /// none is confirmed. 0 if there is none, and from an older node.
+    #[prost(uint32, tag = "6")]
+    pub current_version: u32,
+    /// The versions that can be brought back, oldest first. Only in a listing with `exact`.
+    #[prost(message, repeated, tag = "7")]
+    pub hidden_versions: ::prost::alloc::vec::Vec<HiddenSecretVersion>,
+    /// How many such versions there are.
+    #[prost(uint32, tag = "8")]
+    pub hidden_count: u32,
+    /// Whether the whole secret is deleted.
+    #[prost(bool, tag = "9")]
+    pub removed: bool,
+    /// A write displaces the oldest versions beyond this number; 0 if it is not set.
+    #[prost(uint32, tag = "10")]
+    pub max_versions: u32,
+    /// Whether AddSecretVersion needs `expected_version`.
+    #[prost(bool, tag = "11")]
+    pub cas_required: bool,
+    /// Ordered by key.
+    #[prost(message, repeated, tag = "12")]
+    pub custom_metadata: ::prost::alloc::vec::Vec<SecretMetadataEntry>,
+    /// When ConfigureSecret last changed it, in milliseconds since 1970-01-01 UTC; 0 if it never did.
+    #[prost(uint64, tag = "13")]
+    pub configured_ms: u64,
+}
+/// A version that cannot be read, and is erased after seven days of confirmed time.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct HiddenSecretVersion {
+    /// The version as it was.
+    #[prost(message, optional, tag = "1")]
+    pub version: ::core::option::Option<SecretVersion>,
+    /// When the seven days began, in milliseconds since 1970-01-01 UTC.
+    #[prost(uint64, tag = "2")]
+    pub hidden_ms: u64,
+    /// `deleted` or `displaced`; or `destroyed` or `removed`, which only an operator can undo.
+    #[prost(string, tag = "3")]
+    pub cause: ::prost::alloc::string::String,
+}
+/// A note on a secret. It is not encrypted, and whoever lists the secret sees it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SecretMetadataEntry {
+    /// 1 to 128 bytes without control characters.
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    /// 1 to 512 bytes without control characters.
+    #[prost(string, tag = "2")]
+    pub value: ::prost::alloc::string::String,
 }
 /// One version of a secret, without its value.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -9569,6 +9676,12 @@ pub struct ListSecretsRequest {
     /// From the previous page; empty for the first.
     #[prost(string, tag = "2")]
     pub page_token: ::prost::alloc::string::String,
+    /// Also secrets without a readable version: those with hidden versions, or with settings.
+    #[prost(bool, tag = "3")]
+    pub include_empty: bool,
+    /// Only the secret whose name is `prefix`, with its hidden versions. An older node ignores it.
+    #[prost(bool, tag = "4")]
+    pub exact: bool,
 }
 /// A page of secrets, ordered by name.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -9591,15 +9704,18 @@ pub struct ReadSecretRequest {
     /// As in `Secret`.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    /// 0 for the newest.
+    /// 0 for the newest, unless that is older than a version in use that is deleted.
     #[prost(uint32, tag = "2")]
     pub version: u32,
     /// Why it is read, for the audit record: one line of 1 to 200 bytes.
     #[prost(string, tag = "3")]
     pub reason: ::prost::alloc::string::String,
+    /// Whether version 0 stands for `Secret.current_version`. An older node ignores it.
+    #[prost(bool, tag = "4")]
+    pub current: bool,
 }
 /// One value.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct ReadSecretResponse {
     /// The bytes that were stored.
@@ -9617,6 +9733,9 @@ pub struct ReadSecretResponse {
     /// As in `SecretVersion`; 0 from an older node.
     #[prost(uint64, tag = "5")]
     pub written_ms: u64,
+    /// As in `Secret`.
+    #[prost(message, repeated, tag = "6")]
+    pub custom_metadata: ::prost::alloc::vec::Vec<SecretMetadataEntry>,
 }
 /// Generated client implementations.
 pub mod secret_service_client {

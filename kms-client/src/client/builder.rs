@@ -127,6 +127,7 @@ impl ClientBuilder {
         };
         Ok(Client {
             inner: Arc::new(inner),
+            backup_warning: Arc::default(),
         })
     }
 }

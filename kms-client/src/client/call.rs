@@ -71,7 +71,8 @@ impl Client {
         };
         let request = self.inner.with_options(request)?.encode_to_vec();
         let accepted = OnceLock::new();
-        let accept = |encoded: Bytes| {
+        let accept = |answer: Response<Bytes>| {
+            let (metadata, encoded, _) = answer.into_parts();
             let response = R::Response::decode(encoded).map_err(|_| {
                 Status::internal(
                     "the response cannot be decoded; is the node older than this client?",
@@ -80,6 +81,7 @@ impl Client {
             let applied = R::applied(&response);
             self.inner.generation.accept_applied(applied)?;
             self.inner.observe(applied);
+            self.record_warning(&metadata);
             accepted.get_or_init(|| response);
             Ok(())
         };
@@ -100,12 +102,12 @@ impl Inner {
         route: Route,
         path: &'static str,
         request: Bytes,
-        accept: &'a (dyn Fn(Bytes) -> Result<(), Status> + Sync),
+        accept: &'a (dyn Fn(Response<Bytes>) -> Result<(), Status> + Sync),
     ) -> BoxFuture<'a, Result<(), Error>> {
         Box::pin(self.retry(route, move |attempt: Attempt| {
             let request = attempt.request(request.clone());
             let sent = unary_encoded(attempt.channel, path, request);
-            async move { accept(sent.await?.into_inner()).map(Response::new) }
+            async move { accept(sent.await?).map(Response::new) }
         }))
     }
 

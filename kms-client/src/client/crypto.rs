@@ -66,7 +66,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// As [`decrypt`](Self::decrypt) and [`encrypt`](Self::encrypt).
+    /// As [`decrypt`](Self::decrypt) and [`encrypt`](Self::encrypt). With scheduled backups,
+    /// `UNAVAILABLE` while no backup has that version: keep the blob, and repeat it later.
     pub async fn re_encrypt(
         &self,
         blob: &[u8],

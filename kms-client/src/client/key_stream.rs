@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use common::error::Error;
+use common::error_detail::DETAIL_METADATA;
 use common::generation::Generation;
 use common::reason::{REASON_METADATA, RETRY_AFTER_METADATA, Reason};
 use envelope::context::EncryptionContext;
@@ -298,6 +299,9 @@ fn shared_refusal(answers: &[v1::UseKeysResponse]) -> Option<Status> {
     let mut status = Status::new(Code::Unavailable, first.message);
     let metadata = status.metadata_mut();
     metadata.insert(REASON_METADATA, reason.as_str().parse().ok()?);
+    if !first.detail.is_empty() {
+        metadata.insert(DETAIL_METADATA, first.detail.parse().ok()?);
+    }
     if first.retry_after_ms != 0 {
         let wait = first.retry_after_ms.to_string();
         metadata.insert(RETRY_AFTER_METADATA, wait.parse().ok()?);

@@ -50,6 +50,7 @@ pub mod testing;
 mod tests;
 mod tls_error;
 mod tokens;
+mod warnings;
 mod watch;
 
 use std::path::Path;
@@ -62,6 +63,7 @@ pub use archives::{ArchiveReader, SigningKey};
 pub use backups::BackupStream;
 pub use batch::Batch;
 pub use builder::ClientBuilder;
+use common::backup_warning::BackupWarning;
 use common::error::Error;
 pub use identify::identify_node;
 pub use key_stream::KeyStream;
@@ -82,6 +84,7 @@ use self::nodes::Nodes;
 #[derive(Clone)]
 pub struct Client {
     inner: Arc<Inner>,
+    backup_warning: Arc<Mutex<Option<BackupWarning>>>,
 }
 
 struct Inner {

@@ -90,11 +90,18 @@ fn retry_after(status: &Status) -> Option<Duration> {
 
 fn refusal(reason: Reason, status: &Status) -> AttemptFailure {
     let text = |name| status.metadata().get(name)?.to_str().ok();
+    let detail = match text(DETAIL_METADATA) {
+        Some(sent) => ErrorDetail::parse(sent),
+        None => released_text::errors::detail(reason, status.message()),
+    };
+
     let leader = text(LEADER_METADATA);
     let remedy = match (reason, leader) {
         (Reason::NotLeader, Some(leader)) if !leader.is_empty() => {
             RetryTarget::Leader(leader.into())
         }
+        // A repair takes longer than a deadline, and the node itself is healthy.
+        _ if detail == Some(ErrorDetail::BackupsFailing) => RetryTarget::None,
         _ if reason.may_pass() => RetryTarget::Elsewhere,
         // Each node serves a part of it.
         (Reason::Quota, _) => RetryTarget::OtherNodeOnly,
@@ -107,10 +114,6 @@ fn refusal(reason: Reason, status: &Status) -> AttemptFailure {
         message => message.to_owned(),
     };
     let identity_refusal = text(IDENTITY_METADATA).and_then(|name| name.parse().ok());
-    let detail = match text(DETAIL_METADATA) {
-        Some(sent) => ErrorDetail::parse(sent),
-        None => released_text::errors::detail(reason, &message),
-    };
 
     let error = Error::new(reason, message)
         .with_detail(detail)

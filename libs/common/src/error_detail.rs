@@ -28,6 +28,8 @@ pub enum ErrorDetail {
     ProposerUnlisted,
     /// A part of a change is stored, and the rest needs an approval.
     PartlyStored,
+    /// The request can succeed once scheduled backups work again, and at no node before.
+    BackupsFailing,
 }
 
 impl ErrorDetail {
@@ -71,6 +73,7 @@ mod tests {
             (ErrorDetail::NoRole, "no_role"),
             (ErrorDetail::ProposerUnlisted, "proposer_unlisted"),
             (ErrorDetail::PartlyStored, "partly_stored"),
+            (ErrorDetail::BackupsFailing, "backups_failing"),
             (
                 ErrorDetail::AwaitsApproval(0x01ab_u128.to_be_bytes()),
                 "awaits_approval=000000000000000000000000000001ab",

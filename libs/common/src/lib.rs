@@ -6,11 +6,13 @@
 #[warn(missing_docs)]
 pub mod archive_read;
 pub mod backoff;
+pub mod backup_warning;
 #[warn(missing_docs)]
 pub mod case_id;
 pub mod confirmed_time;
 #[warn(missing_docs)]
 pub mod decision;
+pub mod disk;
 #[warn(missing_docs)]
 pub mod document;
 #[warn(missing_docs)]
@@ -23,6 +25,7 @@ pub mod generation;
 pub mod ids;
 #[warn(missing_docs)]
 pub mod key_protection;
+pub mod known_store;
 pub mod local_time;
 #[warn(missing_docs)]
 pub mod login;

@@ -15,6 +15,15 @@ pub(super) fn assess(status: &GetClusterStatusResponse, now_ms: u64) -> Vec<(Sub
         verdicts.push((Subject::Generation, Status::from(generation).into()));
     }
 
+    for node in &status.nodes {
+        if let Some(check) = node.backup_status.clone() {
+            verdicts.push((
+                Subject::NodeBackups(node.node_id),
+                Status::from(check).into(),
+            ));
+        }
+    }
+
     let Some(backups) = &status.backups else {
         verdicts.push((Subject::Backups, Problem::BackupsUnreported.into()));
         return verdicts;

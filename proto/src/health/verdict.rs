@@ -16,12 +16,16 @@ pub enum Subject {
     /// An edge group. Only with a problem.
     Group(String),
     Gateway(String),
+    /// The disks of a process. Those of an edge only while they lack space.
+    Disks(DiskOwner),
     /// What the verified backups cover.
     Backups,
     /// The newest versions of keys in backups. Only with a problem.
     KeyBackups,
     /// Only with a problem.
     BackupSchedule,
+    /// Whether this node could write backups as the leader. Only if any node has a schedule.
+    NodeBackups(u64),
     /// The copies of archives. Only with a problem.
     Archives,
     /// Whether this is the only generation in use. Only if a node reports it.
@@ -32,6 +36,14 @@ pub enum Subject {
     NodeSeal(u64),
     /// Whether the nodes can unseal without people after a restart.
     AutomaticSeals,
+}
+
+/// A process that reports its disks to the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DiskOwner {
+    /// By its member id.
+    Node(u64),
+    Gateway(String),
 }
 
 /// The evidence that a subject works, or why there is none.
