@@ -7,6 +7,12 @@ tests:
     input_series:
       - {series: 'up{job="ward-node",instance="good"}', values: 1+0x120}
       - {series: 'up{job="ward-node",instance="bad"}', values: 0+0x120}
+      - {series: 'ward_disk_low{instance="good"}', values: 0+0x120}
+      - {series: 'ward_disk_low{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_disk_full{instance="good"}', values: 0+0x120}
+      - {series: 'ward_disk_full{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_disk_free_bytes{instance="good"}', values: 0+0x120}
+      - {series: 'ward_disk_free_bytes{instance="bad"}', values: NaN+0x120}
       - {series: 'ward_cluster_failure_tolerance{instance="good"}', values: 0+0x120}
       - {series: 'ward_cluster_failure_tolerance{instance="bad"}', values: 0+0x120}
       - {series: 'ward_cluster_voters{instance="good"}', values: 1+0x120}
@@ -41,6 +47,8 @@ tests:
       - {series: 'ward_backup_unsaved_changes{instance="bad"}', values: 1+0x120}
       - {series: 'ward_deletions_postponed{instance="good"}', values: 0+0x120}
       - {series: 'ward_deletions_postponed{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_backup_nodes_unable{instance="good"}', values: 0+0x120}
+      - {series: 'ward_backup_nodes_unable{instance="bad"}', values: 1+0x120}
       - {series: 'ward_backup_failing{instance="good"}', values: 0+0x120}
       - {series: 'ward_backup_failing{instance="bad"}', values: 1+0x120}
       - {series: 'ward_backup_audit_failures_total{instance="good"}', values: 3+0x120}
@@ -166,6 +174,9 @@ tests:
         eval_time: 2h
         exp_samples:
           - {labels: '{alertname="WardProcessDown",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDiskLow",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDiskFull",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDiskNotMeasured",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterToleratesNoFailure",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterUnhealthy",instance="bad"}', value: 1}
           - {labels: '{alertname="WardGatewayUnhealthy",instance="bad"}', value: 1}
@@ -181,6 +192,7 @@ tests:
           - {labels: '{alertname="WardBackupTooOld",instance="bad"}', value: 1}
           - {labels: '{alertname="WardChangesNotBackedUp",instance="bad"}', value: 1}
           - {labels: '{alertname="WardBackupFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardNodeCannotBackUp",instance="bad"}', value: 1}
           - {labels: '{alertname="WardDeletionPostponed",instance="bad"}', value: 1}
           - {labels: '{alertname="WardAuditBackupFailed",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterRestored"}', value: 1}

@@ -15,6 +15,25 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Prometheus cannot scrape this process."
+      - alert: WardDiskLow
+        expr: ward_disk_low == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.folder }} disk has little space or less than 14 days left; free some space."
+      - alert: WardDiskFull
+        expr: ward_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.folder }} disk is nearly full, and writes are about to fail; free some space."
+      - alert: WardDiskNotMeasured
+        # Only NaN differs from itself.
+        expr: ward_disk_free_bytes != ward_disk_free_bytes
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.folder }} disk is missing, read-only or hanging."
 
   - name: ward-nodes
     rules:
@@ -112,6 +131,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Scheduled backups fail; `ward cluster status` says why."
+      - alert: WardNodeCannotBackUp
+        expr: ward_backup_nodes_unable > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node could not write backups as the leader; `ward cluster status` names it."
       - alert: WardDeletionPostponed
         expr: ward_deletions_postponed == 1
         for: 1h

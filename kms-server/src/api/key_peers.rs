@@ -14,6 +14,7 @@ use ward_proto::peer::v1::{
     GetUsedKeysRequest, OfferRootRequest,
 };
 
+use crate::api::backup_schedule;
 use crate::api::context::NodeContext;
 use crate::api::retention::Evidence;
 use crate::api::write_tasks::blocking;
@@ -65,6 +66,7 @@ pub(crate) async fn own_status(node: &Arc<NodeContext>, try_seals: bool) -> GetK
             open_term: node.crypto.ring().map_or(0, |ring| ring.newest_term()),
             erased_below: keys.erase_keys.erased_below(),
             seals: seals.into_iter().map(|(name, _)| name).collect(),
+            backups: Some(backup_schedule::own_report(&node)),
         }
     })
     .await

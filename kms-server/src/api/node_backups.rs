@@ -1,24 +1,35 @@
 //! What a node knows of backups outside the replicated state.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::known_store::{Found, Known, StoreKind, judge};
+use envelope::id::ClusterId;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::sleep;
+use ward_proto::peer::v1::BackupReport;
 
 use crate::backup::{Continuity, Target, TargetSettings, full_name};
 use crate::config::BackupSchedule;
-use crate::state::BackupRecord;
+use crate::raft::Replica;
+use crate::state::{BackupRecord, NodeId};
 
 /// The schedule in its settings, and how the last attempt ended.
 pub(crate) struct NodeBackups {
     pub(crate) schedule: Option<BackupSchedule>,
     /// Backups that are being sent to operators; each pins the state in memory.
     pub(crate) streams: Arc<Semaphore>,
+    cluster_id: ClusterId,
+    replica: Replica,
     failure: Mutex<String>,
     continuity: Mutex<Continuity>,
-    /// When a probe was last written to the target.
-    probed: Mutex<Option<Instant>>,
+    /// When a probe was last written to the target. Locked during a check.
+    pub(crate) probed: Arc<tokio::sync::Mutex<Option<Instant>>>,
+    check: Mutex<Option<TargetCheck>>,
+    reports: Mutex<BTreeMap<NodeId, BackupReport>>,
+    series: Mutex<KeySeries>,
+    round_began: Mutex<Option<Instant>>,
     /// Requests for a round of the job before its interval is over.
     now: Notify,
     soon: Notify,
@@ -26,13 +37,23 @@ pub(crate) struct NodeBackups {
 }
 
 impl NodeBackups {
-    pub(crate) fn new(schedule: Option<BackupSchedule>) -> Self {
+    pub(crate) fn new(
+        schedule: Option<BackupSchedule>,
+        cluster_id: ClusterId,
+        replica: Replica,
+    ) -> Self {
         Self {
             schedule,
+            cluster_id,
+            replica,
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
             failure: Mutex::default(),
             continuity: Mutex::default(),
-            probed: Mutex::default(),
+            probed: Arc::default(),
+            check: Mutex::default(),
+            reports: Mutex::default(),
+            series: Mutex::default(),
+            round_began: Mutex::default(),
             now: Notify::new(),
             soon: Notify::new(),
             round_ended: Notify::new(),
@@ -41,6 +62,7 @@ impl NodeBackups {
 
     /// The job's pause between two rounds: `interval`, or less on request.
     pub(crate) async fn until_next_round(&self, interval: Duration) {
+        *lock(&self.round_began) = None;
         self.round_ended.notify_waiters();
         let soon = async {
             sleep(SOON).await;
@@ -51,6 +73,7 @@ impl NodeBackups {
             () = self.now.notified() => {}
             () = soon => {}
         }
+        *lock(&self.round_began) = Some(sys::clock::monotonic());
     }
 
     /// Requests a round at once, and waits for the end of one. That may have begun before.
@@ -74,21 +97,68 @@ impl NodeBackups {
         }
     }
 
-    /// Opens the target. Blocking.
+    /// Opens the target, unless it is another one than that of the listed backups. Blocking.
     pub(crate) fn open_target(&self) -> std::io::Result<Target> {
         let schedule = self.schedule.as_ref();
-        Target::open(&schedule.ok_or(std::io::ErrorKind::NotFound)?.target)
+        let target = Target::open(&schedule.ok_or(std::io::ErrorKind::NotFound)?.target)?;
+
+        // The cluster's list is the record, so a node that has just joined has it too. It is read
+        // first, since the leader marks a target before it lists a backup there.
+        let listed: Vec<String> = self.replica.read(|index| {
+            let names = index.backups().filter_map(|it| self.name_in_target(it));
+            names.map(full_name).collect()
+        });
+        let known = Known {
+            was_used: !listed.is_empty(),
+            ..Known::default()
+        };
+
+        let mut found = Found::default();
+        if target.is_marked(self.cluster_id)? {
+            found.ids.push(self.cluster_id.to_string());
+        } else {
+            found.has_data = target.names()?.iter().any(|name| listed.contains(name));
+        }
+
+        let refusal = |fault| std::io::Error::other(StoreKind::Backups.sentence(&target, &fault));
+        judge(&known, &found).map_err(refusal)?;
+        Ok(target)
     }
 
-    /// Tests that the target can be written, unless that succeeded recently: Object Lock retains
-    /// each probe. Blocking.
-    pub(crate) fn probe_target(&self) -> std::io::Result<()> {
-        let mut probed = self.probed.lock().unwrap_or_else(PoisonError::into_inner);
-        if probed.is_none_or(|at| at.elapsed() >= PROBE_INTERVAL) {
-            self.open_target()?.probe()?;
-            *probed = Some(sys::clock::monotonic());
+    pub(crate) fn has_store(&self) -> bool {
+        let target = self.schedule.as_ref().map(|schedule| &schedule.target);
+        matches!(target, Some(TargetSettings::Store(_)))
+    }
+
+    pub(crate) fn last_check(&self) -> Option<TargetCheck> {
+        lock(&self.check).clone()
+    }
+
+    /// Records a check, and requests a round if the target has come back: rewraps wait for that.
+    pub(crate) fn record_check(&self, check: TargetCheck) {
+        let works = check.failure.is_none();
+        let former = lock(&self.check).replace(check);
+        if works && former.is_some_and(|it| it.failure.is_some()) {
+            self.save_soon();
         }
-        Ok(())
+    }
+
+    /// The last report of another member. It still counts while that member is down.
+    pub(crate) fn report_of(&self, member: NodeId) -> Option<BackupReport> {
+        lock(&self.reports).get(&member).copied()
+    }
+
+    pub(crate) fn record_report(&self, member: NodeId, report: BackupReport) {
+        lock(&self.reports).insert(member, report);
+    }
+
+    pub(crate) fn series(&self) -> MutexGuard<'_, KeySeries> {
+        lock(&self.series)
+    }
+
+    /// For how long the job's current round has run; zero between rounds.
+    pub(crate) fn round_duration(&self) -> Duration {
+        lock(&self.round_began).map_or(Duration::ZERO, |at| at.elapsed())
     }
 
     pub(crate) fn location(&self, name: &str) -> String {
@@ -107,24 +177,72 @@ impl NodeBackups {
 
     /// What was read of the increments in the target. Only the job that writes backups takes it.
     pub(crate) fn continuity(&self) -> MutexGuard<'_, Continuity> {
-        self.continuity
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        lock(&self.continuity)
     }
 
     /// Why the last attempt to write to the target failed; empty if it succeeded.
     pub(crate) fn failure(&self) -> String {
-        self.failure
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        lock(&self.failure).clone()
     }
 
     pub(crate) fn set_failure(&self, failure: String) {
-        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
+        *lock(&self.failure) = failure;
     }
+}
+
+/// The result of a node's check that it can write to its target.
+#[derive(Clone)]
+pub(crate) struct TargetCheck {
+    pub(crate) began: Instant,
+    pub(crate) failure: Option<String>,
+}
+
+/// New keys that follow each other so closely that they can share increments.
+#[derive(Default)]
+pub(crate) struct KeySeries {
+    length: u32,
+    last: Option<Instant>,
+}
+
+impl KeySeries {
+    /// Counts a key, and returns its position in the series, from 1.
+    pub(crate) fn add(&mut self, now: Instant) -> u32 {
+        if self
+            .last
+            .is_none_or(|last| now.duration_since(last) >= SOON)
+        {
+            self.length = 0;
+        }
+        self.extend(now);
+        self.length = self.length.saturating_add(1);
+        self.length
+    }
+
+    /// The time that a key has waited for its backup is no pause.
+    pub(crate) fn extend(&mut self, now: Instant) {
+        self.last = Some(now);
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 const STREAMS_MAX: usize = 2;
 const SOON: Duration = Duration::from_secs(1);
-const PROBE_INTERVAL: Duration = Duration::from_mins(1);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_ends_a_series_of_keys_and_a_slow_backup_does_not() {
+        let began = sys::clock::monotonic();
+        let at = |ms| began + Duration::from_millis(ms);
+        let mut series = KeySeries::default();
+        assert_eq!([0, 900, 1_800].map(|ms| series.add(at(ms))), [1, 2, 3]);
+
+        series.extend(at(3_800));
+        assert_eq!([3_900, 4_900].map(|ms| series.add(at(ms))), [4, 1]);
+    }
+}

@@ -7,6 +7,7 @@ use ward_proto::v1::WriteOptions;
 use crate::api::approval_draft::{
     ApprovableRequest, ApprovalDraft, approval_note, approval_required, has_void_approval,
 };
+use crate::api::backup_guard;
 use crate::api::crypto::charge_quota;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -212,7 +213,9 @@ pub(crate) async fn propose_recorded(
     record: &mut AuditRecord,
     mut decide: impl FnMut(&ReadBarrier, &mut AuditRecord) -> Decision + Send,
 ) -> Result<Applied, ApiError> {
-    propose_with_retries(call, intent, on_conflict, record, &mut decide).await
+    let applied = propose_with_retries(call, intent, on_conflict, record, &mut decide).await?;
+    backup_guard::record_write(call, &applied);
+    Ok(applied)
 }
 
 /// Not generic, so that it is compiled once and not for each verb.
@@ -265,14 +268,12 @@ async fn propose_with_retries(
             guard: Some(call.guard(&authorized)),
             command,
         };
+        Box::pin(backup_guard::admit_write(call, &proposal)).await?;
         match call.node.replica.propose(proposal).await {
             Ok(_) if discards => {}
             Ok(applied) if needs_approval => return Err(approval_required(call, &applied)),
             Ok(applied) => {
                 record_key(record, &applied);
-                if makes_key(&applied.outcome) {
-                    call.node.backups.save_soon();
-                }
                 return Ok(applied);
             }
             Err(ProposeError::Refused(Refusal::StaleGuard)) => {}
@@ -342,18 +343,6 @@ fn record_key(record: &mut AuditRecord, applied: &Applied) {
     record.key_id = changed_key(&applied.outcome).or(record.key_id);
     // The state that it was applied to, so that a restore knows whether its backup has the write.
     record.applied_index = applied.index.saturating_sub(1);
-}
-
-/// Whether a write made key material, which repeating the write after a restore cannot bring back.
-fn makes_key(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::KeyCreated { .. }
-            | Outcome::KeyRotated { .. }
-            | Outcome::DeviceEnrolled { .. }
-            | Outcome::SecretWritten { .. }
-            | Outcome::RoutesChanged { enrolled: 1.., .. }
-    )
 }
 
 /// The key that a write made or changed.

@@ -2,12 +2,13 @@
 //! durable.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use common::reason::{IdentityRefusal, Reason};
 use futures::FutureExt;
+use futures::future::Either;
 use tonic::Request;
 
 use crate::api::caller::Caller;
@@ -15,6 +16,7 @@ use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::{explicit_grants, member_scope, policy_refresh, session_principal};
 use crate::audit::{AuditError, AuditRecord, DurableRecord, Outcome, TextPart};
+use crate::backup::guard::Material;
 use crate::listener::accept::PeerInfo;
 use crate::policy::{
     Action, Authorized, GatewayRole, Principal, PrincipalKind, RequestAttributes,
@@ -62,6 +64,8 @@ pub(crate) struct RequestContext {
     pub(crate) caller: Caller,
     /// The caller's address; none for requests of the node itself.
     pub(crate) peer: Option<SocketAddr>,
+    /// The key material that its write has made, and the log index of that write.
+    pub(crate) material: OnceLock<(Material, u64)>,
     /// Whether the policies now decide as if a second operator had approved the request.
     approved: AtomicBool,
     /// The result of the read barrier that all items of a batch share.
@@ -102,6 +106,7 @@ impl RequestContext {
             node,
             caller,
             peer,
+            material: OnceLock::new(),
             approved: AtomicBool::new(false),
             shared_barrier: None,
         }
@@ -494,7 +499,12 @@ pub(crate) async fn finish_revocation<T>(
     made: Result<T, ApiError>,
 ) -> Result<T, ApiError> {
     let action = record.action.clone();
-    let durable = write_record(node, record, made.as_ref().err()).await;
+    // A refusal does not get the reserve of a full disk: any caller could use it up.
+    let durable = match &made {
+        Ok(_) => Either::Left(node.audit.record_urgent(record)),
+        Err(failure) => Either::Right(write_record(node, record, Some(failure))),
+    };
+    let durable = durable.await;
     let made = made?;
     if let Err(error) = durable {
         tracing::error!(%error, action, "revocation applied, but its audit record could not be written");

@@ -17,7 +17,8 @@ pub(crate) enum Mode {
     KeyUse,
     /// The handler runs in a task of its own, so that its audit record becomes durable also when
     /// the caller gives up. Policies may demand that a second operator approves the request. What
-    /// `then` names is no part of the task: it ends with the caller's deadline.
+    /// `then` names is no part of the task: it ends with the caller's deadline. Nor is the wait for
+    /// a backup of new key material.
     Write,
     /// As [`Self::Write`], for what needs no approval.
     Task,
@@ -66,8 +67,7 @@ macro_rules! services {
                 ) -> Result<Response<$package::$response>, Status> {
                     let call = RequestContext::begin(&self.node, &request)?;
                     let request = request.into_inner();
-                    let response = serve!($mode, $request, call, request, $handler $(, $then)?);
-                    Ok(Response::new(response))
+                    Ok(serve!($mode, $request, call, request, $handler $(, $then)?))
                 })*
             }
 
@@ -98,7 +98,7 @@ macro_rules! services {
 /// Calls a handler as its [`Mode`] says.
 macro_rules! serve {
     (Read, $message:ident, $call:ident, $request:ident, $handler:path) => {
-        $handler(&$call, $request).await?
+        Response::new($handler(&$call, $request).await?)
     };
     (Status, $($rest:tt)*) => {
         serve!(Read, $($rest)*)
@@ -107,7 +107,7 @@ macro_rules! serve {
         serve!(Read, $($rest)*)
     };
     (KeyUse, $message:ident, $call:ident, $request:ident, $handler:path) => {
-        $handler(&$call, $request).await?.release(&$call)?
+        Response::new($handler(&$call, $request).await?.release(&$call)?)
     };
     (Write, $message:ident, $call:ident, $request:ident, $handler:path $(, $then:path)?) => {{
         let call = Arc::new($call);
@@ -116,7 +116,7 @@ macro_rules! serve {
         let name = verb_name(stringify!($message));
         let written = call.node.writes.run(name, write).await?;
         $(let written = $then(&call, written).await?;)?
-        written
+        backup_guard::respond(&call, written).await
     }};
     (Task, $($rest:tt)*) => {
         serve!(Write, $($rest)*)

@@ -18,9 +18,9 @@ use crate::api::port_rules;
 use crate::api::request::RequestContext;
 use crate::api::verb_modes::{Mode, ServedBy, approvable, serve, services};
 use crate::api::{
-    access, approvals, audit, authorities, backups, cluster, crypto, destructions, devices,
-    documents, gateways, identities, keys, logins, policies, quotas, rewraps, routes, seals,
-    secrets,
+    access, approvals, audit, authorities, backup_guard, backups, cluster, crypto, destructions,
+    devices, documents, gateways, identities, keys, logins, policies, quotas, rewraps, routes,
+    seals, secrets,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 
@@ -125,7 +125,7 @@ services! {
         create_typed_key(CreateTypedKeyRequest) -> CreateTypedKeyResponse:
             Write = keys::create::create_typed;
         rotate_key(RotateKeyRequest) -> RotateKeyResponse:
-            Write = keys::changes::rotate, then backups::unsaved::wait_saved;
+            Write = keys::changes::rotate;
         enable_key(EnableKeyRequest) -> EnableKeyResponse: Write = keys::changes::enable;
         disable_key(DisableKeyRequest) -> DisableKeyResponse: Write = keys::changes::disable;
         enable_key_version(EnableKeyVersionRequest) -> EnableKeyVersionResponse:
@@ -218,15 +218,22 @@ services! {
     admin::secret_admin_service_server::{SecretAdminService, SecretAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {
         put_secret(PutSecretRequest) -> PutSecretResponse:
-            Write = secrets::changes::put, then backups::unsaved::wait_saved;
+            Write = secrets::changes::put;
         add_secret_version(AddSecretVersionRequest) -> AddSecretVersionResponse:
-            Write = secrets::changes::add_version, then backups::unsaved::wait_saved;
+            Write = secrets::changes::add_version;
         generate_secret(GenerateSecretRequest) -> GenerateSecretResponse:
-            Write = secrets::changes::generate, then backups::unsaved::wait_saved;
+            Write = secrets::changes::generate;
         update_secret(UpdateSecretRequest) -> UpdateSecretResponse:
             Write = secrets::changes::update;
         delete_secret(DeleteSecretRequest) -> DeleteSecretResponse:
-            Write = secrets::changes::delete;
+            Write = secrets::deletion::delete;
+        delete_secret_versions(DeleteSecretVersionsRequest) -> DeleteSecretVersionsResponse:
+            Write = secrets::deletion::delete_versions;
+        undelete_secret(UndeleteSecretRequest) -> UndeleteSecretResponse:
+            Write = secrets::deletion::undelete;
+        erase_secret(EraseSecretRequest) -> EraseSecretResponse: Write = secrets::deletion::erase;
+        configure_secret(ConfigureSecretRequest) -> ConfigureSecretResponse:
+            Write = secrets::changes::configure;
     }
     admin::cluster_admin_service_server::{ClusterAdminService, ClusterAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {
@@ -297,7 +304,7 @@ services! {
         describe_authority_rotation(DescribeAuthorityRotationRequest)
             -> DescribeAuthorityRotationResponse: Read = authorities::read::describe;
         change_authority(ChangeAuthorityRequest) -> ChangeAuthorityResponse:
-            Write = authorities::change::change, then backups::unsaved::wait_saved;
+            Write = authorities::change::change, then backup_guard::wait_saved;
         create_authority_csr(CreateAuthorityCsrRequest) -> CreateAuthorityCsrResponse:
             Read = authorities::read::create_csr;
     }
@@ -453,7 +460,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 130);
+        assert_eq!(paths.len(), 134);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -11,6 +11,7 @@ mod continuity;
 mod error;
 mod format;
 mod generations;
+pub(crate) mod guard;
 mod read;
 mod target;
 mod verify;

@@ -16,6 +16,7 @@ pub struct BackupSchedule {
     pub retention: Duration,
     /// Of copies of audit files.
     pub audit_retention: Duration,
+    pub refuses_unsaved_keys: bool,
 }
 
 impl BackupSchedule {
@@ -46,6 +47,7 @@ impl BackupSchedule {
             increment: Duration::from_secs(increment),
             retention: Duration::from_hours(24 * retention),
             audit_retention: Duration::from_hours(24 * audit),
+            refuses_unsaved_keys: section.refuse_unsaved_keys.unwrap_or(false),
         })
     }
 }

@@ -94,6 +94,9 @@ pub struct BackupSection {
     pub retention_days: Option<u64>,
     /// Days until a copy of an audit file is deleted; default 2555.
     pub audit_retention_days: Option<u64>,
+    /// Refuse new keys, devices and secrets while backups fail, instead of warning; default false.
+    /// Operators can still rotate.
+    pub refuse_unsaved_keys: Option<bool>,
     /// An S3-compatible store, instead of `folder`. Deleting needs the permissions
     /// `s3:ListBucketVersions` and `s3:DeleteObjectVersion`.
     pub store: Option<StoreSettings>,

@@ -15,7 +15,7 @@ use envelope::id::KeyId;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::time::MissedTickBehavior;
 
-use crate::api::backups::unsaved::is_target_ready;
+use crate::api::backup_guard::is_target_ready;
 use crate::api::context::NodeContext;
 use crate::api::keys::scheduled_rotation::{DueRotation, rotate_due};
 use crate::node::periodic::agreed_ms;

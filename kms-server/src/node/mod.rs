@@ -2,6 +2,7 @@
 
 mod assembly;
 pub(crate) mod audit_anchoring;
+mod backup_checks;
 mod backup_job;
 mod backup_retention;
 mod certificate_renewal;
@@ -27,7 +28,9 @@ mod removal;
 mod restore;
 pub(crate) mod run;
 mod running_servers;
+mod secret_expiry;
 mod self_checks;
+pub mod stores;
 mod submit_share;
 mod term_rotation;
 mod time_job;

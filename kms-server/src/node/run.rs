@@ -22,8 +22,9 @@ use crate::node::listeners::Listeners;
 use crate::node::pages::Ops;
 use crate::node::running_servers::RunningServers;
 use crate::node::{
-    NodeError, audit_anchoring, backup_job, certificate_renewal, confirmed_time, destruction_job,
-    genesis_file, key_rotation, leadership, removal, self_checks, term_rotation, time_job, unseal,
+    NodeError, audit_anchoring, backup_checks, backup_job, certificate_renewal, confirmed_time,
+    destruction_job, genesis_file, key_rotation, leadership, removal, secret_expiry, self_checks,
+    term_rotation, time_job, unseal,
 };
 
 /// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
@@ -168,11 +169,14 @@ async fn background_jobs(assembled: NodeParts, layout: Layout) {
         unseal::unseal_loop(&node),
         unseal::erase_loop(&node),
         Box::pin(self_checks::seal_loop(&node)),
+        Box::pin(self_checks::audit_log_loop(&node)),
         Box::pin(self_checks::generation_loop(&node)),
+        Box::pin(backup_checks::run(&node)),
         term_rotation::rotation_loop(&node),
         confirmed_time::clock_loop(&node),
         destruction_job::destruction_loop(&node),
         destruction_job::key_use_loop(&node),
+        Box::pin(secret_expiry::expiry_loop(&node)),
         backup_job::backup_loop(&node),
         backup_job::audit_copy_loop(&node, &layout),
         certificate_renewal::renewal_loop(&node, &tls, &configs),

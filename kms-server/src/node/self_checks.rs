@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 use crate::api::context::NodeContext;
 use crate::api::folder_secrets::FolderSecrets;
 use crate::api::write_tasks::blocking;
-use crate::backup::{GenerationSearch, TargetSettings};
+use crate::backup::GenerationSearch;
 use crate::limits::{SELF_CHECK_INTERVAL, SELF_CHECK_REMOTE_INTERVAL};
 use crate::node::periodic::pause;
+use crate::node::stores::check_audit_log;
 use crate::seal::{SealError, TokenError};
 use crate::state::{Index, SealKind};
 
@@ -55,14 +56,19 @@ async fn opens(node: &NodeContext, seal: &(String, SealKind)) -> bool {
     false
 }
 
+/// Checks that the audit log is the known one, until the node drains.
+pub(super) async fn audit_log_loop(node: &Arc<NodeContext>) {
+    let mut next = Duration::ZERO;
+    while pause(node, next).await {
+        let own = Arc::clone(node);
+        blocking(move || check_audit_log(&own)).await;
+        next = SELF_CHECK_INTERVAL;
+    }
+}
+
 /// Searches the backups until the node drains.
 pub(super) async fn generation_loop(node: &Arc<NodeContext>) {
-    let target = node
-        .backups
-        .schedule
-        .as_ref()
-        .map(|schedule| &schedule.target);
-    let interval = interval(matches!(target, Some(TargetSettings::Store(_))));
+    let interval = interval(node.backups.has_store());
     let mut search = GenerationSearch::new(node.cluster_id.to_string(), sys::clock::wall_ms());
     let mut next = Duration::ZERO;
     while pause(node, next).await {

@@ -6,12 +6,15 @@ use common::reason::Reason;
 use envelope::id::KeyVersion;
 use futures::future::join_all;
 use kms_client::Client;
-use kms_client::model::{DocumentKind, KeyType, NewKey, QuotaClass, QuotaLimit};
+use kms_client::model::{
+    DocumentKind, KeyType, NewKey, QuotaClass, QuotaLimit, SECRET_BYTES_MAX, SecretSettingsChange,
+};
 use net::identity::Role;
 use ward_proto::admin::v1::AddSecretVersionRequest;
 use ward_proto::admin::v1::secret_admin_service_client::SecretAdminServiceClient;
 use ward_proto::v1::WriteOptions;
 
+use crate::approvals::approve_only;
 use crate::audit::records;
 use crate::harness::Cluster;
 use crate::recovery::reason;
@@ -31,7 +34,7 @@ const NAME: &str = "app/db/1";
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// A cluster, its administrator, and the application `db` with all grants.
-async fn granted() -> (Cluster, Client, Client) {
+pub(crate) async fn granted() -> (Cluster, Client, Client) {
     let cluster = Cluster::of_one().await;
     let admin = cluster.operator();
     let app = cluster.enlist(Role::App, "db").await;
@@ -43,6 +46,17 @@ async fn granted() -> (Cluster, Client, Client) {
 async fn add(client: &Client, expected: Option<u32>) -> Result<u32, Reason> {
     let written = client.add_secret_version(NAME, b"value", expected).await;
     written.map(|it| it.version).map_err(|it| it.reason())
+}
+
+async fn limit(client: &Client, max_versions: u32) -> Option<Reason> {
+    let mut change = SecretSettingsChange::default();
+    change.max_versions = Some(max_versions);
+    reason(client.configure_secret(NAME, change).await)
+}
+
+async fn current(client: &Client) -> Result<u32, Reason> {
+    let read = client.read_current_secret(NAME, "test").await;
+    read.map(|it| it.version).map_err(|it| it.reason())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -190,5 +204,127 @@ async fn no_verb_deletes_a_version_for_the_17th_of_an_application_s_secret() {
         assert!(refused.message().contains("nothing was stored"));
     }
     assert_eq!(read(&app, NAME, Some(1)).await.unwrap(), b"value");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn simultaneous_writes_all_succeed_and_what_they_displace_can_be_brought_back() {
+    let (cluster, _admin, app) = granted().await;
+    assert_eq!(limit(&app, 3).await, None);
+
+    let written = join_all((0..40).map(|_| add(&app, None))).await;
+    assert!(
+        (1..=40).all(|version| written.contains(&Ok(version))),
+        "{written:?}"
+    );
+    let secret = app.describe_secret(NAME).await.unwrap();
+    assert_eq!(
+        (secret.versions.len(), secret.hidden_versions.len()),
+        (3, 37)
+    );
+
+    assert_eq!(read(&app, NAME, Some(1)).await, Err(Reason::ObjectNotFound));
+    app.undelete_secret(NAME, &[1]).await.unwrap();
+    assert_eq!(read(&app, NAME, Some(1)).await.unwrap(), b"value");
+    assert_eq!(current(&app).await, Ok(40));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn neither_a_deletion_nor_a_rotation_makes_another_version_current() {
+    let (cluster, admin, app) = granted().await;
+    add(&app, None).await.unwrap();
+    add(&app, None).await.unwrap();
+
+    app.delete_secret_versions(NAME, &[]).await.unwrap();
+    assert_eq!(current(&app).await, Err(Reason::ObjectNotFound));
+    assert_eq!(read(&app, NAME, None).await, Err(Reason::ObjectNotFound));
+    assert_eq!(add(&app, Some(1)).await, Err(Reason::Conflict));
+
+    app.undelete_secret(NAME, &[]).await.unwrap();
+    admin.rotate_secret(NAME, None).await.unwrap();
+    assert_eq!(current(&app).await, Ok(2));
+    assert_eq!(add(&app, Some(2)).await, Ok(4));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_an_operator_undoes_a_removal_or_erases() {
+    let (cluster, admin, app) = granted().await;
+    add(&app, None).await.unwrap();
+    app.delete_secret(NAME, None).await.unwrap();
+    assert_eq!(add(&app, Some(0)).await, Ok(2));
+
+    app.undelete_secret(NAME, &[1]).await.unwrap();
+    assert_eq!(read(&app, NAME, Some(1)).await, Err(Reason::ObjectNotFound));
+    assert_eq!(
+        reason(app.erase_secret(NAME, &[]).await),
+        Some(Reason::Denied)
+    );
+
+    admin.undelete_secret(NAME, &[]).await.unwrap();
+    assert_eq!(read(&app, NAME, Some(1)).await.unwrap(), b"value");
+    assert_eq!(
+        records(&cluster, "UndeleteSecret")[1]["order"],
+        "versions=1"
+    );
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_policy_on_deleting_covers_undeleting_erasing_and_lower_limits() {
+    let (cluster, admin, app) = granted().await;
+    let bob = cluster.enlist(Role::Operator, "bob").await;
+    assert_eq!(limit(&app, 2).await, None);
+    add(&app, None).await.unwrap();
+    app.delete_secret_versions(NAME, &[1]).await.unwrap();
+    let two = r#"@id("two") forbid (principal, action == Ward::Action::"DeleteSecret", resource)
+        unless { context.approved };"#;
+    admin.put_policy("two", two).await.unwrap();
+
+    let denied = Some(Reason::Denied);
+    assert_eq!(reason(app.delete_secret_versions(NAME, &[]).await), denied);
+    assert_eq!(
+        reason(app.destroy_secret_versions(NAME, &[1]).await),
+        denied
+    );
+    assert_eq!(reason(app.undelete_secret(NAME, &[1]).await), denied);
+    for (max_versions, expected) in [(1, denied), (2, None), (3, None), (0, None), (99, denied)] {
+        assert_eq!(limit(&app, max_versions).await, expected, "{max_versions}");
+    }
+
+    let waits = Some(Reason::ApprovalRequired);
+    assert_eq!(reason(bob.undelete_secret(NAME, &[1]).await), waits);
+    approve_only(&admin).await;
+    assert_eq!(reason(bob.erase_secret(NAME, &[]).await), waits);
+    assert_eq!(limit(&bob, 1).await, waits);
+
+    // The application continues to write while people approve.
+    add(&app, None).await.unwrap();
+    bob.undelete_secret(NAME, &[1]).await.unwrap();
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hidden_versions_fill_only_their_own_secret_until_they_are_erased() {
+    let (cluster, admin, app) = granted().await;
+    assert_eq!(limit(&app, 1).await, None);
+
+    let largest = vec![7; SECRET_BYTES_MAX];
+    let mut stored = 0;
+    while stored < 256 && app.add_secret_version(NAME, &largest, None).await.is_ok() {
+        stored += 1;
+    }
+    assert!((250..256).contains(&stored), "{stored}");
+    app.delete_secret(NAME, None).await.unwrap();
+    assert_eq!(add(&app, None).await, Err(Reason::InvalidArgument));
+
+    let longest_name = format!("app/db/{}", "=".repeat(233));
+    app.add_secret_version(&longest_name, &largest, None)
+        .await
+        .unwrap();
+    add(&admin, None).await.unwrap();
+    admin.erase_secret(NAME, &[]).await.unwrap();
+    add(&app, None).await.unwrap();
     cluster.stop().await;
 }

@@ -138,11 +138,20 @@ async fn a_target_that_is_away_is_reported_and_a_deleted_backup_is_replaced() {
     let folder = schedule(&mut cluster).await;
     let client = cluster.operator();
     let away = folder.with_extension("away");
+    saved(&client).await;
     std::fs::rename(&folder, &away).unwrap();
     client.create_key("key").await.unwrap();
     eventually("the status has the failure", || async {
         let backups = client.cluster_report().await.unwrap().backups.unwrap();
         backups.failure.is_some() && backups.unsaved_changes == 1
+    })
+    .await;
+
+    // An empty mount point takes nothing, or the folder could not be renamed to it.
+    std::fs::create_dir(&folder).unwrap();
+    eventually("the status has the missing target", || async {
+        let backups = client.cluster_report().await.unwrap().backups.unwrap();
+        backups.failure.is_some_and(|it| it.contains("is missing"))
     })
     .await;
     std::fs::rename(&away, &folder).unwrap();
@@ -227,6 +236,8 @@ async fn increments_and_retention_continue_while_full_backups_fail() {
     .await;
     let files = std::fs::read_dir(&folder).unwrap().flatten();
     let files = files.filter(|it| it.path().is_file());
+    let files = files.filter(|it| it.path().extension() != Some("id".as_ref()));
+    let files = files.filter(|it| !it.file_name().to_string_lossy().contains("ward-probe-"));
     let is_newest = files.map(|it| it.file_name().to_string_lossy().contains(&newest.id));
     assert_eq!(is_newest.collect::<Vec<_>>(), [true; 2]);
     assert!(status().await.failure.is_some());

@@ -13,6 +13,7 @@ mod approvals;
 mod archive_reads;
 mod audit;
 mod authorities;
+mod backup_guard;
 mod backups;
 mod batch;
 mod containment;

@@ -79,9 +79,7 @@ impl Replica {
     /// Whether a complete backup is known to have a record as it is now. Dates would not show that,
     /// since the time can be set back.
     pub fn is_saved(&self, id: &RecordId) -> bool {
-        let (saved, unsaved) = self.read(|index| (index.saved_through(), index.unsaved_changes()));
-        let journal = &self.inner.core.state.journal;
-        saved.is_some_and(|point| unsaved == 0 || journal.is_unchanged_after(id, point.index))
+        self.read(|index| self.inner.core.state.journal.is_saved(index, id))
     }
 
     /// Tracks changes for [`Self::export_changes`], and forgets those up to `saved`. Blocking.

@@ -1,62 +1,11 @@
-//! Keys and secrets that no backup has yet: rotations wait for an increment, and the status names
-//! what is left (ADR 0070).
-
-use std::sync::Arc;
-use std::time::Duration;
+//! The keys and secrets that no backup has yet, as the status names them (ADR 0070).
 
 use common::time::is_future;
 use ward_proto::v1::BackupStatus;
 
-use crate::api::context::NodeContext;
-use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
-use crate::api::write_tasks::blocking;
 use crate::policy::Action;
 use crate::state::{Index, Record, RecordId, Role};
-
-/// Delays the response to a rotation until a backup has it. It never fails: a rotation may answer
-/// an incident.
-pub(crate) async fn wait_saved<T>(call: &RequestContext, response: T) -> Result<T, ApiError> {
-    let node = &call.node;
-    if node.backups.schedule.is_some()
-        && tokio::time::timeout(WAIT_MAX, save_now(node)).await != Ok(true)
-    {
-        tracing::warn!("a new version of a key or secret is in use before a backup has it");
-    }
-    Ok(response)
-}
-
-/// Whether a backup would have a new version soon; true without a schedule.
-pub(crate) async fn is_target_ready(node: &Arc<NodeContext>) -> bool {
-    if node.backups.schedule.is_none() {
-        return true;
-    }
-    // The target may have failed since the job's last round.
-    let own = Arc::clone(node);
-    let listed = blocking(move || own.backups.open_target()?.names()).await;
-    if listed.is_err() || !save_now(node).await {
-        return false;
-    }
-    // Last, so that no probes accumulate while rotation is postponed.
-    let own = Arc::clone(node);
-    blocking(move || own.backups.probe_target()).await.is_ok()
-}
-
-/// Forces an increment, and returns whether a backup then has every change up to now.
-async fn save_now(node: &NodeContext) -> bool {
-    let changes = node.replica.read(Index::changes);
-    let is_saved = || {
-        let saved = node.replica.read(Index::saved_through);
-        saved.is_some_and(|point| point.changes >= changes)
-    };
-    // The first round may have begun before the change.
-    for _ in 0..2 {
-        if !is_saved() {
-            node.backups.force_round().await;
-        }
-    }
-    is_saved()
-}
 
 /// Adds to a status the keys and secrets whose newest version is younger than the newest backup.
 pub(crate) async fn name_keys(call: &RequestContext, status: &mut BackupStatus) {
@@ -147,8 +96,6 @@ impl Scan {
     }
 }
 
-/// Clients repeat a request after three seconds. `ward` waits the rest of five seconds itself.
-const WAIT_MAX: Duration = Duration::from_secs(2);
 const NAMES_MAX: usize = 20;
 const STEP_RECORDS: usize = 4_096;
 

@@ -2,6 +2,7 @@
 
 use ward_proto::v1::{Ailment, NodeRole, NodeStatus};
 
+use crate::api::backup_schedule;
 use crate::api::context::NodeContext;
 use crate::api::unseal;
 use crate::raft::ReplicaRole;
@@ -19,8 +20,11 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         pid: std::process::id(),
         join_address: node.addresses.join.clone(),
         format_known: node.replica.format_known(),
-        backup_failure: node.backups.failure(),
+        backup_failure: backup_schedule::failure(node),
+        backup_status: backup_schedule::status(node).map(Into::into),
+        disks: node.disks.reports().iter().map(Into::into).collect(),
         postponed: node.retention.postponed(),
+        audit_log_fault: node.checks.audit_log_fault().map(Into::into),
         seal_trials: node.checks.seal_trials(),
         generation_status: Some(node.checks.generation_status().into()),
         data_folder: secrets.map(|it| node.replica.read(|index| it.message(index))),

@@ -60,6 +60,8 @@ pub(crate) async fn status(
             node.seal_trials.clear();
             node.generation_status = None;
             node.data_folder = None;
+            node.audit_log_fault = None;
+            node.backup_status = None;
         }
     } else if request.with_security && knows_policies {
         status.security = Some(security::review(call, &status.nodes));

@@ -77,6 +77,7 @@ fn refused(failure: ApiError) -> Made {
     Made::Refused(BatchRefusal {
         reason: failure.reason.to_string(),
         message: failure.message,
+        detail: failure.detail.map(|it| it.to_string()).unwrap_or_default(),
         retry_after_ms: failure.retry_after.map_or(0, |wait| {
             u64::try_from(wait.as_millis()).unwrap_or(u64::MAX)
         }),

@@ -21,7 +21,7 @@ use super::{
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup};
 use crate::api::request::RequestContext;
-use crate::api::{convert, lost};
+use crate::api::{backup_guard, convert, lost};
 use crate::audit::AuditRecord;
 use crate::crypto::{
     DATA_KEYS_MAX, DataKey, DataKeyKind, UnauditedSecret, Wrapped, WrappedDataKey, refuse_reserved,
@@ -29,7 +29,7 @@ use crate::crypto::{
 use crate::limits::RESPONSE_BYTES_MAX;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::raft::ReadBarrier;
-use crate::state::{KeyUsage, RecordId};
+use crate::state::KeyUsage;
 
 /// The checked fields of both requests that make data keys.
 struct DataKeyOrder {
@@ -251,7 +251,7 @@ fn move_all(
     record.key_version = Some(used.key.version);
     // The key of a revoked device can still rewrap: it protects nothing new.
     used.key.usable(KeyUsage::EncryptDecrypt)?;
-    check_saved(call, &used.key)?;
+    backup_guard::check_rewrap(&call.node, &used.key)?;
     let moved = request.items.iter().map(|item| {
         move_one(call, barrier, &used, item).unwrap_or_else(|refused| RewrapResult {
             reason: refused.reason.to_string(),
@@ -260,17 +260,6 @@ fn move_all(
         })
     });
     Ok((moved.collect(), used))
-}
-
-/// With scheduled backups, data keys move only to a version that a backup has: a restore would
-/// otherwise lose old archives too.
-fn check_saved(call: &RequestContext, key: &ResolvedKey) -> Result<(), ApiError> {
-    let version = RecordId::KeyVersion(key.key_id, key.version.0);
-    let is_saved = call.node.backups.schedule.is_none() || call.node.replica.is_saved(&version);
-    let message = "no backup has the key's newest version yet; try again";
-    is_saved
-        .then_some(())
-        .ok_or_else(|| ApiError::new(Reason::Unavailable, message))
 }
 
 fn move_one(

@@ -24,6 +24,7 @@ use ward_proto::v1::{
     ReEncryptResponse, key_ref,
 };
 
+use crate::api::backup_guard;
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup, refuse_unknown};
@@ -160,6 +161,12 @@ async fn move_blob(
         context,
     };
     let moved = call.node.crypto.re_encrypt(&source, &target)?;
+
+    // Last, so that only a request that would succeed is to be repeated.
+    let is_same_version = from.key.key_id == to.key.key_id && from.key.version == to.key.version;
+    if !is_same_version {
+        backup_guard::admit_rewrap(&call.node, &to.key).await?;
+    }
     Ok((moved, from, to))
 }
 

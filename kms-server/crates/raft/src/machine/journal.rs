@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use kms_server_state::{RecordId, Write};
+use kms_server_state::{Index, RecordId, Write};
 
 use crate::limits::JOURNAL_RECORDS_MAX;
 
@@ -63,8 +63,16 @@ impl Journal {
         Some(later.map(|(id, _)| id.clone()).collect())
     }
 
+    /// Whether a complete backup is known to have a record as it is in `state`.
+    pub(crate) fn is_saved(&self, state: &Index, id: &RecordId) -> bool {
+        let Some(point) = state.saved_through() else {
+            return false;
+        };
+        state.unsaved_changes() == 0 || self.is_unchanged_after(id, point.index)
+    }
+
     /// Whether a record is known to be as it was at `index`.
-    pub(crate) fn is_unchanged_after(&self, id: &RecordId, index: u64) -> bool {
+    fn is_unchanged_after(&self, id: &RecordId, index: u64) -> bool {
         self.changed().as_ref().is_some_and(|changed| {
             changed.since <= index && changed.records.get(id).is_none_or(|at| *at <= index)
         })
@@ -78,7 +86,79 @@ impl Journal {
 
 #[cfg(test)]
 mod tests {
+    use kms_server_state::commands::testing::{begin, create_key, key_id};
+    use kms_server_state::{BackupPoint, BackupRecord, Proposal, Record, apply};
+
     use super::*;
+
+    #[test]
+    fn no_sequence_makes_a_key_count_as_saved_that_no_backup_has() {
+        let mut random = testkit::random::generator();
+        let mut saved_despite_changes = 0;
+        for _ in 0..2_000 {
+            let mut state = Index::default();
+            let mut journal = Journal::default();
+            state.put_all(
+                apply(&state, 1, &Proposal::internal(1, begin()))
+                    .writes
+                    .into_vec(),
+            );
+            // The log indexes of the keys, and of two backups.
+            let mut keys = Vec::new();
+            let mut backups = [0; 2];
+
+            for at in 2..24 {
+                let slot = random.u8(0..2);
+                match random.u8(0..8) {
+                    0 | 1 => {
+                        let command = create_key(&format!("key-{at}"), at);
+                        let writes = apply(&state, at, &Proposal::internal(1, command)).writes;
+                        let writes = writes.into_vec();
+                        journal.note(&writes, at);
+                        state.put_all(writes);
+                        keys.push(at);
+                    }
+                    2 | 3 => {
+                        let has_files = random.u8(0..4) > 0;
+                        let record = backup(slot, at, state.changes(), has_files);
+                        state.put(RecordId::Backup([slot; 8]), Some(record));
+                        backups[usize::from(slot)] = if has_files { at } else { 0 };
+                    }
+                    4 => journal = Journal::default(),
+                    5 => journal.forget_through(random.u64(0..=at)),
+                    _ => journal.start(at),
+                }
+
+                for &key in &keys {
+                    let is_saved = journal.is_saved(&state, &RecordId::KeyVersion(key_id(key), 1));
+                    assert!(!is_saved || backups.iter().any(|backup| *backup > key));
+                    saved_despite_changes += u32::from(is_saved && state.unsaved_changes() > 0);
+                }
+            }
+        }
+        assert!(saved_despite_changes > 1_000, "{saved_despite_changes}");
+    }
+
+    fn backup(slot: u8, index: u64, changes: u64, has_files: bool) -> Record {
+        let point = BackupPoint {
+            index,
+            time_ms: 1,
+            changes,
+        };
+        Record::Backup(Box::new(BackupRecord {
+            backup_id: [slot; 8],
+            location: String::new(),
+            name: Some("scheduled".to_owned()),
+            snapshot: point,
+            through: point,
+            increments: 0,
+            bytes: 1,
+            seals: Vec::new(),
+            key_ring_revision: 0,
+            oldest_term: 0,
+            verified_ms: has_files.into(),
+        }))
+    }
 
     fn device(number: usize) -> Write {
         (RecordId::Device(number.to_string()), None)
