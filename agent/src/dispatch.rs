@@ -38,6 +38,7 @@ pub struct Agent {
     guard: Guard,
     mounts: Mounts,
     transit: Transit,
+    write_locks: kv::WriteLocks,
     archives: Archives,
     health: Health,
     body_bytes: Semaphore,
@@ -64,6 +65,7 @@ impl Agent {
             guard: Guard::new(settings.transport, settings.token),
             mounts: Mounts::new(id.id(), &settings.transit, &settings.kv)?,
             transit: Transit::new(&client),
+            write_locks: kv::WriteLocks::new(),
             archives: Archives::new(settings.archive),
             health: Health::default(),
             body_bytes: Semaphore::new(BODIES_BYTES_MAX),
@@ -117,7 +119,11 @@ impl Agent {
         if let Some((mount, rest)) = self.mounts.find(&path) {
             return match mount.engine {
                 Engine::Transit => self.transit.respond(&mount.prefix, rest, request).await,
-                Engine::Kv => Box::pin(kv::respond(client, &mount.prefix, rest, request)).await,
+                Engine::Kv => {
+                    let client = &client.with_own_warnings();
+                    let locks = &self.write_locks;
+                    Box::pin(kv::respond(client, locks, &mount.prefix, rest, request)).await
+                }
             };
         }
         match path.split_once('/') {

@@ -8,9 +8,9 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, X_CONTENT_TYPE_OPTI
 use http::{HeaderValue, StatusCode};
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full};
-use kms_client::Error;
 use kms_client::model::ObjectId;
 use kms_client::reason::Reason;
+use kms_client::{Client, Error};
 use serde_json::{Value, json};
 
 pub(crate) type Body = UnsyncBoxBody<Bytes, io::Error>;
@@ -58,6 +58,13 @@ impl Answer {
     pub(crate) fn with_warning(mut self, warning: Option<String>) -> Self {
         self.warnings.extend(warning);
         self
+    }
+
+    /// Warns if this request has made a key, version or secret that no backup has. `client` has
+    /// the warnings of this request alone.
+    pub(crate) fn with_backup_warning(self, client: &Client) -> Self {
+        let warning = client.take_backup_warning();
+        self.with_warning(warning.map(|warning| format!("{warning} [NOT_IN_BACKUP]")))
     }
 
     pub(crate) fn ok(self) -> Result {
@@ -215,7 +222,7 @@ const TOO_OLD: &str = "ciphertext or signature version is disallowed by policy (
 const CHANGED: &str = "cipher: message authentication failed: ";
 
 #[rustfmt::skip]
-const STATUSES: [(Reason, StatusCode, &str); 18] = [
+const STATUSES: [(Reason, StatusCode, &str); 19] = [
     (Reason::KeyNotFound, INVALID, "encryption key not found: "),
     (Reason::AliasNotFound, INVALID, "encryption key not found: "),
     (Reason::KeyDisabled, INVALID, ""),
@@ -225,6 +232,7 @@ const STATUSES: [(Reason, StatusCode, &str); 18] = [
     (Reason::NameTaken, INVALID, ""),
     (Reason::Conflict, INVALID, ""),
     (Reason::InvalidArgument, INVALID, ""),
+    (Reason::VersionNewer, INVALID, "not supported until every node is upgraded: "),
     (Reason::OpenFailed, INVALID, CHANGED),
     (Reason::Denied, FORBIDDEN, DENIED),
     (Reason::DeviceRevoked, FORBIDDEN, DENIED),

@@ -1,36 +1,46 @@
 //! After a write of key material: waits until a scheduled backup has it, or warns.
+//!
+//! The leader's answer has the warning. The cluster's status adds the details, shows a backup that
+//! was only late, and is all that nodes before 0.4.0 offer.
 
 use std::time::Duration;
 
 use common::reason::Reason;
-use kms_client::{Client, Error};
+use kms_client::{BackupWarning, Client, Error};
 
-use crate::output::print_note;
+use crate::output::warn_of_backup;
 
 /// After a rotation: waits for a backup of the client's last write, if the cluster has a schedule.
 pub(crate) async fn wait_or_warn(client: &Client) {
-    let coverage = match poll(client, WAIT_MAX).await {
-        Coverage::Pending => Coverage::Failing("the target is slow".to_owned()),
-        known @ (Coverage::Settled | Coverage::Failing(_) | Coverage::Unknown(_)) => known,
-    };
-    warn(&coverage, "the new version");
+    let mut coverage = poll(client, WAIT_MAX)
+        .await
+        .with_sent(client.take_backup_warning());
+    if coverage == Coverage::Pending {
+        coverage = Coverage::unsaved(BackupWarning::TargetSlow);
+    }
+    warn(coverage, "the new version");
 }
 
 /// After new keys or devices: warns if backups fail. It waits only as long as a target takes to
 /// refuse, since new keys share one increment a second and scripts make many.
 pub(crate) async fn warn_if_failing(client: &Client) {
-    warn(&poll(client, REFUSAL_WAIT).await, "the new key material");
+    let coverage = poll(client, REFUSAL_WAIT).await;
+    warn(
+        coverage.with_sent(client.take_backup_warning()),
+        "the new key material",
+    );
 }
 
 /// What is known of a backup of the last write.
 #[derive(Debug, PartialEq, Eq)]
 enum Coverage {
-    /// A backup has it, there is no schedule, or the caller is not permitted to know.
-    Settled,
+    Saved,
+    /// The node that answered has no schedule, or the caller is not permitted to know.
+    Unreported,
     /// No backup has it yet, and no attempt has failed.
     Pending,
     /// No backup has it, for this reason.
-    Failing(String),
+    Unsaved(BackupWarning, String),
     /// The status cannot be read, for this reason.
     Unknown(String),
 }
@@ -39,33 +49,53 @@ impl Coverage {
     async fn read(client: &Client, written: u64) -> Result<Self, Error> {
         let report = client.cluster_report().await?;
         let Some(backups) = report.backups.filter(|it| it.target.is_some()) else {
-            return Ok(Self::Settled);
+            return Ok(Self::Unreported);
         };
         let has_all = report.status.applied_index >= written && backups.unsaved_changes == 0;
         if has_all || backups.saved_index >= written {
-            return Ok(Self::Settled);
+            return Ok(Self::Saved);
         }
-        Ok(backups.failure.map_or(Self::Pending, Self::Failing))
+        let failing = |failure| Self::Unsaved(BackupWarning::TargetFailing, failure);
+        Ok(backups.failure.map_or(Self::Pending, failing))
     }
 
     /// An identity that a policy denies the status would be warned always, also without a schedule.
     fn of_error(error: &Error) -> Self {
         if error.reason() == Reason::Denied {
-            return Self::Settled;
+            return Self::Unreported;
         }
         Self::Unknown(error.to_string())
     }
 
+    fn unsaved(cause: BackupWarning) -> Self {
+        Self::Unsaved(cause, cause.cause().to_owned())
+    }
+
+    /// Adds the leader's warning. Only a backup takes that back.
+    fn with_sent(self, sent: Option<BackupWarning>) -> Self {
+        match (self, sent) {
+            (known @ Self::Saved, _) | (known, None) => known,
+            (Self::Unsaved(_, details), Some(cause)) => Self::Unsaved(cause, details),
+            (Self::Unreported | Self::Pending | Self::Unknown(_), Some(cause)) => {
+                Self::unsaved(cause)
+            }
+        }
+    }
+
+    fn is_settled(&self) -> bool {
+        matches!(self, Self::Saved | Self::Unreported)
+    }
+
     fn warning(&self, subject: &str) -> Option<String> {
         match self {
-            Self::Settled | Self::Pending => None,
-            Self::Failing(problem) => Some(format!(
-                "warning: {subject} is in use, and no backup has it yet ({problem}). A restore \
+            Self::Saved | Self::Unreported | Self::Pending => None,
+            Self::Unsaved(_, problem) => Some(format!(
+                "{subject} is in use, and no backup has it yet ({problem}). A restore \
                  would lose it and all that it protects: repair the target, or run \
                  `ward backup save --out FILE`"
             )),
             Self::Unknown(problem) => Some(format!(
-                "warning: {subject} is in use, and it is unknown whether a backup has it \
+                "{subject} is in use, and it is unknown whether a backup has it \
                  ({problem}): check with `ward cluster status`"
             )),
         }
@@ -81,7 +111,7 @@ async fn poll(client: &Client, wait: Duration) -> Coverage {
     let polling = Box::pin(async {
         let first = Coverage::read(client, written).await;
         coverage = first.unwrap_or_else(|error| Coverage::of_error(&error));
-        while coverage != Coverage::Settled && sys::clock::monotonic() < end {
+        while !coverage.is_settled() && sys::clock::monotonic() < end {
             tokio::time::sleep(POLL).await;
             if let Ok(newer) = Coverage::read(client, written).await {
                 coverage = newer;
@@ -92,9 +122,14 @@ async fn poll(client: &Client, wait: Duration) -> Coverage {
     coverage
 }
 
-fn warn(coverage: &Coverage, subject: &str) {
+fn warn(coverage: Coverage, subject: &str) {
+    let cause = if let Coverage::Unsaved(cause, _) = coverage {
+        cause
+    } else {
+        BackupWarning::Unknown
+    };
     if let Some(warning) = coverage.warning(subject) {
-        print_note(warning);
+        warn_of_backup(cause, &warning);
     }
 }
 
@@ -106,6 +141,17 @@ const POLL: Duration = Duration::from_millis(50);
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_backup_takes_the_warning_of_the_leader_back() {
+        let sent = Some(BackupWarning::LeaderUnscheduled);
+        assert_eq!(Coverage::Saved.with_sent(sent), Coverage::Saved);
+
+        for coverage in [Coverage::Unreported, Coverage::Pending] {
+            let warning = coverage.with_sent(sent).warning("it").unwrap();
+            assert!(warning.contains("has no [backup]"), "{warning}");
+        }
+    }
 
     #[test]
     fn a_status_that_cannot_be_read_is_no_evidence_of_a_backup() {

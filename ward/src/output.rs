@@ -6,9 +6,12 @@
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::OnceLock;
 
 use clap::ValueEnum;
+use kms_client::BackupWarning;
 use serde::Serialize;
+use serde_json::Value;
 use sys::terminal::{is_obeyed, visible};
 
 use crate::error::{Failure, Reason};
@@ -35,8 +38,36 @@ pub(crate) trait Output: Serialize {
 pub(crate) fn print(format: Format, answer: &impl Output) -> Result<(), Failure> {
     match format {
         Format::Text => write_data(screen::coloured(&visible(&answer.text())).as_bytes()),
-        Format::Json => write_data(&json_line(answer)?),
+        Format::Json => write_data(&with_backup_warning(json_line(answer)?)?),
     }
+}
+
+/// Warns that no backup has what this command has made: on standard error now, and as the field
+/// `backup_warning` of the JSON that it prints later.
+pub(crate) fn warn_of_backup(cause: BackupWarning, message: &str) {
+    print_note(format!("warning: {message}"));
+    BACKUP_WARNING.get_or_init(|| serde_json::json!({"cause": cause.as_str(), "message": message}));
+}
+
+static BACKUP_WARNING: OnceLock<Value> = OnceLock::new();
+
+/// A list has the warning in each of its elements.
+fn with_backup_warning(line: Vec<u8>) -> Result<Vec<u8>, Failure> {
+    let Some(warning) = BACKUP_WARNING.get() else {
+        return Ok(line);
+    };
+    let Ok(mut answer) = serde_json::from_slice::<Value>(&line) else {
+        return Ok(line);
+    };
+
+    let elements = match answer.as_array_mut() {
+        Some(elements) => elements.as_mut_slice(),
+        None => std::slice::from_mut(&mut answer),
+    };
+    for object in elements.iter_mut().filter_map(Value::as_object_mut) {
+        object.insert("backup_warning".to_owned(), warning.clone());
+    }
+    json_line(&answer)
 }
 
 /// Prints the answer to a change: on a screen what has changed, otherwise the whole result.

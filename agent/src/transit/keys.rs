@@ -62,7 +62,10 @@ pub(super) async fn respond(
         data["keys"] = versions(client, &key).await?.into();
     }
     let answer = Answer::new("transit", &data).with_warning(surprise(&key, path, fields));
-    answer.with_warning(fields.ignored(known)).ok()
+    answer
+        .with_warning(fields.ignored(known))
+        .with_backup_warning(client)
+        .ok()
 }
 
 /// How the key differs from what the caller will expect after this request.

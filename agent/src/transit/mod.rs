@@ -43,7 +43,8 @@ impl Transit {
             ["keys"] => Box::pin(keys::list(client, prefix, &request)).await,
             ["keys", name, rest @ ..] => {
                 let name = key_name(prefix, name)?;
-                Box::pin(keys::respond(client, &name, prefix, rest, &request)).await
+                let client = client.with_own_warnings();
+                Box::pin(keys::respond(&client, &name, prefix, rest, &request)).await
             }
             ["encrypt", name] => encryption::encrypt(stream, &key(name).await?, request).await,
             ["decrypt", name] => encryption::decrypt(stream, &key(name).await?, request).await,

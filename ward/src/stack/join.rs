@@ -16,6 +16,7 @@ use super::startup::StartupStatus;
 use crate::error::{Failure, Reason};
 use crate::host::join_node::join_node;
 use crate::layout::{Layout, ProcessName, make_private};
+use crate::output::print_note;
 use crate::ports::local;
 
 /// What a node is to its cluster, as a start finds it.
@@ -144,7 +145,14 @@ fn revoked(name: ProcessName, identity: &IdentityDir) -> Failure {
         "{name} was revoked, or has joined elsewhere since; to enrol it again, delete the folder \
          {folder} and start again"
     );
-    Failure::new(Reason::DENIED, sentence)
+    let failure = Failure::new(Reason::DENIED, sentence);
+
+    let spool = archive::writer::spool_dir(identity.path());
+    if spool.exists() {
+        let spool = spool.display();
+        return failure.and(format!("but keep {spool}, which has archived messages"));
+    }
+    failure
 }
 
 /// Renews a certificate when most of its lifetime has passed.
@@ -175,6 +183,10 @@ pub(crate) async fn devices(plan: &Plan, client: &Client) -> Result<(), Failure>
             Err(error) if error.reason() == KmsReason::DeviceExists => {}
             enrolled => drop(enrolled?),
         }
+    }
+
+    if let Some(warning) = client.take_backup_warning() {
+        print_note(format!("warning: {warning}"));
     }
     Ok(())
 }

@@ -208,6 +208,10 @@ fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
         assert!(made.status.success(), "{notes}");
         assert_eq!(notes.matches("no backup has it yet").count(), 1, "{notes}");
     }
+    let made = nodes.json(&["key", "create", "other"]);
+    assert_eq!(made["backup_warning"]["cause"], "target_failing");
+    let job = nodes.json(&["key", "rewrap", "by-hand"]);
+    assert_eq!(job["not_reached"][0]["kind"], "applications");
     assert_eq!(primary(), 1);
     std::fs::rename(&away, &target).unwrap();
     wait_for("the rotation", || (primary() == 2).then_some(()));

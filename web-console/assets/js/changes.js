@@ -175,14 +175,14 @@ function withoutBreaks(text) {
 }
 
 /**
- * The dialog stays open if the guard for life support has something to say.
+ * The dialog stays open if there are warnings.
  * @param {ChangeDialog} dialog
  * @param {Done} done
  * @param {string} message
  * @param {string[]} warnings
  * @returns {Promise<void>}
  */
-async function report(dialog, done, message, warnings) {
+export async function report(dialog, done, message, warnings) {
   await done(message);
   if (warnings.length === 0) return;
 

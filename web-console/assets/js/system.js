@@ -2,6 +2,7 @@
 
 import { ApiError, get } from "./api.js";
 import { approvalsSection } from "./approvals.js";
+import { report } from "./changes.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, onAction, update } from "./dom.js";
 import { count, date, duration } from "./format.js";
@@ -37,6 +38,7 @@ const SECTIONS = {
   nodes: "Nodes",
   gateways: "Gateways",
   routes: "Routes",
+  disks: "Disks",
   backups: "Backups",
   seals: "Seals",
   siem: "SIEM",
@@ -196,7 +198,7 @@ function keyTable({ keys: data, status }) {
  * @param {() => void} onSend The key may change also if the request fails.
  */
 function rotate({ name, version }, done, onSend) {
-  const { fields } = new ChangeDialog({
+  const dialog = new ChangeDialog({
     id: name,
     path: "rotate",
     title: `Rotate ${name}`,
@@ -205,8 +207,10 @@ function rotate({ name, version }, done, onSend) {
       onSend();
       return { version };
     },
-    done: (answer) => done(`${name} now has version ${answer.version}.`),
+    async done(answer) {
+      await report(dialog, done, `${name} now has version ${answer.version}.`, answer.warnings);
+    },
   });
   const text = `A new version replaces version ${version} for new data. Older data stays readable.`;
-  fields.append(h("p", {}, text));
+  dialog.fields.append(h("p", {}, text));
 }

@@ -81,7 +81,7 @@ pub(super) async fn respond(
     session: &Session,
     request: &Request,
 ) -> Result<Response, Error> {
-    let client = state.actor(session)?.client;
+    let client = state.actor(session)?.client.with_own_warnings();
     let ImportRequest { mut change } = request.json()?;
     let mut answer = Answer::default();
     let stored = StoredMappings::load(&client).await.unwrap_or_else(|error| {
@@ -92,6 +92,9 @@ pub(super) async fn respond(
     let file = std::mem::take(&mut change.file).read(stored).await?;
     answer.columns = columns(&file);
     let imported = Box::pin(change.run(state, &client, &file, &mut answer)).await;
+    let unsaved = client.take_backup_warning();
+    answer.warnings.extend(unsaved.map(|it| it.to_string()));
+
     if change.digest.is_some() {
         state.cache.read_after_change(imported.is_ok()).await;
         imported?;

@@ -91,14 +91,15 @@ pub(super) async fn rotate(
     request: &Request,
 ) -> Result<Response, Error> {
     let RotationRequest { id, change } = request.json()?;
-    let client = state.actor(session)?.client;
+    let client = state.actor(session)?.client.with_own_warnings();
     let key = Box::pin(client.describe_key(id.as_str())).await?;
     if key.primary_version.0 != change.version {
         let message = "this key was rotated meanwhile, and is not rotated again";
         return Err(Error::new(Reason::Conflict, message));
     }
     let rotated = Box::pin(client.rotate_key(key.id, Some(key.primary_version))).await?;
-    exchange::json(&json!({"version": rotated.primary_version.0}))
+    let warnings = Vec::from_iter(client.take_backup_warning().map(|it| it.to_string()));
+    exchange::json(&json!({"version": rotated.primary_version.0, "warnings": warnings}))
 }
 
 fn primary_created_ms(key: &Key) -> u64 {

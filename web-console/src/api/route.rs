@@ -116,7 +116,7 @@ pub(super) async fn apply(
     request: &Request,
 ) -> Result<Response, Error> {
     let RouteRequest { change } = request.json()?;
-    let client = state.actor(session)?.client;
+    let client = state.actor(session)?.client.with_own_warnings();
     let answer = Box::pin(change.apply(&client)).await;
     state.cache.read_after_change(answer.is_ok()).await;
     exchange::json(&answer?)
@@ -134,6 +134,7 @@ impl Change {
             .iter()
             .map(Warning::message)
             .chain(of_care.0)
+            .chain(client.take_backup_warning().map(|it| it.to_string()))
             .collect();
         match self.declare_mac(client, &device).await {
             Ok(()) => {}

@@ -2,12 +2,13 @@
 //! cannot be read is unknown. Only the routes are those of the cache.
 
 use collector_api::{CollectorClient, v1};
+use common::disk::DiskReport;
 use common::error::Error;
 use common::status::Status;
 use common::text::{counted, grouped};
 use inventory::Declared;
 use inventory::phrases::clock;
-use kms_client::health::{Health, Problem, Severity, Subject, Verdict};
+use kms_client::health::{DiskOwner, Health, Problem, Severity, Subject, Verdict, disk_verdict};
 use kms_client::model::{EntryStatus, SecurityWarning};
 use serde::Serialize;
 use tokio::time::timeout;
@@ -23,6 +24,7 @@ struct System {
     nodes: Vec<Item>,
     gateways: Vec<Item>,
     routes: Vec<Item>,
+    disks: Vec<Item>,
     backups: Vec<Item>,
     seals: Vec<Item>,
     siem: Vec<Item>,
@@ -57,12 +59,12 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
     let current = state.cache.get()?;
     let actor = state.actor(session)?;
     let report = Box::pin(actor.client.cluster_report_with_security());
-    let (report, siem) = tokio::join!(
+    let (report, collector) = tokio::join!(
         timeout(CLUSTER_STATUS_WAIT, report),
-        Box::pin(siem(current.answering_collector()))
+        Box::pin(collector_status(current.answering_collector()))
     );
 
-    let system = match report {
+    let mut system = match report {
         Ok(Ok((report, review))) => System {
             routes: routes(&current.declared),
             warnings: Some(review.warnings),
@@ -70,7 +72,12 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
         },
         Ok(Err(_)) | Err(_) => System::unanswered(),
     };
-    page(state, &current, System { siem, ..system })
+    system.siem = siem(collector.as_ref());
+
+    system.disks.push(collector_disks(collector.as_ref()));
+    system.disks.sort_by_key(|item| item.state);
+    system.disks.truncate(SYSTEM_ITEMS_MAX);
+    page(state, &current, system)
 }
 
 impl System {
@@ -83,9 +90,12 @@ impl System {
                 Subject::Node(id) => (&mut system.nodes, format!("node-{id}")),
                 Subject::Deletions => (&mut system.nodes, "Deletions".to_owned()),
                 Subject::Group(id) | Subject::Gateway(id) => (&mut system.gateways, id.clone()),
+                Subject::Disks(DiskOwner::Node(id)) => (&mut system.disks, format!("node-{id}")),
+                Subject::Disks(DiskOwner::Gateway(id)) => (&mut system.disks, id.clone()),
                 Subject::Backups => (&mut system.backups, String::new()),
                 Subject::KeyBackups => (&mut system.backups, "Keys".to_owned()),
                 Subject::BackupSchedule => (&mut system.backups, "Schedule".to_owned()),
+                Subject::NodeBackups(id) => (&mut system.backups, format!("node-{id}")),
                 Subject::Archives => (&mut system.backups, "Archives".to_owned()),
                 Subject::Generation if verdict.problem().is_none() => continue,
                 Subject::Generation => (&mut system.backups, "Restores".to_owned()),
@@ -123,6 +133,7 @@ impl System {
             nodes: section(),
             gateways: section(),
             routes: section(),
+            disks: section(),
             backups: section(),
             seals: section(),
             ..Self::default()
@@ -231,13 +242,29 @@ fn not_in_force(declared: &Declared) -> Vec<Item> {
     items
 }
 
-async fn siem(collector: Option<&CollectorClient>) -> Vec<Item> {
-    let Some(collector) = collector else {
+/// `None` if no collector answers.
+async fn collector_status(
+    collector: Option<&CollectorClient>,
+) -> Option<v1::GetCollectorStatusResponse> {
+    let call = Box::pin(collector?.get_collector_status(v1::GetCollectorStatusRequest {}));
+    timeout(CLUSTER_STATUS_WAIT, call).await.ok()?.ok()
+}
+
+fn collector_disks(answer: Option<&v1::GetCollectorStatusResponse>) -> Item {
+    let disks = answer.iter().flat_map(|answer| &answer.disks);
+    let reports: Vec<_> = disks.map(DiskReport::from).collect();
+
+    let verdict = disk_verdict(&reports);
+    Item::new(
+        "Collector",
+        Label::from(&verdict),
+        verdict.status().to_string(),
+    )
+}
+
+fn siem(answer: Option<&v1::GetCollectorStatusResponse>) -> Vec<Item> {
+    let Some(answer) = answer else {
         return unknown("no collector answers");
-    };
-    let call = Box::pin(collector.get_collector_status(v1::GetCollectorStatusRequest {}));
-    let Ok(Ok(answer)) = timeout(CLUSTER_STATUS_WAIT, call).await else {
-        return unknown("the collector does not answer");
     };
     if answer.siem.is_empty() {
         let fact = "nothing is sent to a SIEM; add `[[siem]]` to the collector's settings";

@@ -6,7 +6,7 @@ use crate::duration::approximate;
 use crate::screen;
 
 /// One line, and one for each warning. Empty if the node is too old to report backups.
-pub(super) fn summary(health: &Health) -> String {
+pub(super) fn summary(health: &Health, name_of: impl Fn(u64) -> String) -> String {
     let Some(coverage) = health.backup_coverage() else {
         return String::new();
     };
@@ -30,6 +30,14 @@ pub(super) fn summary(health: &Health) -> String {
     if let Some(Problem::BackupFailing { target, failure }) = schedule {
         let target = target.as_deref().unwrap_or("the target");
         lines.push(format!("warning: none is written to {target}: {failure}"));
+    }
+
+    for (subject, verdict) in health.verdicts() {
+        if let Subject::NodeBackups(id) = subject
+            && verdict.problem().is_some()
+        {
+            lines.push(format!("warning: {}: {}", name_of(*id), verdict.status()));
+        }
     }
 
     // A pipe keeps the released text.

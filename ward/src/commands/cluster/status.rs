@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
+use common::disk::DiskReport;
 use common::status::Status;
-use kms_client::health::{Health, Subject, Verdict};
+use kms_client::health::{DiskOwner, Health, Subject, Verdict};
 use kms_client::model::{
     BackupStatus, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal, NodeStatus,
     SecurityWarning,
@@ -12,7 +13,7 @@ use net::identity::Role;
 use serde::Serialize;
 
 use super::groups::{self, GroupView};
-use super::{backups, failed_routes, health};
+use super::{backups, disks, failed_routes, health};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -67,6 +68,8 @@ struct StatusView {
     clocks_ahead: Vec<u64>,
     /// The gateways as a whole; `healthy` is about the nodes alone.
     gateway_status: Status,
+    /// The disks of nodes and gateways as a whole; bad already while all still works.
+    disk_status: Status,
     /// Present if healthy gateways have failed to apply routes, or the routes cannot be read.
     #[serde(skip_serializing_if = "Option::is_none")]
     route_status: Option<Status>,
@@ -81,6 +84,8 @@ struct StatusView {
     summary: String,
     #[serde(skip)]
     backup_summary: String,
+    #[serde(skip)]
+    disk_text: String,
 }
 
 #[derive(Serialize)]
@@ -108,6 +113,11 @@ struct NodeView {
     format_known: Option<u32>,
     /// Why it is sealed, and what a person has to do; null unless it is sealed.
     seal_hint: Option<String>,
+    /// Empty without a recent report.
+    disks: Vec<DiskReport>,
+    /// Whether it could write backups as the leader; null if no node has a schedule, or it does
+    /// not report that.
+    backup_status: Option<Status>,
     #[serde(skip)]
     state: String,
 }
@@ -131,6 +141,8 @@ struct GatewayView {
     devices: Option<u32>,
     /// What it does not do for devices that it should serve.
     faults: Vec<FaultView>,
+    /// Empty without a recent report.
+    disks: Vec<DiskReport>,
     #[serde(skip)]
     state: String,
 }
@@ -177,12 +189,14 @@ impl StatusView {
             clocks_ahead: report.clocks_ahead.iter().map(|id| id.0).collect(),
             postponed: report.postponed.into_iter().collect(),
             gateway_status: health.all_gateways(),
+            disk_status: disks::status(health, name_of),
+            disk_text: disks::text(health, name_of),
             route_status: None,
             seal_status: report.seal_status.and(status_of(Subject::AutomaticSeals)),
             generation_status: status_of(Subject::Generation),
             warnings,
             summary: summary.unwrap_or_default(),
-            backup_summary: backups::summary(health),
+            backup_summary: backups::summary(health, name_of),
         }
     }
 }
@@ -201,6 +215,7 @@ impl GatewayView {
         let verdict = report.health.gateway(&gateway.id);
         let condition = lease.and_then(|lease| lease.condition.as_ref());
         let faults = condition.iter().flat_map(|condition| &condition.faults);
+        let disks = disks::of(&report.health, &DiskOwner::Gateway(gateway.id.clone()));
 
         Self {
             role: gateway.role.as_str(),
@@ -218,7 +233,8 @@ impl GatewayView {
                     for_s: fault.lasts.as_secs(),
                 })
                 .collect(),
-            state: health::cell(verdict),
+            state: disks::health_cell(verdict, &disks),
+            disks,
             id: gateway.id.clone(),
         }
     }
@@ -233,6 +249,8 @@ impl NodeView {
     ) -> Self {
         let verdict = health.verdict(&Subject::Node(node.id.0));
         let has_fault = verdict.and_then(Verdict::is_healthy) == Some(false);
+        let disks = disks::of(health, &DiskOwner::Node(node.id.0));
+        let state = verdict.map(|verdict| disks::health_cell(verdict, &disks));
 
         Self {
             id: names.number_of(node.id.0),
@@ -250,7 +268,11 @@ impl NodeView {
             caught_up_ms: node.steady.map(|it| it.as_millis()),
             format_known: node.format_known,
             seal_hint,
-            state: verdict.map(health::cell).unwrap_or_default(),
+            backup_status: health
+                .verdict(&Subject::NodeBackups(node.id.0))
+                .map(Verdict::status),
+            disks,
+            state: state.unwrap_or_default(),
         }
     }
 
@@ -370,6 +392,7 @@ impl Output for StatusView {
         let postponed = self.postponed.iter().map(|it| format!("postponed: {it}\n"));
         let postponed: String = postponed.collect();
         let groups = groups::text(&self.groups);
+        let disks = &self.disk_text;
         // A pipe keeps the released text.
         let warnings = if screen::get().is_some() && !self.warnings.is_empty() {
             format!("\n{}", security_warnings::text(&self.warnings))
@@ -378,7 +401,7 @@ impl Output for StatusView {
         };
         format!(
             "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\
-             {postponed}\n{nodes}\n{gateways}{groups}{warnings}"
+             {postponed}\n{nodes}\n{gateways}{groups}{disks}{warnings}"
         )
     }
 }
@@ -405,6 +428,8 @@ mod tests {
             caught_up_ms: None,
             format_known: None,
             seal_hint: None,
+            backup_status: None,
+            disks: Vec::new(),
             state: String::new(),
         };
         assert_eq!(node.row(true)[3..6], ["unknown"; 3]);

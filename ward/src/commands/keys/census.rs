@@ -6,6 +6,7 @@ use kms_client::model::{Census, KeySelector, KnownArchive, LostVersion};
 use serde::Serialize;
 
 use super::rewrap::{self, CensusArguments};
+use super::unreached::Unreached;
 use crate::duration;
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
@@ -102,7 +103,8 @@ impl Output for Census {
         let mut text = table.text();
         for key in &self.keys {
             if let Some(rewrap) = &key.rewrap {
-                text.push_str(&rewrap::summary(rewrap, &key.name));
+                let unreached = Unreached::all(self, key, rewrap);
+                text.push_str(&rewrap::summary(rewrap, &key.name, &unreached));
             }
         }
         if self.archives.is_empty() {

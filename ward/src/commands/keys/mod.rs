@@ -12,6 +12,7 @@ mod old_keys;
 pub(crate) mod public_key;
 pub(crate) mod rewrap;
 pub(crate) mod rotation;
+mod unreached;
 
 use std::time::Duration;
 

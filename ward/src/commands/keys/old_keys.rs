@@ -65,13 +65,14 @@ pub(super) async fn rotate(
     let rotations = stream::iter(&keys).map(async |key| (key, job.rotate(key).await));
     let outcomes: Vec<_> = rotations.buffered(AT_ONCE_MAX).collect().await;
     let views = outcomes.iter().map(|(key, it)| it.view(key, now_ms));
-    print(format, &views.collect::<Vec<_>>())?;
     if outcomes
         .iter()
         .any(|(_, it)| matches!(it, Outcome::Rotated))
     {
         backup_wait::wait_or_warn(client).await;
     }
+    print(format, &views.collect::<Vec<_>>())?;
+
     let mut failures = outcomes.iter().filter_map(|(key, outcome)| match outcome {
         Outcome::Failed(failure) => Some(failure.clone().of(&key.name)),
         Outcome::Due | Outcome::Rotated | Outcome::Skipped(_) => None,

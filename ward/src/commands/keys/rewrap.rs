@@ -8,6 +8,7 @@ use kms_client::Client;
 use kms_client::model::{GatewayRewrap, KeySelector, Rewrap, RewrapState};
 use serde::Serialize;
 
+use super::unreached::Unreached;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
 use crate::progress;
@@ -62,6 +63,7 @@ pub(super) async fn run(
     };
     let view = JobView {
         name: name.to_owned(),
+        not_reached: unreached(client, name, &rewrap).await,
         rewrap,
     };
     print(format, &view)?;
@@ -77,6 +79,16 @@ fn completion(state: RewrapState, name: &str) -> Status {
     }
     let cause = format!("the rewrap is {}, not complete", state.as_str());
     Status::bad(cause, format!("`ward key rewrap {name}` begins another"))
+}
+
+/// The job has begun or ended by now, so a census that cannot be read is no failure.
+async fn unreached(client: &Client, name: &str, rewrap: &Rewrap) -> Vec<Unreached> {
+    if let Ok(census) = client.census(Some(KeySelector::from(name))).await
+        && let Some(key) = census.keys.first()
+    {
+        return Unreached::all(&census, key, rewrap);
+    }
+    vec![Unreached::Unknown]
 }
 
 /// The last job of a key.
@@ -138,6 +150,9 @@ fn remaining(gateway: &GatewayRewrap) -> Option<String> {
     };
     let why = match (gateway.failed, gateway.reason.as_str()) {
         (_, "") => String::new(),
+        (0, reason) if reason == common::reason::Reason::Unavailable.as_str() => {
+            format!(", blocked: {reason} (no node answers, or no backup has the version)")
+        }
         (0, reason) => format!(", blocked: {reason}"),
         (lost, _) if are_lost => format!(", {lost} under versions that were lost in a restore"),
         (failed, reason) => format!(", {failed} refused: {reason}"),
@@ -151,10 +166,12 @@ struct JobView {
     name: String,
     #[serde(flatten)]
     rewrap: Rewrap,
+    /// What the state and the counts of the job do not include.
+    not_reached: Vec<Unreached>,
 }
 
-/// One line about a job of this key.
-pub(super) fn summary(rewrap: &Rewrap, key: &str) -> String {
+/// One line about a job of this key, and one for each thing that it does not reach.
+pub(super) fn summary(rewrap: &Rewrap, key: &str, unreached: &[Unreached]) -> String {
     let when = match rewrap.ended_ms {
         Some(ended_ms) => format!("ended {}", shown(ended_ms)),
         None => {
@@ -163,18 +180,29 @@ pub(super) fn summary(rewrap: &Rewrap, key: &str) -> String {
             format!("since {started}, at most {rate} a second")
         }
     };
-    format!(
-        "rewrap of {key} to version {}: {}, {} moved, {} left, {when}\n",
-        rewrap.target,
-        rewrap.state.as_str(),
-        rewrap.done(),
-        rewrap.left()
-    )
+
+    let moved = rewrap.done();
+    let progress = if rewrap.state == RewrapState::Complete && !unreached.is_empty() {
+        format!("{moved} moved in archives, unknown how many are left elsewhere")
+    } else {
+        format!(
+            "{}, {moved} moved, {} left",
+            rewrap.state.as_str(),
+            rewrap.left()
+        )
+    };
+
+    let target = rewrap.target;
+    let mut text = format!("rewrap of {key} to version {target}: {progress}, {when}\n");
+    for what in unreached {
+        text.push_str(&format!("not reached: {what}\n"));
+    }
+    text
 }
 
 impl Output for JobView {
     fn text(&self) -> String {
-        let mut text = summary(&self.rewrap, &self.name);
+        let mut text = summary(&self.rewrap, &self.name, &self.not_reached);
         for gateway in &self.rewrap.gateways {
             let id = &gateway.gateway_id;
             let done = gateway.done;

@@ -1,0 +1,94 @@
+//! The data under a key that its rewrap job does not move.
+
+use std::fmt;
+
+use kms_client::model::{Census, KeyCensus, KnownArchive, Rewrap};
+use serde::Serialize;
+
+/// Where data may still be under an older version after the job has ended.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(super) enum Unreached {
+    /// The key is no device's, so its data is not in archives.
+    Applications,
+    FormerGateway {
+        gateway: String,
+    },
+    DamagedSidecars {
+        gateway: String,
+    },
+    /// The census cannot be read.
+    Unknown,
+}
+
+impl Unreached {
+    pub(super) fn all(census: &Census, key: &KeyCensus, job: &Rewrap) -> Vec<Self> {
+        if !key.name.starts_with("device/") {
+            return vec![Self::Applications];
+        }
+
+        let of_archive = |archive: &KnownArchive| {
+            let older = key.versions.iter().filter(|it| it.version < job.target);
+            let mut counts = older.flat_map(|version| &version.gateways);
+            let has_older = counts.any(|(id, count)| *id == archive.gateway_id && *count > 0);
+            Self::of_archive(archive, has_older)
+        };
+        census.archives.iter().filter_map(of_archive).collect()
+    }
+
+    fn of_archive(archive: &KnownArchive, has_older: bool) -> Option<Self> {
+        let gateway = archive.gateway_id.clone();
+        let may_have_older = has_older || !archive.whole;
+        if !archive.serves && may_have_older {
+            return Some(Self::FormerGateway { gateway });
+        }
+        (archive.damaged > 0).then_some(Self::DamagedSidecars { gateway })
+    }
+}
+
+impl fmt::Display for Unreached {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Applications => out.write_str(
+                "what applications and files hold under this key; it needs its older version \
+                 until its owner rewraps it, as with the agent's transit/rewrap",
+            ),
+            Self::FormerGateway { gateway } => {
+                write!(
+                    out,
+                    "the archive of {gateway}, which is no core gateway any more"
+                )
+            }
+            Self::DamagedSidecars { gateway } => {
+                write!(out, "data keys in the unreadable side-cars of {gateway}")
+            }
+            Self::Unknown => out.write_str("unknown, since `ward key census` fails"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_archive_is_named_if_it_may_have_older_data_keys_that_nobody_moves() {
+        for (serves, whole, damaged, has_older, expected) in [
+            (true, true, 0, true, None),
+            (true, true, 1, false, Some("damaged_sidecars")),
+            (false, true, 0, true, Some("former_gateway")),
+            (false, false, 0, false, Some("former_gateway")),
+            (false, true, 0, false, None),
+        ] {
+            let archive = KnownArchive {
+                gateway_id: "core".to_owned(),
+                serves,
+                reported_ms: Some(1),
+                whole,
+                damaged,
+            };
+            let found = serde_json::json!(Unreached::of_archive(&archive, has_older));
+            assert_eq!(found["kind"].as_str(), expected, "{archive:?}");
+        }
+    }
+}
