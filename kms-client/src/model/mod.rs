@@ -72,7 +72,7 @@ use common::error::Error;
 pub use common::key_protection::KeyProtection;
 pub use common::operator_role::OperatorRole;
 use common::reason::Reason;
-pub use common::secret::{CharacterClass, PasswordRules, SECRET_BYTES_MAX};
+pub use common::secret::{CharacterClass, HiddenCause, PasswordRules, SECRET_BYTES_MAX};
 pub use common::signature::{KeyType, PublicKey, Signature};
 pub use containment_detail::{BypassedRoute, ContainmentDetail};
 pub(crate) use containment_detail::{detail_from_wire, statements_from_wire};
@@ -131,8 +131,10 @@ pub use seal::{
     KeyRingStatus, NewSeal, PendingSeal, ProvedSeal, RotationStage, Seal, SealKind, Seals,
 };
 pub(crate) use seal::{key_ring_from_wire, seal_from_wire};
-pub(crate) use secret::secret_metadata_from_wire;
-pub use secret::{Secret, SecretValue, SecretVersion, SecretWritten};
+pub use secret::{
+    HiddenSecretVersion, Secret, SecretSettingsChange, SecretValue, SecretVersion, SecretWritten,
+};
+pub(crate) use secret::{custom_metadata_from_wire, secret_metadata_from_wire};
 pub use security::{Administrator, SecurityReview, SecurityWarning};
 pub use signature::Mac;
 use ward_proto::v1;
