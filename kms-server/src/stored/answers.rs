@@ -158,6 +158,11 @@ fn refusals_keep_their_bytes() {
         Refusal::SecretVersionInUse,
         Refusal::SecretsFull,
     ];
-    let later = [super::groups::REFUSALS, super::logins::REFUSALS].concat();
+    let later = [
+        super::groups::REFUSALS,
+        super::logins::REFUSALS,
+        super::secrets::REFUSALS,
+    ]
+    .concat();
     check("Refusal", &[&refusals[..], &later[..]].concat());
 }

@@ -13,6 +13,7 @@
 //! * Which roles a login gets: `commands/login.rs`
 //! * Aliases and labels of keys: `commands/key_names.rs`
 //! * Confirming that a lost gateway is off: `commands/statements.rs`
+//! * How a version of a secret ends: `commands/secret_draft.rs`
 //! * Setting the cluster's time back: `commands/time.rs`
 
 #[cfg(all(feature = "rehearse-upgrade", not(debug_assertions)))]
@@ -89,7 +90,9 @@ pub use records::routes::{
     EntryRecord, ReportedError, RouteKey, RouteProgressRecord, RouteReportRecord,
 };
 pub use records::sealed::Sealed;
-pub use records::secrets::{SecretRecord, SecretVersion};
+pub use records::secrets::{
+    HiddenVersion, SecretDetails, SecretErasure, SecretRecord, SecretVersion,
+};
 pub use records::{Record, RecordId};
 pub use refusal::Refusal;
 pub use writes::{Write, Writes};
@@ -98,7 +101,7 @@ pub use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 12;
+const NEWEST: u32 = 13;
 /// The version that brought seals, backups and destruction.
 pub const FORMAT_BACKUPS: u32 = 7;
 
@@ -113,6 +116,9 @@ pub const FORMAT_TIME: u32 = 11;
 
 /// The version that brought edge groups, and statements that a host is off.
 pub const FORMAT_GROUPS: u32 = 12;
+
+/// The version from which versions of secrets are hidden before they are erased.
+pub const FORMAT_UNDELETE: u32 = 13;
 
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;

@@ -16,6 +16,14 @@ pub(crate) const SEALED_SECRET_BYTES_MAX: usize = common::secret::SECRET_BYTES_M
 /// All secrets together; each node has them in memory.
 pub(crate) const SECRETS_BYTES_MAX: u64 = 256 << 20;
 
+/// The readable and hidden versions of one secret, so that one frequent writer does not stop all
+/// others. The description of so many versions fits into one response.
+pub(crate) const ONE_SECRET_BYTES_MAX: u64 = 16 << 20;
+
+/// The readable versions of a secret, whatever its `max_versions`: they are in one record. Versions
+/// that are brought back may double that.
+pub(crate) const READABLE_VERSIONS_MAX: usize = 1_024;
+
 /// What a secret, and each of its versions, counts towards that limit besides the sealed values.
 pub(crate) const SECRET_ENTRY_BYTES: u64 = 256;
 

@@ -166,7 +166,7 @@ pub enum Refusal {
     /// The version in use alone.
     #[error("this version is in use; confirm another one first, or delete the whole secret")]
     SecretVersionInUse,
-    #[error("the cluster's secrets have 256 MiB; delete some first")]
+    #[error("the cluster's secrets have 256 MiB; delete some, then run `ward secret erase`")]
     SecretsFull,
     #[error("a group has at most 4 gateways; revoke one with `ward cluster revoke-gateway` first")]
     GroupFull,
@@ -210,4 +210,24 @@ pub enum Refusal {
          first remove the subject with `ward provider edit`"
     )]
     RevokedListed,
+    #[error(
+        "the versions of this secret have 16 MiB, including those that can be brought back; \
+         nothing was stored. An operator frees the latter with `ward secret erase`"
+    )]
+    SecretFull,
+    #[error(
+        "the secret would have too many readable versions: 1 024 by writing, 2 048 by undeleting. \
+         Delete some, or lower max_versions"
+    )]
+    SecretVersionsFull,
+    #[error(
+        "custom metadata has at most 64 keys of 1 to 128 bytes, with values of 1 to 512 bytes, and \
+         no control characters"
+    )]
+    SecretMetadataInvalid,
+    #[error(
+        "the secret has no such deleted version: it is readable, was erased, or never existed. \
+         `ward secret show NAME --deleted` lists the versions, and `ward secret remove` deletes"
+    )]
+    SecretVersionNotHidden,
 }

@@ -2,7 +2,7 @@
 
 use common::time::{is_future, is_set};
 
-use crate::commands::{Command, FirstIdentity, SetTimeBack};
+use crate::commands::{Command, FirstIdentity, SetTimeBack, secret_expiry};
 use crate::{
     BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
     IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Renewal, Role,
@@ -34,6 +34,7 @@ impl NewGeneration {
         counters.next_node_id = self.node.node_id.0 + 1;
         remove_nodes(index, &self.key_ring);
         postpone_destructions(index, counters.time_ms);
+        postpone_erasures(index, counters.time_ms);
         await_orders(index);
         withdraw_sessions(index);
         skip_lost_versions(index, self.generations_after);
@@ -189,6 +190,12 @@ fn postpone_destructions(index: &mut Index, now_ms: u64) {
         let record = Record::Destruction(Box::new(destruction));
         index.put(RecordId::Destruction(key_id, version), Some(record));
     }
+}
+
+/// The same for hidden versions of secrets, which may have been brought back.
+fn postpone_erasures(index: &mut Index, now_ms: u64) {
+    let writes = secret_expiry::restart_periods(index, now_ms, |_| true);
+    index.put_all(writes.into_vec());
 }
 
 /// Members, too, may know revisions that the backup lacks.

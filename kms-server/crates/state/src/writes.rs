@@ -37,6 +37,11 @@ impl Writes {
         self.set(id, None);
     }
 
+    /// As [`Self::remove`], in constant time, for an id that is known not to be changed yet.
+    pub(crate) fn remove_new(&mut self, id: RecordId) {
+        self.0.push((id, None));
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

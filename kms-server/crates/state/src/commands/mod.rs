@@ -43,6 +43,9 @@ mod roles;
 mod routes;
 mod routes_revision;
 mod sealed;
+mod secret_changes;
+mod secret_draft;
+pub(crate) mod secret_expiry;
 mod secrets;
 mod sessions;
 mod statements;
@@ -97,6 +100,8 @@ pub use quotas::{DeleteQuota, PutQuota};
 pub use reverse_routes::ChangeReverseRoute;
 pub use roles::SetOperatorRoles;
 pub use routes::{ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes};
+pub use secret_changes::{ChangeSecret, SecretChange, SettingsChange};
+pub use secret_expiry::ExpireSecretVersions;
 pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
 pub use sessions::{Logout, check_approver};
 pub use statements::{ConfirmHostOff, SettleByStatement};
@@ -293,9 +298,14 @@ commands! {
     /// Takes a step of the authority's rotation, or stores a chain from another CA.
     76 change_authority: ChangeAuthority(Box<ChangeAuthority>), 12, waits,
         |_, index| index.authority_steps();
+    /// Hides, brings back or erases versions of a secret, or changes its settings.
+    77 change_secret: ChangeSecret(Box<ChangeSecret>), 13, waits,
+        |it, index| it.target_revision(index);
+    /// Erases hidden versions of a secret after their waiting period.
+    78 expire_secret_versions: ExpireSecretVersions(ExpireSecretVersions), 13, waits, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    77 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    79 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {

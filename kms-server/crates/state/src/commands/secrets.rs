@@ -1,16 +1,16 @@
 //! Secrets: versions are added, confirmed and deleted.
 
-use common::secret::{PasswordRules, VERSIONS_MAX, check_name, check_owner};
+use common::secret::{
+    HiddenCause, PasswordRules, VERSIONS_MAX, check_name, check_owner, is_plain_name,
+};
 use serde::{Deserialize, Serialize};
 
 use super::sealed::check_sealed;
+use super::secret_draft::SecretDraft;
 use crate::context::ApplyContext;
-use crate::limits::{SECRET_ENTRY_BYTES, SECRETS_BYTES_MAX};
-use crate::{
-    Index, Outcome, Record, RecordId, RecordPath, Refusal, Sealed, SecretRecord, SecretVersion,
-};
+use crate::{FORMAT_UNDELETE, Index, Outcome, RecordPath, Refusal, SecretRecord, SecretVersion};
 
-/// Adds a version. Beyond the limit, the oldest one that is not in use is deleted.
+/// Adds a version, and displaces those beyond the secret's limit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutSecret {
     pub name: String,
@@ -28,58 +28,75 @@ pub struct PutSecret {
 }
 
 impl PutSecret {
+    /// Whether every member accepts this name.
+    pub fn accepts_name(index: &Index, name: &str) -> bool {
+        if index.format_version() < FORMAT_UNDELETE {
+            return is_plain_name(name);
+        }
+        check_name(name).is_ok()
+    }
+
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        if check_name(&self.name)
-            .and(check_owner(&self.owner))
-            .is_err()
-        {
+        let index = context.index;
+        if !Self::accepts_name(index, &self.name) || check_owner(&self.owner).is_err() {
             return Err(Refusal::NameInvalid);
         }
-        let former = context.index.secret_record(&self.name);
-        let mut secret = former.cloned().unwrap_or_default();
-        if secret.revision != self.expected_revision {
+        let mut draft = SecretDraft::stored(index, &self.name, context.now_ms);
+        if draft.secret.revision != self.expected_revision {
             return Err(Refusal::Conflict);
         }
-        let version = context
-            .index
-            .next_secret_version(&secret)
+
+        let version = index
+            .next_secret_version(&draft.secret)
             .ok_or(Refusal::TooLarge)?;
         let path = RecordPath::secret(&self.name, version);
         let sealed = check_sealed(context.cluster_id, &path, None, &self.sealed)?;
 
+        draft.create_if_absent(&self.author);
         if !self.owner.is_empty() {
-            secret.owner.clone_from(&self.owner);
-        } else if !secret.exists() {
-            secret.owner.clone_from(&self.author);
+            draft.secret.owner.clone_from(&self.owner);
         }
-        let mut bytes = context.index.secret_bytes() + counted_bytes(&sealed);
-        bytes += former.map_or(SECRET_ENTRY_BYTES, |_| 0);
-        if secret.versions.len() >= VERSIONS_MAX {
-            // Before the new version is in use: the one that it replaces is never deleted by it.
-            let mut retained = secret.versions.iter().map(|it| it.version);
-            let oldest = retained.find(|it| *it != secret.version_in_use);
-            let freed = remove(context, &self.name, &mut secret, |it| Some(it) == oldest);
-            bytes = bytes.saturating_sub(freed);
-        }
-        if bytes > SECRETS_BYTES_MAX {
-            return Err(Refusal::SecretsFull);
-        }
+
+        let displaced = self.displaced(index, &draft.secret, draft.details.max_versions);
+        draft.hide(HiddenCause::Displaced, |it| displaced.contains(&it));
+
         match &self.rules {
             // No device has a generated value yet.
-            Some(rules) => secret.rules = Some(rules.clone()),
-            None => secret.version_in_use = version,
+            Some(rules) => draft.secret.rules = Some(rules.clone()),
+            None => draft.secret.version_in_use = version,
         }
-        secret.last_version = version;
-        secret.versions.push(SecretVersion {
+        let added = SecretVersion {
             version,
             written_ms: context.now_ms,
             author: self.author.clone(),
             generated: self.rules.is_some(),
-        });
-        let id = RecordId::SecretValue(self.name.clone(), version);
-        context.writes.put(id, Record::SecretValue(sealed));
-        store(context, &self.name, secret, bytes);
+        };
+        draft.add(added, sealed)?;
+        draft.store(context);
         Ok(Outcome::SecretWritten { version })
+    }
+
+    /// The versions that make space for the new one: the oldest first, and the current one last.
+    fn displaced(&self, index: &Index, secret: &SecretRecord, max_versions: u32) -> Vec<u32> {
+        let count = secret.versions.len();
+        let surplus = match max_versions {
+            0 => usize::from(count >= VERSIONS_MAX),
+            limit => (count + 1).saturating_sub(limit as usize),
+        };
+        let current = if index.format_version() < FORMAT_UNDELETE {
+            secret.version_in_use
+        } else {
+            secret.current_version()
+        };
+
+        // A generated version does not replace the current one, which then exceeds a limit of 1.
+        let replaced = self.rules.is_none().then_some(current);
+        let numbers = secret.versions.iter().map(|it| it.version);
+        numbers
+            .filter(|it| *it != current)
+            .chain(replaced)
+            .take(surplus)
+            .collect()
     }
 }
 
@@ -110,13 +127,14 @@ impl UpdateSecret {
 
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let secret = self.updated(context.index)?;
-        let bytes = context.index.secret_bytes();
-        store(context, &self.name, secret, bytes);
+        let mut draft = SecretDraft::stored(context.index, &self.name, context.now_ms);
+        draft.secret = secret;
+        draft.store(context);
         Ok(Outcome::Stored)
     }
 }
 
-/// Deletes a secret, or one version that is not in use.
+/// Deletes a secret, or one version that is not in use. Only an operator can undo it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteSecret {
     pub name: String,
@@ -136,48 +154,16 @@ impl DeleteSecret {
     }
 
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let mut secret = self.target(context.index)?.clone();
-        let is_deleted = |version| self.version.is_none_or(|only| only == version);
-        let freed = remove(context, &self.name, &mut secret, is_deleted);
-        if !secret.exists() {
-            secret = SecretRecord {
-                revision: secret.revision,
-                last_version: secret.last_version,
-                ..SecretRecord::default()
-            };
+        self.target(context.index)?;
+
+        let mut draft = SecretDraft::stored(context.index, &self.name, context.now_ms);
+        if let Some(version) = self.version {
+            draft.hide(HiddenCause::Destroyed, |it| it == version);
+        } else {
+            draft.hide_from_applications(HiddenCause::Removed, |_| true);
+            draft.details.is_removed = true;
         }
-        let bytes = context.index.secret_bytes().saturating_sub(freed);
-        store(context, &self.name, secret, bytes);
+        draft.store(context);
         Ok(Outcome::Stored)
     }
-}
-
-/// Removes versions with their sealed values, and returns the bytes that they counted.
-fn remove(
-    context: &mut ApplyContext<'_>,
-    name: &str,
-    secret: &mut SecretRecord,
-    is_removed: impl Fn(u32) -> bool,
-) -> u64 {
-    let mut freed = 0;
-    for removed in secret.versions.extract_if(.., |it| is_removed(it.version)) {
-        let sealed = context.index.secret_value(name, removed.version);
-        freed += sealed.map_or(0, counted_bytes);
-        let id = RecordId::SecretValue(name.to_owned(), removed.version);
-        context.writes.remove(id);
-    }
-    freed
-}
-
-/// Stores the next revision of a secret, and the size of all secrets.
-fn store(context: &mut ApplyContext<'_>, name: &str, mut secret: SecretRecord, bytes: u64) {
-    secret.revision += 1;
-    let id = RecordId::Secret(name.to_owned());
-    let total = Record::SecretBytes(bytes);
-    context.writes.put(id, Record::Secret(Box::new(secret)));
-    context.writes.put(RecordId::SecretBytes, total);
-}
-
-fn counted_bytes(sealed: &Sealed) -> u64 {
-    sealed.record.len() as u64 + SECRET_ENTRY_BYTES
 }

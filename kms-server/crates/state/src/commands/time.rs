@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{approvals, authorities, identities, imports, policies, sessions};
+use super::{approvals, authorities, identities, imports, policies, secret_expiry, sessions};
 use crate::context::ApplyContext;
 use crate::{
     ApprovalRecord, DESTRUCTION_WAIT_MAX_S, DESTRUCTION_WAIT_MIN_S, ImportRecord, Outcome, Record,
@@ -35,6 +35,7 @@ impl SetTimeBack {
         self.move_last_uses(context);
         sessions::set_time_back(context, self.to_ms);
         authorities::set_time_back(context, self.to_ms);
+        self.move_hidden_versions(context);
         if let Some(latest_ms) = context.index.latest_date_ms().filter(|ms| *ms > self.to_ms) {
             context
                 .writes
@@ -157,6 +158,14 @@ impl SetTimeBack {
             );
             context.writes.append_new(std::mem::take(&mut writes));
         }
+    }
+
+    /// Versions of secrets that were hidden in the future wait their whole period from now.
+    fn move_hidden_versions(&self, context: &mut ApplyContext<'_>) {
+        let writes = secret_expiry::restart_periods(context.index, self.to_ms, |it| {
+            it.hidden_ms > self.to_ms
+        });
+        context.writes.append_new(writes);
     }
 
     /// Restarts each period that would begin in the future.

@@ -190,6 +190,12 @@ pub enum RecordId {
     NextAuthority,
     /// Which steps of that the certificates of an identity have followed.
     Renewals(Role, String),
+    /// What a secret has besides its record; none of one without settings and hidden versions.
+    SecretDetails(String),
+    /// A version of a secret that can be brought back.
+    HiddenVersion(String, u32),
+    /// The rotation of terms that erased versions wait for.
+    SecretErasure,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -308,6 +314,9 @@ pub enum Record {
     Authorities(Box<authorities::AuthoritiesRecord>),
     NextAuthority(Box<authorities::NextAuthority>),
     Renewals(Vec<authorities::Renewal>),
+    SecretDetails(Box<secrets::SecretDetails>),
+    HiddenVersion(Box<secrets::HiddenVersion>),
+    SecretErasure(secrets::SecretErasure),
 }
 
 impl RecordId {
@@ -369,6 +378,7 @@ macro_rules! sealed_field {
             | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::Authorities(_) | Record::Renewals(_)
+            | Record::SecretDetails(_) | Record::HiddenVersion(_) | Record::SecretErasure(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
             | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
         }

@@ -22,6 +22,7 @@ mod reverse_routes;
 mod rewraps;
 mod rotation;
 mod sealed;
+mod secrets;
 mod time;
 mod tokens;
 mod typed_keys;
