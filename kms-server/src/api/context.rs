@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use common::disk::DiskMonitor;
 use common::generation::Generation;
 use common::reason::Reason;
 use envelope::id::ClusterId;
@@ -25,6 +26,7 @@ use crate::api::recent_readers::RecentReaders;
 use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::retention::NodeRetention;
+use crate::api::secret_locks::SecretLocks;
 use crate::api::write_tasks::WriteTasks;
 use crate::audit::{Audit, AuditRecord, BoundKey};
 use crate::containment::{Leases, Pending, PendingContainments};
@@ -56,6 +58,7 @@ pub(crate) struct NodeContext {
     /// Its seals and erase keys.
     pub(crate) keys: NodeKeys,
     pub(crate) backups: NodeBackups,
+    pub(crate) disks: DiskMonitor,
     /// What it must know before it deletes.
     pub(crate) retention: NodeRetention,
     pub(crate) destruction_wait_min_s: u32,
@@ -63,6 +66,7 @@ pub(crate) struct NodeContext {
     pub(crate) one_machine: bool,
     /// Locked while a change of routes is decided and proposed.
     pub(crate) route_changes: tokio::sync::Mutex<()>,
+    pub(crate) secret_changes: SecretLocks,
     pub(crate) policies: policy::Engine,
     /// The recent uses at this node by identities with a quota.
     pub(crate) quotas: Quotas,

@@ -7,7 +7,8 @@ use ward_proto::v1::{self as proto, ContextPair};
 use crate::api::error::ApiError;
 use crate::crypto;
 use crate::state::{
-    AliasRecord, Index, KeyRecord, KeyState, KeyType, LABELS_MAX, Labels, is_id, is_label,
+    AliasRecord, Index, KeyRecord, KeyState, KeyType, LABELS_MAX, Labels, SecretDetails, is_id,
+    is_label,
 };
 
 /// Reads an encryption context. The crypto engine decides whether reserved pairs are allowed in it.
@@ -30,6 +31,16 @@ pub(crate) fn context(pairs: Vec<ContextPair>) -> Result<EncryptionContext, ApiE
         added.map_err(|error| ApiError::invalid(error.to_string()))?;
     }
     Ok(context)
+}
+
+pub(crate) fn custom_metadata(details: &SecretDetails) -> Vec<proto::SecretMetadataEntry> {
+    let entry = |(key, value)| proto::SecretMetadataEntry { key, value };
+    details
+        .custom_metadata
+        .clone()
+        .into_iter()
+        .map(entry)
+        .collect()
 }
 
 pub(crate) fn context_pairs(context: &EncryptionContext) -> Vec<ContextPair> {

@@ -28,6 +28,7 @@ pub(crate) enum Job {
     BackupExpiry,
     BackupRemoval,
     AuditExpiry,
+    SecretExpiry,
 }
 
 /// The parts of all members that have answered.

@@ -123,14 +123,15 @@ impl From<Refusal> for ApiError {
             | Refusal::RoutedElsewhere
             | Refusal::IdentityUnknown
             | Refusal::DocumentsFull
-            | Refusal::SecretVersionInUse
-            | Refusal::SecretsFull
+            | Refusal::SecretVersionInUse | Refusal::SecretMetadataInvalid
+            | Refusal::SecretsFull | Refusal::SecretFull | Refusal::SecretVersionsFull
             | Refusal::GroupFull
             | Refusal::GroupFixed
             | Refusal::CoreInGroup | Refusal::PeopleFull | Refusal::RolesFromGroups
             | Refusal::RevokedListed
             | Refusal::ArchivesFull => Reason::InvalidArgument,
-            Refusal::SecretNotFound | Refusal::SecretVersionNotFound => Reason::ObjectNotFound,
+            Refusal::SecretNotFound | Refusal::SecretVersionNotFound
+            | Refusal::SecretVersionNotHidden => Reason::ObjectNotFound,
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
             Refusal::ApproverUnfit | Refusal::ApproverUnlisted | Refusal::TwoConsoles
             | Refusal::LoginNameTaken => Reason::Denied,

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use common::disk::DiskMonitor;
 use net::identity::{Identity, IdentityDir};
 use tokio_util::sync::CancellationToken;
 
@@ -18,8 +19,10 @@ use crate::api::recent_readers::RecentReaders;
 use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::retention::NodeRetention;
+use crate::api::secret_locks::SecretLocks;
 use crate::api::write_tasks::WriteTasks;
 use crate::audit::{Audit, AuditConfig, BoundKey, LogName};
+use crate::backup::TargetSettings;
 use crate::config::Config;
 use crate::containment::{Leases, PendingContainments};
 use crate::crypto::CryptoEngine;
@@ -56,6 +59,8 @@ pub(super) async fn assemble(
     file: &IdentityFile,
     listeners: &Listeners,
 ) -> Result<NodeParts, NodeError> {
+    // First, so that a start on a full disk can use the reserve.
+    let disks = watch_disks(config, layout);
     let identity = IdentityDir::new(layout.tls()).load()?;
     let member = own_member(&identity, listeners.advertised(config))?;
     let identity = Arc::new(ArcSwap::from_pointee(identity));
@@ -85,17 +90,19 @@ pub(super) async fn assemble(
         identity,
         addresses: listeners.advertised(config),
         retention: NodeRetention::open(layout.root(), &replica),
+        backups: NodeBackups::new(config.backup.clone(), file.cluster_id, replica.clone()),
         replica,
         crypto: CryptoEngine::sealed(),
         keys: NodeKeys::new(config.seals.clone(), EraseKeys::new(layout.root())),
-        backups: NodeBackups::new(config.backup.clone()),
         destruction_wait_min_s: config.destruction_wait_min_s,
         one_machine: config.one_machine,
         route_changes: tokio::sync::Mutex::default(),
+        secret_changes: SecretLocks::default(),
         policies: policy::Engine::built_in().map_err(NodeError::Policy)?,
         quotas: Quotas::default(),
         audit,
         audit_key,
+        disks,
         audit_readers: RecentReaders::default(),
         provider_keys: ProviderKeys::new(),
         refused_calls: RefusedCalls::default(),
@@ -117,6 +124,25 @@ pub(super) async fn assemble(
         configs,
         known,
     })
+}
+
+fn watch_disks(config: &Config, layout: &Layout) -> DiskMonitor {
+    let root = layout.root();
+    let folders = [
+        ("data", root),
+        ("audit", &layout.audit()),
+        ("log", &root.join("log")),
+        ("snapshots", &root.join("snapshots")),
+    ];
+    let disks = DiskMonitor::default();
+    disks.watch_state(&folders, RESERVE_BYTES);
+
+    if let Some(schedule) = &config.backup
+        && let TargetSettings::Folder(folder) = &schedule.target
+    {
+        disks.watch("backups", folder);
+    }
+    disks
 }
 
 fn own_member(identity: &Identity, addresses: Addresses) -> Result<Member, NodeError> {
@@ -189,6 +215,10 @@ pub(super) fn public_key_of(identity: &Identity) -> Result<Vec<u8>, NodeError> {
     })?;
     Ok(certificate.public_key().raw.to_vec())
 }
+
+/// For its certificate and keys, and the audit records of some hundred revocations. The Raft log
+/// has a reserve of its own.
+const RESERVE_BYTES: u64 = 2 << 20;
 
 const IDENTITY_RATE: NonZeroU32 = NonZeroU32::new(IDENTITY_REQUESTS_PER_SECOND)
     .expect("the limit is not zero; checked when compiled");

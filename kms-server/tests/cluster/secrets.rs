@@ -109,19 +109,26 @@ async fn rotations_never_delete_the_version_in_use() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deletion_leaves_no_sealed_record_and_no_version_is_given_twice() {
+async fn an_erasure_leaves_no_sealed_record_and_no_version_is_given_twice() {
     let (cluster, admin) = readable().await;
     let sealed_records = async || {
         admin.rotate_term().await.unwrap();
         rotated(&admin).await.records
+    };
+    let erase = async || {
+        admin.erase_secret("a", &[]).await.unwrap();
+        rotated(&admin).await;
     };
     let before = sealed_records().await;
     for value in [b"1", b"2", b"3"] {
         admin.put_secret("a", value, Some("lab")).await.unwrap();
     }
     admin.delete_secret("a", Some(2)).await.unwrap();
+    assert_eq!(sealed_records().await, before + 3);
+    erase().await;
     assert_eq!(sealed_records().await, before + 2);
     admin.delete_secret("a", None).await.unwrap();
+    erase().await;
     assert_eq!(sealed_records().await, before);
     assert_eq!(admin.list_secrets("").await.unwrap(), []);
     assert_eq!(read(&admin, "a", None).await, Err(Reason::ObjectNotFound));

@@ -1,9 +1,10 @@
 //! ReadSecret: the only verb that returns the value of a secret (ADR 0059).
 
 use bytes::Bytes;
+use common::reason::Reason;
 use common::secret::{check_name, check_reason};
 use envelope::secret::SecretBytes;
-use ward_proto::v1::{ReadSecretRequest, ReadSecretResponse};
+use ward_proto::v1::{ReadSecretRequest, ReadSecretResponse, SecretMetadataEntry};
 
 use super::{PendingResponse, charge_quota};
 use crate::api::convert;
@@ -13,7 +14,7 @@ use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
 use crate::crypto::UnauditedSecret;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
-use crate::state::{RecordPath, Refusal};
+use crate::state::{Index, RecordPath, Refusal, Sealed};
 
 pub(crate) async fn read(
     call: &RequestContext,
@@ -25,7 +26,9 @@ pub(crate) async fn read(
     let mut record = call.record(Action::ReadSecret.name(), &resource);
     let opened = open(call, &request, &mut record).await;
     // The reason is last, so that it cannot be taken for a version.
-    let version = opened.as_ref().map_or(request.version, |it| it.version);
+    let version = opened
+        .as_ref()
+        .map_or(request.version, |it| it.found.version);
     record.order = Some(format!(
         "version={version} reason={}",
         request.reason.trim()
@@ -33,9 +36,10 @@ pub(crate) async fn read(
     let (opened, durable) = call.finish(record, opened).await?;
     let response = ReadSecretResponse {
         value: Bytes::copy_from_slice(opened.value.release(&durable).expose()),
-        version: opened.version,
-        version_in_use: opened.version_in_use,
-        written_ms: opened.written_ms,
+        version: opened.found.version,
+        version_in_use: opened.found.version_in_use,
+        written_ms: opened.found.written_ms,
+        custom_metadata: opened.found.custom_metadata,
         applied: convert::applied(call.node.replica.applied_index()),
     };
     Ok(PendingResponse::new(response, [opened.authorized]))
@@ -44,10 +48,16 @@ pub(crate) async fn read(
 /// A value that waits for its audit record.
 struct Opened {
     value: UnauditedSecret<SecretBytes>,
+    found: Found,
+    authorized: Authorized,
+}
+
+struct Found {
+    sealed: Sealed,
     version: u32,
     version_in_use: u32,
     written_ms: u64,
-    authorized: Authorized,
+    custom_metadata: Vec<SecretMetadataEntry>,
 }
 
 async fn open(
@@ -62,26 +72,58 @@ async fn open(
     let facts = RequestAttributes::Secret { name, reason };
     let authorized = call.authorize_recorded(record, action, Resource::Cluster, facts)?;
     charge_quota(call, action, facts)?;
-    let found = call.node.replica.read(|index| {
-        let secret = index.secret(name)?;
-        let version = match request.version {
-            0 => secret.versions.last().map_or(0, |it| it.version),
-            version => version,
-        };
-        let sealed = index.secret_value(name, version)?.clone();
-        let stored = secret.versions.iter().find(|it| it.version == version);
-        let written_ms = stored.map_or(0, |it| it.written_ms);
-        Ok::<_, Refusal>((version, secret.version_in_use, written_ms, sealed))
-    });
-    let (version, version_in_use, written_ms, sealed) = found.map_err(|refusal| {
-        lost::secret_version(&call.node, request.version).unwrap_or_else(|| refusal.into())
-    })?;
-    let path = RecordPath::secret(name, version);
+
+    let found = call.node.replica.read(|index| find(index, request));
+    let found = found.map_err(|refusal| not_found(call, request, refusal))?;
+
+    let path = RecordPath::secret(name, found.version);
     Ok(Opened {
-        value: call.node.crypto.open_secret(&authorized, &path, &sealed)?,
-        version,
-        version_in_use,
-        written_ms,
+        value: call
+            .node
+            .crypto
+            .open_secret(&authorized, &path, &found.sealed)?,
+        found,
         authorized,
     })
+}
+
+fn find(index: &Index, request: &ReadSecretRequest) -> Result<Found, Refusal> {
+    let name = &request.name;
+    let secret = index.secret(name)?;
+    let version = requested_version(index, request);
+    let stored = secret.versions.iter().find(|it| it.version == version);
+
+    Ok(Found {
+        sealed: index.secret_value(name, version)?.clone(),
+        version,
+        version_in_use: secret.readable_version_in_use(),
+        written_ms: stored.map_or(0, |it| it.written_ms),
+        custom_metadata: convert::custom_metadata(index.secret_details(name)),
+    })
+}
+
+fn requested_version(index: &Index, request: &ReadSecretRequest) -> u32 {
+    match (request.version, index.secret_record(&request.name)) {
+        (0, Some(secret)) if request.current => secret.current_version(),
+        (0, Some(secret)) => secret.newest_version(),
+        (version, _) => version,
+    }
+}
+
+/// Says whether the version can be brought back, or was lost in a restore.
+fn not_found(call: &RequestContext, request: &ReadSecretRequest, refusal: Refusal) -> ApiError {
+    let name = &request.name;
+    let hidden = call.node.replica.read(|index| {
+        let version = requested_version(index, request);
+        index.hidden_version(name, version).map(|_| version)
+    });
+
+    if let Some(version) = hidden {
+        let message = format!(
+            "version {version} of the secret is deleted; `ward secret undelete {name} --version \
+             {version}` brings it back"
+        );
+        return ApiError::new(Reason::ObjectNotFound, message);
+    }
+    lost::secret_version(&call.node, request.version).unwrap_or_else(|| refusal.into())
 }

@@ -1,26 +1,22 @@
-//! PutSecret, AddSecretVersion, GenerateSecret, UpdateSecret and DeleteSecret.
+//! PutSecret, AddSecretVersion, GenerateSecret, UpdateSecret and ConfigureSecret.
 
 use bytes::Bytes;
 use common::reason::Reason;
-use common::secret::{PasswordRules, VERSIONS_MAX, check_name, check_owner, check_value};
+use common::secret::{PasswordRules, VERSIONS_MAX, check_value};
 use ward_proto::admin::v1::{
-    AddSecretVersionRequest, AddSecretVersionResponse, DeleteSecretRequest, DeleteSecretResponse,
-    GenerateSecretRequest, GenerateSecretResponse, PutSecretRequest, PutSecretResponse,
-    UpdateSecretRequest, UpdateSecretResponse,
+    AddSecretVersionRequest, AddSecretVersionResponse, ConfigureSecretRequest,
+    ConfigureSecretResponse, GenerateSecretRequest, GenerateSecretResponse, PutSecretRequest,
+    PutSecretResponse, UpdateSecretRequest, UpdateSecretResponse,
 };
-use ward_proto::v1::Secret;
 
-use super::list::secret_message;
-use crate::api::convert;
+use super::write::{Change, Changed, authorize, change_command, check, invalid};
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::WriteIntent;
 use crate::api::request::RequestContext;
-use crate::audit::AuditRecord;
 use crate::crypto::generate_password;
-use crate::policy::{Action, RequestAttributes, Resource};
-use crate::raft::Applied;
-use crate::state::commands::{Command, DeleteSecret, PutSecret, UpdateSecret};
-use crate::state::{Index, Outcome, RecordPath, Refusal, Role, SecretRecord};
+use crate::policy::Action;
+use crate::state::commands::{Command, PutSecret, SecretChange, SettingsChange, UpdateSecret};
+use crate::state::{Index, Outcome, RecordPath, Refusal, Role, SecretRecord, SecretVersion};
 
 pub(crate) async fn put(
     call: &RequestContext,
@@ -47,8 +43,8 @@ pub(crate) async fn put(
     let made = change.write(&intent, Action::PutSecret, decide).await?;
     Ok(PutSecretResponse {
         version: written_version(&made)?,
-        secret: described(call, name),
-        applied: convert::applied(made.index),
+        secret: made.secret,
+        applied: made.applied,
     })
 }
 
@@ -67,20 +63,18 @@ pub(crate) async fn add_version(
     let name = &request.name;
     let decide = || {
         let former = stored(call, name);
-        let newest = former.versions.last().map_or(0, |it| it.version);
-        if request.expected_version.is_some_and(|it| it != newest) {
-            let message = "the secret's newest version is not the expected one; nothing was stored";
-            return Err(ApiError::new(Reason::Conflict, message));
-        }
-        check_no_version_deleted(&former)?;
+        call.node.replica.read(|index| {
+            check_expected(index, name, request.expected_version)?;
+            check_no_version_displaced(index, name)
+        })?;
         new_version(call, name, "", &former, &value, None)
     };
     let change = Change::new(call, "AddSecretVersion", name, None);
     let made = change.write(&intent, Action::PutSecret, decide).await?;
     Ok(AddSecretVersionResponse {
         version: written_version(&made)?,
-        secret: described(call, name),
-        applied: convert::applied(made.index),
+        secret: made.secret,
+        applied: made.applied,
     })
 }
 
@@ -114,8 +108,8 @@ pub(crate) async fn generate(
     let made = change.write(&intent, Action::PutSecret, decide).await?;
     Ok(GenerateSecretResponse {
         version: written_version(&made)?,
-        secret: described(call, name),
-        applied: convert::applied(made.index),
+        secret: made.secret,
+        applied: made.applied,
     })
 }
 
@@ -138,68 +132,51 @@ pub(crate) async fn update(
     let change = Change::new(call, "UpdateSecret", &command.name, version);
     let made = change.write(&intent, Action::PutSecret, decide).await?;
     Ok(UpdateSecretResponse {
-        secret: described(call, &command.name),
-        applied: convert::applied(made.index),
+        secret: made.secret,
+        applied: made.applied,
     })
 }
 
-pub(crate) async fn delete(
+pub(crate) async fn configure(
     call: &RequestContext,
-    request: DeleteSecretRequest,
-) -> Result<DeleteSecretResponse, ApiError> {
-    check(&request.name, "")?;
-    let intent = WriteIntent::new(call, "DeleteSecret", &request, request.write.as_ref())?;
-    let command = DeleteSecret {
-        name: request.name,
-        version: request.version,
+    request: ConfigureSecretRequest,
+) -> Result<ConfigureSecretResponse, ApiError> {
+    let name = &request.name;
+    check(name, "")?;
+    let intent = WriteIntent::new(call, "ConfigureSecret", &request, request.write.as_ref())?;
+
+    let entries = request.set_metadata.into_iter();
+    let settings = SettingsChange {
+        max_versions: request.max_versions,
+        cas_required: request.cas_required,
+        clear_metadata: request.clear_metadata,
+        remove_metadata: request.remove_metadata.into_iter().collect(),
+        set_metadata: entries.map(|it| (it.key, it.value)).collect(),
+        author: author(call),
     };
+
     let decide = || {
-        let replica = &call.node.replica;
-        replica.read(|index| command.target(index).map(|_| ()))?;
-        Ok(Command::DeleteSecret(command.clone()))
-    };
-    let change = Change::new(call, "DeleteSecret", &command.name, command.version);
-    let made = change.write(&intent, Action::DeleteSecret, decide).await?;
-    let applied = convert::applied(made.index);
-    Ok(DeleteSecretResponse { applied })
-}
+        let (command, lowers_limit) = call.node.replica.read(|index| {
+            let takes_space = !settings.set_metadata.is_empty() || index.secret(name).is_err();
+            if takes_space && call.caller.role == Role::App {
+                check_reserves(index, name)?;
+            }
+            let command = change_command(index, name, SecretChange::Configure(settings.clone()));
+            command.map(|command| (command, settings.lowers_limit(index, name)))
+        })?;
 
-/// A change of one secret, with its audit record.
-struct Change<'a> {
-    call: &'a RequestContext,
-    name: &'a str,
-    record: AuditRecord,
-}
-
-impl<'a> Change<'a> {
-    fn new(call: &'a RequestContext, verb: &str, name: &'a str, version: Option<u32>) -> Self {
-        let mut record = call.record(verb, &format!("secret/{name}"));
-        record.order = version.map(|version| format!("version={version}"));
-        Self { call, name, record }
-    }
-
-    /// Proposes the command of `decide`, which runs only for a caller who is permitted `action`.
-    async fn write(
-        self,
-        intent: &WriteIntent,
-        action: Action,
-        decide: impl Fn() -> Result<Command, ApiError> + Sync,
-    ) -> Result<Applied, ApiError> {
-        let call = self.call;
-        let name = self.name;
-        let mut record = self.record;
-        let made = propose(call, intent, OnConflict::Retry, &mut record, |_barrier| {
-            let facts = RequestAttributes::Secret { name, reason: None };
-            Ok((call.authorize(action, Resource::Cluster, facts)?, decide()?))
-        });
-        let made = made.await;
-        if let Ok(Outcome::SecretWritten { version }) = made.as_ref().map(|it| &it.outcome) {
-            let approval = record.order.take().map(|note| format!(" {note}"));
-            record.order = Some(format!("version={version}{}", approval.unwrap_or_default()));
+        if lowers_limit {
+            let _authorized = authorize(call, Action::DeleteSecret, name)?;
         }
-        let (made, _durable) = call.finish(record, made).await?;
-        Ok(made)
-    }
+        Ok(command)
+    };
+
+    let change = Change::new(call, "ConfigureSecret", name, None);
+    let made = change.write(&intent, Action::PutSecret, decide).await?;
+    Ok(ConfigureSecretResponse {
+        secret: made.secret,
+        applied: made.applied,
+    })
 }
 
 /// The command that adds `value` to `former`; `rules` are those that generated it.
@@ -211,26 +188,21 @@ fn new_version(
     value: &[u8],
     rules: Option<PasswordRules>,
 ) -> Result<Command, ApiError> {
-    let mut author = call.caller.id.id().to_owned();
     let is_application = call.caller.role == Role::App;
-    if is_application {
-        author.insert_str(0, APPLICATION_AUTHOR);
-        if call.node.replica.read(Index::is_secret_reserve_reached) {
-            return Err(ApiError::invalid(
-                "the cluster's secrets have 192 MiB, and the rest is reserved for operators; \
-                 nothing was stored. Delete some first",
-            ));
+    let next = call.node.replica.read(|index| {
+        if !PutSecret::accepts_name(index, name) {
+            return Err(Refusal::FormatNewer.into());
         }
-    }
-    // A database needs the keys of its old data.
-    let mut versions = former.versions.iter();
-    if is_application || versions.any(|it| it.author.starts_with(APPLICATION_AUTHOR)) {
-        check_no_version_deleted(former)?;
-    }
-    let next = call
-        .node
-        .replica
-        .read(|index| index.next_secret_version(former));
+        if is_application {
+            check_reserves(index, name)?;
+        }
+        // A database needs the keys of its old data.
+        if is_application || former.is_written_by_application() {
+            check_no_version_displaced(index, name)?;
+        }
+        Ok::<_, ApiError>(index.next_secret_version(former))
+    })?;
+
     let path = RecordPath::secret(name, next.ok_or(Refusal::TooLarge)?);
     let now_ms = sys::clock::wall_ms();
     Ok(Command::PutSecret(Box::new(PutSecret {
@@ -239,19 +211,66 @@ fn new_version(
         sealed: call.node.crypto.seal_record(&path, 1, now_ms, value)?,
         rules,
         owner: owner.to_owned(),
-        author,
+        author: author(call),
     })))
 }
 
-/// Refuses a further version that would delete an earlier one.
-fn check_no_version_deleted(former: &SecretRecord) -> Result<(), ApiError> {
-    if former.versions.len() < VERSIONS_MAX {
+/// Refuses a write whose author has not seen the present value. After a rotation that is not
+/// confirmed, some clients know the current version and others the newest.
+fn check_expected(index: &Index, name: &str, expected: Option<u32>) -> Result<(), ApiError> {
+    let secret = index.secret(name).ok();
+    let present = secret.map_or([0, 0], |it| [it.current_version(), it.newest_version()]);
+    let is_required = secret.is_some() && index.secret_details(name).cas_required;
+
+    match expected {
+        // Vault's clients search for the beginning of this message.
+        None if is_required => Err(ApiError::invalid(
+            "check-and-set parameter required for this call: the secret has cas_required, so name \
+             the version that you expect; nothing was stored",
+        )),
+        Some(version) if !present.contains(&version) => Err(ApiError::new(
+            Reason::Conflict,
+            "the secret's newest version is not the expected one; nothing was stored",
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Refuses a further version that would displace an earlier one, unless `max_versions` permits it.
+fn check_no_version_displaced(index: &Index, name: &str) -> Result<(), ApiError> {
+    let count = index.secret(name).map_or(0, |it| it.versions.len());
+    if count < VERSIONS_MAX || index.secret_details(name).max_versions != 0 {
         return Ok(());
     }
     Err(ApiError::invalid(
         "the secret has 16 versions, and an application may need each of them; nothing was stored. \
-         Delete a version that is no longer needed",
+         Delete a version that is no longer needed, or set max_versions: in the agent's \
+         metadata/PATH, or with `ward secret edit NAME --max-versions N`",
     ))
+}
+
+/// Refuses an application the space that operators need to replace a leaked value.
+fn check_reserves(index: &Index, name: &str) -> Result<(), ApiError> {
+    let full = if index.is_secret_reserve_reached() {
+        "the cluster's secrets have 192 MiB"
+    } else if index.is_reserve_of_secret_reached(name) {
+        "this secret has 12 MiB"
+    } else {
+        return Ok(());
+    };
+    Err(ApiError::invalid(format!(
+        "{full}, and the rest is reserved for operators; nothing was stored. Deleted and displaced \
+         versions count for seven days, or until an operator runs `ward secret erase`"
+    )))
+}
+
+/// The operator's id, or `app:ID`.
+fn author(call: &RequestContext) -> String {
+    let id = call.caller.id.id();
+    if call.caller.role == Role::App {
+        return format!("{}{id}", SecretVersion::APPLICATION_AUTHOR);
+    }
+    id.to_owned()
 }
 
 /// Checks a value, and returns what replaces it in its request.
@@ -262,17 +281,21 @@ fn fingerprint(call: &RequestContext, name: &str, value: &[u8]) -> Result<Bytes,
     Ok(Bytes::copy_from_slice(&fingerprint))
 }
 
-/// The record of a secret; one without versions if there is none.
+/// The record that a new version is added to. That of a removed secret has only its counters.
 fn stored(call: &RequestContext, name: &str) -> SecretRecord {
-    let replica = &call.node.replica;
-    replica.read(|index| index.secret_record(name).cloned().unwrap_or_default())
+    call.node.replica.read(|index| {
+        index
+            .secret(name)
+            .cloned()
+            .unwrap_or_else(|_| SecretRecord {
+                revision: index.secret_revision(name),
+                last_version: index.secret_record(name).map_or(0, |it| it.last_version),
+                ..SecretRecord::default()
+            })
+    })
 }
 
-fn described(call: &RequestContext, name: &str) -> Option<Secret> {
-    Some(secret_message(name, &stored(call, name)))
-}
-
-fn written_version(made: &Applied) -> Result<u32, ApiError> {
+fn written_version(made: &Changed) -> Result<u32, ApiError> {
     let Outcome::SecretWritten { version } = made.outcome else {
         return Err(ApiError::internal(
             "a secret was written with another outcome",
@@ -280,14 +303,3 @@ fn written_version(made: &Applied) -> Result<u32, ApiError> {
     };
     Ok(version)
 }
-
-fn check(name: &str, owner: &str) -> Result<(), ApiError> {
-    check_name(name).and(check_owner(owner)).map_err(invalid)
-}
-
-fn invalid(error: common::error::Error) -> ApiError {
-    ApiError::invalid(error.message())
-}
-
-/// How an author begins that is an application. No operator's id has a colon.
-const APPLICATION_AUTHOR: &str = "app:";

@@ -3,4 +3,6 @@
 //! No audit record, approval or error has a value.
 
 pub(crate) mod changes;
+pub(crate) mod deletion;
 pub(crate) mod list;
+pub(crate) mod write;

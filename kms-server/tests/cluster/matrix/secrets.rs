@@ -12,6 +12,7 @@ pub(super) fn request(method: &str) -> Option<Vec<u8>> {
             name,
             version: 0,
             reason: "test".into(),
+            current: false,
         }
         .encode_to_vec(),
         "PutSecret" => admin::PutSecretRequest {
@@ -38,6 +39,26 @@ pub(super) fn request(method: &str) -> Option<Vec<u8>> {
         }
         .encode_to_vec(),
         "DeleteSecret" => admin::DeleteSecretRequest {
+            name,
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "DeleteSecretVersions" => admin::DeleteSecretVersionsRequest {
+            name,
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "UndeleteSecret" => admin::UndeleteSecretRequest {
+            name,
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "EraseSecret" => admin::EraseSecretRequest {
+            name,
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "ConfigureSecret" => admin::ConfigureSecretRequest {
             name,
             ..Default::default()
         }
