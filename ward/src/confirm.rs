@@ -80,17 +80,13 @@ pub(crate) fn confirm_seal() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Confirms that a secret, or one of its versions, is deleted.
-pub(crate) fn confirm_secret(name: &str, version: Option<u32>) -> Result<(), Failure> {
+/// Confirms that versions of a secret are deleted or erased.
+pub(crate) fn confirm_secret(verb: &str, name: &str, effect: &str) -> Result<(), Failure> {
     if !is_at_terminal() {
         return Ok(());
     }
-    let what = version.map_or("no version".to_owned(), |it| format!("version {it}"));
-    let verb = version.map_or("can", |_| "cannot");
-    print_note(format_args!(
-        "After this {what} of {name} {verb} be read. Only earlier backups have it."
-    ));
-    confirm("delete", name)
+    print_note(effect);
+    confirm(verb, name)
 }
 
 /// Prints what each device is, and how many connections it has.

@@ -67,6 +67,9 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
         ("SetOperatorRoles", _) => "change the roles of a person",
         ("ReleaseDevice", _) => "release a contained device",
         ("ScheduleDestruction", _) => "destroy a key",
+        ("UndeleteSecret", _) => "bring deleted versions of a secret back",
+        ("EraseSecret", _) => "erase deleted versions of a secret, which cannot be undone",
+        ("ConfigureSecret", _) => "change how many versions a secret retains, or its notes",
         _ => {
             let text = request.chars().flat_map(|letter| {
                 let blank = letter.is_uppercase().then_some(' ');

@@ -314,6 +314,9 @@ const PHRASES: &[(&str, &str, &str)] = &[
     ("GenerateSecret", SECRET, "generated one of its passwords"),
     ("ReadSecret", SECRET, "read one of its passwords"),
     ("DeleteSecret", SECRET, "deleted one of its passwords"),
+    ("DeleteSecretVersions", SECRET, "deleted one of its passwords"),
+    ("UndeleteSecret", SECRET, "brought one of its passwords back"),
+    ("EraseSecret", SECRET, "erased one of its deleted passwords"),
 ];
 
 #[cfg(test)]

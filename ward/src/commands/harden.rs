@@ -238,8 +238,8 @@ const REMAINS: &[&str] = &[
     "Read archives with a reason, and use keys that belong to no application: a use of a key \
      cannot wait for an approval. `ward quota add` limits how much.",
     "Overwrite a secret that is not below app/, and read those that a policy already grants. \
-     Overwriting one 16 times destroys all its earlier versions: keys/harden.md has a rule that \
-     makes PutSecret take two.",
+     Overwriting one 16 times erases its earlier versions after seven days: keys/harden.md has a \
+     rule that makes PutSecret take two.",
     "Save a backup. It opens only with a seal, so keep seals away from administrators.",
 ];
 

@@ -1,4 +1,4 @@
-//! `ward key destroy` and `ward key destruction`.
+//! `ward key destroy` and `ward key destruction`, and the erasure of deleted secrets.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -168,6 +168,39 @@ fn the_key_of_a_held_device_is_destroyed_only_after_its_release() {
     let object = wait_for("an archived message", || listed(&stack).into_iter().next());
     let id = object["object_id"].as_str().unwrap();
     assert_prints(stack.ward(&["archive", "get", id]), &["MSH|"]);
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_deleted_secret_is_erased_only_after_seven_days_of_confirmed_time() {
+    let Some(clock) = WallClock::find() else {
+        return;
+    };
+    let mut stack = Stack::new(&["--nodes", "1"]);
+    stack.set_clock(clock.fixed_at_start());
+    stack.start();
+    for name in ["needed", "obsolete"] {
+        stack.json(&["secret", "add", name, "--generate"]);
+        stack.json(&["secret", "remove", name]);
+    }
+
+    stack.stop();
+    stack
+        .clock()
+        .set(Offset::Ahead(Duration::from_hours(8 * 24)));
+    stack.start();
+    wait_postponed(&stack, "deleted versions of secrets (2)");
+    stack.json(&["secret", "undelete", "needed"]);
+
+    stack.json(&["cluster", "confirm-time"]);
+    wait_for("the erasure", || {
+        (stack.json(&["secret", "list", "--deleted"]) == json!([])).then_some(())
+    });
+    assert_eq!(
+        stack.reason(&["secret", "undelete", "obsolete"]),
+        "OBJECT_NOT_FOUND"
+    );
+    assert_eq!(stack.json(&["secret", "show", "needed"])["version"], 1);
 }
 
 /// Waits until one thing is postponed, for this reason alone.

@@ -70,6 +70,50 @@ fn upgrade_nodes(release: &str) {
     assert!(written.keys.len() > 10, "{}", written.keys.len());
 }
 
+#[test]
+#[ignore = "release-check: other versions"]
+fn the_removal_of_a_secret_can_be_undone_once_the_last_node_is_upgraded() {
+    let Some(released) = &builds::find(builds::THIRD) else {
+        return;
+    };
+    let mut nodes = Nodes::by(released, 3);
+    let upgrade = |nodes: &mut Nodes, number| {
+        nodes.stop(number);
+        nodes.start(number, Path::new(WARD));
+        nodes.until_healthy(3, 1);
+    };
+    let secret = |nodes: &Nodes, line: &str| {
+        let mut tool = Command::new(WARD);
+        tool.args(["--output", "json", "secret"])
+            .args(line.split(' '));
+        tool.env("WARD_HOME", nodes.operator()).output().unwrap()
+    };
+    let is_undoable = |nodes: &Nodes, name: &str| {
+        let removed = assert_prints(secret(nodes, &format!("remove {name}")), &[]);
+        serde_json::from_str::<serde_json::Value>(&removed).unwrap()["undoable"] == true
+    };
+    for name in ["early", "late"] {
+        nodes.json(&["secret", "add", name, "--generate"]);
+    }
+
+    upgrade(&mut nodes, 1);
+    lead(&nodes, 1);
+    assert!(!is_undoable(&nodes, "early"));
+    for line in ["add app/db/a= --generate", "edit late --max-versions 1"] {
+        let refused = secret(&nodes, line).stderr;
+        assert!(String::from_utf8_lossy(&refused).contains("VERSION_NEWER"));
+    }
+
+    upgrade(&mut nodes, 2);
+    upgrade(&mut nodes, 3);
+    wait_for("the format to be raised", || {
+        (nodes.status()?["format_version"].as_u64()? > 12).then_some(())
+    });
+    assert!(is_undoable(&nodes, "late"));
+    assert_prints(secret(&nodes, "undelete late"), &["late"]);
+    assert!(!secret(&nodes, "undelete early").status.success());
+}
+
 /// The first release has one seal file, one term and no erase key.
 #[test]
 #[ignore = "release-check: other versions"]

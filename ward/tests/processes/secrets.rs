@@ -60,7 +60,14 @@ fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
     std::fs::remove_file(&input).unwrap();
     nodes.json(&["secret", "rotate", PUMP]);
     let generated = get(&nodes, &[]);
+    nodes.json(&["secret", "remove", PUMP]);
+    let hidden_since = |nodes: &Nodes| {
+        let shown = nodes.json(&["secret", "show", PUMP, "--deleted"]);
+        shown["hidden_versions"][0]["hidden"].to_string()
+    };
+    let removed = hidden_since(&nodes);
     nodes.json(&["backup", "save", &backup]);
+    nodes.json(&["secret", "undelete", PUMP]);
     nodes.kill(1);
     nodes.start(1, Path::new(WARD));
     assert_eq!(get(&nodes, &["--version", "1"]), value);
@@ -83,6 +90,8 @@ fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
     new.json(&[&["init", "--restore", &backup], &folders[..]].concat());
     new.start(101, Path::new(WARD));
     new.until_healthy(1, 0);
+    assert_ne!(hidden_since(&new), removed, "the seven days begin again");
+    new.json(&["secret", "undelete", PUMP]);
     assert_eq!(get(&new, &["--version", "1"]), value);
     assert_eq!(get(&new, &[]), generated);
     let lost = new.ward(&["secret", "get", PUMP, "--version", "3", "--reason", "test"]);
@@ -141,6 +150,20 @@ fn a_script_puts_rotates_confirms_lists_and_deletes() {
     assert_eq!(mode & 0o777, 0o600);
     nodes.json(&["secret", "delete", PUMP]);
     assert_eq!(listed(&[]), 0);
+
+    assert_eq!(listed(&["--deleted"]), 1);
+    let shown = nodes.ward(&["secret", "show", PUMP, "--deleted"]);
+    assert_prints(shown, &["removed, erased after"]);
+    nodes.json(&["secret", "erase", PUMP, "--version", "1"]);
+    let back = nodes.json(&["secret", "undelete", PUMP]);
+    assert_eq!(back["versions"][0]["version"], 2);
+    assert_eq!(back["owner"], "Lab");
+    assert_eq!(get(&nodes, &[]), value);
+
+    let readable = nodes.ward(&["secret", "erase", PUMP]);
+    assert_refused(&readable, "OBJECT_NOT_FOUND", "ward secret remove");
+    let limited = nodes.ward(&["secret", "edit", PUMP, "--max-versions", "2"]);
+    assert_prints(limited, &["max versions: 2"]);
 }
 
 #[test]
@@ -152,6 +175,7 @@ fn mistakes_are_refused_with_a_remedy_and_without_the_value() {
     let invalid = "INVALID_ARGUMENT";
     for (line, reason, remedy) in [
         (format!("put a={CANARY}"), invalid, "a secret's name"),
+        (format!("put a/b={CANARY}"), invalid, "NAME=VALUE"),
         (format!("put a --file {large}"), invalid, "48 KiB"),
         ("put a".into(), invalid, "empty"),
         ("put a --pin".into(), invalid, "add --generate"),

@@ -1,5 +1,6 @@
 //! `ward secret …`.
 
+mod deletion;
 mod get;
 mod grant;
 mod input;
@@ -12,17 +13,16 @@ use std::time::Duration;
 use clap::{Args, Subcommand, value_parser};
 use common::secret::{check_name, check_owner};
 use kms_client::Client;
-use kms_client::model::SecretWritten;
+use kms_client::model::{SecretSettingsChange, SecretWritten};
 
 use self::rules::RuleArguments;
-use self::view::{DeletedView, ListView, SecretView, WrittenView};
+use self::view::{ListView, SecretView, WrittenView};
 use crate::arguments::GlobalOptions;
 use crate::backup_wait;
 use crate::client::client;
-use crate::confirm::confirm_secret;
 use crate::duration;
-use crate::error::Failure;
-use crate::output::{print, print_change};
+use crate::error::{Failure, Reason};
+use crate::output::{Format, print, print_change};
 
 /// What to do with secrets.
 #[derive(Debug, Subcommand)]
@@ -43,7 +43,13 @@ pub(crate) enum SecretVerb {
     List(ListArguments),
     /// Show the versions and rules of a secret, without values.
     #[command(alias = "versions")]
-    Show(NameArgument),
+    Show {
+        #[command(flatten)]
+        secret: NameArgument,
+        /// Also the versions that can be brought back, and a secret that has no others.
+        #[arg(long)]
+        deleted: bool,
+    },
     /// Generate a new version by the secret's rules; the version in use remains readable.
     ///
     /// Then read the new value with `get`, set it on the device, and record that with `confirm`.
@@ -63,14 +69,12 @@ pub(crate) enum SecretVerb {
         #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
         version: u32,
     },
-    /// Change who is responsible for a secret; that grants nothing.
+    /// Change who is responsible for a secret, or how many versions it retains.
     Edit {
         #[command(flatten)]
         secret: NameArgument,
-        /// A person or a team.
-        #[arg(long, value_name = "TEXT",
-              value_parser = clap::builder::NonEmptyStringValueParser::new())]
-        owner: String,
+        #[command(flatten)]
+        change: EditArguments,
     },
     /// The released spelling of `edit --owner`.
     #[command(hide = true)]
@@ -81,7 +85,7 @@ pub(crate) enum SecretVerb {
         #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
         owner: String,
     },
-    /// Delete a secret with all its versions.
+    /// Delete a secret with all its versions; `undelete` undoes it for seven days.
     #[command(disable_version_flag = true, alias = "delete")]
     Remove {
         #[command(flatten)]
@@ -89,6 +93,26 @@ pub(crate) enum SecretVerb {
         /// Only this version, which is not the one in use.
         #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
         version: Option<u32>,
+    },
+    /// Bring deleted or displaced versions back under their numbers.
+    #[command(disable_version_flag = true)]
+    Undelete {
+        #[command(flatten)]
+        secret: NameArgument,
+        /// This version; may be repeated [default: those of the last deletion].
+        #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
+        version: Vec<u32>,
+    },
+    /// Erase deleted and displaced versions now, instead of after seven days. It cannot be undone.
+    ///
+    /// Readable versions remain: `remove` them first. Earlier backups still have the values.
+    #[command(disable_version_flag = true)]
+    Erase {
+        #[command(flatten)]
+        secret: NameArgument,
+        /// Only this version; may be repeated.
+        #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
+        version: Vec<u32>,
     },
     /// Permit somebody to read secrets, by a policy. No role may read them without one.
     Grant(grant::GrantArguments),
@@ -122,6 +146,19 @@ pub(crate) struct PutArguments {
     rules: RuleArguments,
 }
 
+/// What to change. One at a time, since each may need an approval of its own.
+#[derive(Args, Debug)]
+#[group(required = true, multiple = false)]
+pub(crate) struct EditArguments {
+    /// A person or a team.
+    #[arg(long, value_name = "TEXT",
+          value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    owner: Option<String>,
+    /// Let each write displace the oldest versions beyond N; 0 removes this setting.
+    #[arg(long, value_name = "N")]
+    max_versions: Option<u32>,
+}
+
 /// Which secrets.
 #[derive(Args, Debug)]
 pub(crate) struct ListArguments {
@@ -133,6 +170,9 @@ pub(crate) struct ListArguments {
     /// Only those whose newest version is not confirmed to be in use.
     #[arg(long)]
     unconfirmed: bool,
+    /// Only those with versions that can be brought back, including removed secrets.
+    #[arg(long)]
+    deleted: bool,
     /// Only those of this owner.
     #[arg(long, value_name = "TEXT")]
     owner: Option<String>,
@@ -149,7 +189,17 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
         }
         SecretVerb::Get(arguments) => get::run(&client, format, arguments).await,
         SecretVerb::List(arguments) => print(format, &list(&client, arguments).await?),
-        SecretVerb::Show(secret) => {
+        SecretVerb::Show {
+            secret,
+            deleted: true,
+        } => {
+            let secret = client.describe_any_secret(&secret.name).await?;
+            print(format, &SecretView::with_hidden_rows(secret))
+        }
+        SecretVerb::Show {
+            secret,
+            deleted: false,
+        } => {
             let secret = client.describe_secret(&secret.name).await?;
             print(format, &SecretView::of(secret))
         }
@@ -164,17 +214,18 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
             let change = format!("{}: version {version} is recorded as in use", secret.name);
             print_change(format, &SecretView::of(updated.await?), change)
         }
-        SecretVerb::Edit { secret, owner } | SecretVerb::SetOwner { secret, owner } => {
-            let updated = client.update_secret(&secret.name, None, Some(&owner));
-            let change = format!("{}: the owner is {owner}", secret.name);
-            print_change(format, &SecretView::of(updated.await?), change)
+        SecretVerb::Edit { secret, change } => edit(&client, format, &secret.name, change).await,
+        SecretVerb::SetOwner { secret, owner } => {
+            set_owner(&client, format, &secret.name, &owner).await
         }
         SecretVerb::Remove { secret, version } => {
-            let name = secret.name;
-            check_name(&name)?;
-            confirm_secret(&name, version)?;
-            client.delete_secret(&name, version).await?;
-            print(format, &DeletedView { name, version })
+            deletion::remove(&client, format, secret.name, version).await
+        }
+        SecretVerb::Undelete { secret, version } => {
+            deletion::undelete(&client, format, &secret.name, &version).await
+        }
+        SecretVerb::Erase { secret, version } => {
+            deletion::erase(&client, format, secret.name, version).await
         }
         SecretVerb::Grant(arguments) => {
             print(format, &grant::run(global, &client, arguments).await?)
@@ -187,6 +238,7 @@ async fn put(client: &Client, arguments: PutArguments) -> Result<SecretWritten, 
     let owner = arguments.owner.as_deref();
     // Before anybody types a value.
     check_name(name)?;
+    check_no_assignment(name)?;
     check_owner(owner.unwrap_or_default())?;
     if arguments.generate {
         let rules = arguments.rules.for_secret(client, name).await?;
@@ -197,19 +249,72 @@ async fn put(client: &Client, arguments: PutArguments) -> Result<SecretWritten, 
     Ok(client.put_secret(name, &value, owner).await?)
 }
 
+/// Refuses `NAME=VALUE`, which would put the value into lists and the audit log. Padding of base64
+/// is no value, and applications choose their own names.
+fn check_no_assignment(name: &str) -> Result<(), Failure> {
+    if name.starts_with("app/") || !name.trim_end_matches('=').contains('=') {
+        return Ok(());
+    }
+    let sentence = "a secret's name is not NAME=VALUE: `ward secret add NAME` asks for the value";
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+}
+
+async fn set_owner(
+    client: &Client,
+    format: Format,
+    name: &str,
+    owner: &str,
+) -> Result<(), Failure> {
+    let updated = client.update_secret(name, None, Some(owner)).await?;
+    let change = format!("{name}: the owner is {owner}");
+    print_change(format, &SecretView::of(updated), change)
+}
+
+async fn edit(
+    client: &Client,
+    format: Format,
+    name: &str,
+    arguments: EditArguments,
+) -> Result<(), Failure> {
+    if let Some(owner) = &arguments.owner {
+        return set_owner(client, format, name, owner).await;
+    }
+
+    // Settings create a secret, which a mistyped name must not.
+    if client.describe_any_secret(name).await?.removed {
+        let sentence = format!("the secret is deleted; first run `ward secret undelete {name}`");
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    let mut settings = SecretSettingsChange::default();
+    settings.max_versions = arguments.max_versions;
+    let updated = client.configure_secret(name, settings).await?;
+
+    let change = match updated.max_versions {
+        0 => format!("{name}: max_versions is not set"),
+        limit => format!("{name}: each write displaces the oldest versions beyond {limit}"),
+    };
+    print_change(format, &SecretView::of(updated), change)
+}
+
 async fn list(client: &Client, arguments: ListArguments) -> Result<ListView, Failure> {
     let prefix = arguments.prefix.unwrap_or_default();
-    let secrets = client.list_secrets(&prefix).await?;
+    let secrets = if arguments.deleted {
+        client.list_all_secrets(&prefix).await?
+    } else {
+        client.list_secrets(&prefix).await?
+    };
     let total = secrets.len();
     let is_listed = |secret: &SecretView| {
         let owner = arguments.owner.as_ref();
         arguments.older_than.is_none_or(|age| secret.age() >= age)
             && !(arguments.unconfirmed && secret.is_confirmed())
+            && (!arguments.deleted || secret.hidden_count > 0)
             && owner.is_none_or(|owner| owner.to_lowercase() == secret.owner.to_lowercase())
     };
     let secrets = secrets.into_iter().map(SecretView::of).filter(is_listed);
     Ok(ListView {
         secrets: secrets.collect(),
         total,
+        counts_hidden: arguments.deleted,
     })
 }
