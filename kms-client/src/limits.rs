@@ -83,7 +83,7 @@ pub(crate) const MEMBER_BACKOFF_RESET: Duration = Duration::from_secs(30);
 /// How long one call waits for a containment to be complete.
 pub const CONTAINMENT_WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// The most leases a data-key cache holds.
+/// The most leases a data-key cache holds, apart from pinned ones.
 pub const LEASES_MAX: usize = 4096;
 
 /// How many changes of keys without their names may arrive while a lease is fetched by name; with
@@ -95,6 +95,16 @@ pub const LEASE_FETCHES_MAX: usize = 16;
 
 /// How long after a failed fetch the next one begins by itself.
 pub const LEASE_RETRY: Duration = Duration::from_millis(250);
+
+/// A sweep starts fetches for pinned leases until so many are under way. That limits their rate,
+/// and how many are before the fetch for a waiting caller.
+pub(crate) const PINNED_FETCHES_MAX: usize = 512;
+
+/// How long after a failure a pinned lease is fetched again without a caller.
+pub(crate) const PINNED_RETRY: Duration = Duration::from_secs(5);
+
+/// The same after a denial. The cluster audits each, and its watch reports most ends of one.
+pub(crate) const PINNED_RETRY_DENIED: Duration = Duration::from_mins(30);
 
 /// How often unused leases are checked.
 pub const LEASE_SWEEP: Duration = Duration::from_secs(1);

@@ -14,7 +14,10 @@ use sys::task::AbortOnDrop;
 use tokio::sync::watch;
 
 use super::lease::Lease;
-use crate::limits::{LEASE_RETRY, LEASES_MAX, UNNAMED_CHANGES_MAX};
+use crate::limits::{
+    LEASE_RETRY, LEASES_MAX, PINNED_FETCHES_MAX, PINNED_RETRY, PINNED_RETRY_DENIED,
+    UNNAMED_CHANGES_MAX,
+};
 use crate::model::{KeyChange, KeySelector, KeyState};
 
 /// The key and context that a lease is for.
@@ -62,6 +65,9 @@ pub(super) struct Fetch {
 #[derive(Default)]
 struct Entry {
     lease: Option<Arc<Lease>>,
+    /// The key of the last lease. It identifies an event without a name after the lease has ended.
+    key_id: Option<KeyId>,
+    pinned: bool,
     /// Whether the key may have changed unseen since the lease was fetched.
     stale: bool,
     fetch: Option<Fetch>,
@@ -72,11 +78,15 @@ struct Entry {
     unnamed: Vec<KeyId>,
     last_used: Duration,
     retry_at: Duration,
+    /// When a pinned lease is fetched without a caller.
+    fetch_ahead_at: Duration,
 }
 
 #[derive(Default)]
 pub(super) struct Entries {
     map: HashMap<LeaseKey, Entry>,
+    /// How many entries are pinned.
+    pinned: usize,
     /// The cluster's generation, which all leases are of.
     generation: Generation,
     /// Leases that were dropped with the former generation, and are to be fetched again.
@@ -92,9 +102,34 @@ impl Entries {
             return;
         }
         self.generation = generation;
-        let withdraw =
-            |(what, entry): (&LeaseKey, &mut Entry)| entry.withdraw().then(|| what.clone());
+
+        let withdraw = |(what, entry): (&LeaseKey, &mut Entry)| {
+            let had_lease = entry.withdraw();
+            (had_lease && !entry.pinned).then(|| what.clone())
+        };
         self.dropped = self.map.iter_mut().filter_map(withdraw).collect();
+    }
+
+    pub(super) fn pin(&mut self, what: LeaseKey) {
+        let entry = self.map.entry(what).or_default();
+        if !entry.pinned {
+            entry.pinned = true;
+            self.pinned += 1;
+        }
+    }
+
+    pub(super) fn unpin(&mut self, what: &LeaseKey) {
+        if let Some(entry) = self.map.get_mut(what)
+            && entry.pinned
+        {
+            entry.pinned = false;
+            self.pinned -= 1;
+        }
+    }
+
+    pub(super) fn pinned_leases(&self) -> usize {
+        let is_leased = |entry: &&Entry| entry.pinned && entry.lease.is_some();
+        self.map.values().filter(is_leased).count()
     }
 
     /// Reserves an object under the lease, if there is one with room for it.
@@ -153,6 +188,9 @@ impl Entries {
         if entry.invalidations != invalidations || entry.unnamed.contains(&lease.key_id()) {
             return false;
         }
+
+        entry.key_id = Some(lease.key_id());
+        entry.fetch_ahead_at = lease.renew_ahead_at();
         entry.lease = Some(Arc::new(lease));
         entry.stale = false;
         entry.fetch = None;
@@ -160,21 +198,38 @@ impl Entries {
         true
     }
 
-    /// Records a failed fetch. A lease stays while the cluster cannot be reached; a refusal ends
-    /// it.
+    /// Records a failed fetch. Only a denial ends the lease.
     pub(super) fn fail(&mut self, what: &LeaseKey, now: Duration, error: &Error) {
+        let reason = error.reason();
+        let was_denied = self.refusal(&what.key).is_some_and(is_denial);
+
         let entry = self.entry(what, now);
         entry.fetch = None;
         entry.retry_at = now + LEASE_RETRY;
-        if error.reason().may_pass() {
-            self.refusals.remove(&what.key);
+
+        if is_denial(reason) {
+            entry.lease = None;
+            entry.fetch_ahead_at = now + PINNED_RETRY_DENIED;
+            self.note_refusal(&what.key, reason);
             return;
         }
-        entry.lease = None;
-        if self.refusals.len() >= LEASES_MAX {
+
+        entry.fetch_ahead_at = now + PINNED_RETRY;
+        if was_denied {
+            return;
+        }
+        if reason.may_pass() {
+            self.refusals.remove(&what.key);
+        } else {
+            self.note_refusal(&what.key, reason);
+        }
+    }
+
+    fn note_refusal(&mut self, key: &KeySelector, reason: Reason) {
+        if self.refusals.len() >= self.capacity() {
             self.refusals.clear();
         }
-        self.refusals.insert(what.key.clone(), error.reason());
+        self.refusals.insert(key.clone(), reason);
     }
 
     pub(super) fn refusal(&self, key: &KeySelector) -> Option<Reason> {
@@ -182,50 +237,55 @@ impl Entries {
     }
 
     /// Drops the leases of a changed key; answers which are worth fetching again at once.
-    pub(super) fn withdraw(&mut self, change: &KeyChange) -> Vec<LeaseKey> {
+    pub(super) fn withdraw(&mut self, change: &KeyChange, now: Duration) -> Vec<LeaseKey> {
         let mut dropped = Vec::new();
+        let mut disabled = Vec::new();
+
         for (what, entry) in &mut self.map {
             let named_otherwise = change.name.is_empty() || what.is_by_alias();
             if named_otherwise && entry.fetch.is_some() {
                 entry.note_unnamed(change.key_id);
             }
-            let of_the_key = entry
-                .lease
-                .as_ref()
-                .is_some_and(|lease| lease.key_id() == change.key_id);
-            if !of_the_key && !what.is_about(change) {
+            if named_otherwise && entry.key_id.is_none() {
+                // It may be the key that has been denied from the start.
+                entry.fetch_ahead_at = entry.fetch_ahead_at.min(now + PINNED_RETRY);
+            }
+            if entry.key_id != Some(change.key_id) && !what.is_about(change) {
                 continue;
             }
-            if entry.withdraw() && change.state == KeyState::Enabled {
-                dropped.push(what.clone());
+
+            let had_lease = entry.withdraw();
+            if change.state == KeyState::Enabled {
+                self.refusals.remove(&what.key);
+                dropped.extend(had_lease.then(|| what.clone()));
+            } else if entry.pinned {
+                entry.fetch_ahead_at = now + PINNED_RETRY_DENIED;
+                disabled.push(what.key.clone());
             }
+        }
+
+        for key in disabled {
+            self.note_refusal(&key, Reason::KeyDisabled);
         }
         dropped
     }
 
-    /// Notes that any key may have changed unseen; answers which leases there are to be checked.
-    pub(super) fn mark_all_stale(&mut self) -> Vec<LeaseKey> {
+    /// Notes that any key may have changed unseen; answers which leases to fetch now.
+    pub(super) fn mark_all_stale(&mut self, now: Duration) -> Vec<LeaseKey> {
         for entry in self.map.values_mut() {
             entry.mark_stale();
         }
-        self.stale_leases()
+        self.due(now)
     }
 
-    /// Drops what has outlived its age, and forgets what nobody asks for; answers which leases are
-    /// still to be checked.
+    /// Drops what has outlived its age, and forgets what nobody asks for; answers which leases to
+    /// fetch now.
     pub(super) fn sweep(&mut self, now: Duration) -> Vec<LeaseKey> {
-        for entry in self.map.values_mut() {
-            if entry
-                .lease
-                .as_ref()
-                .is_some_and(|lease| lease.is_too_old(now))
-            {
-                entry.lease = None;
-            }
-        }
-        self.map
-            .retain(|_, entry| entry.lease.is_some() || entry.fetch.is_some());
-        self.stale_leases()
+        self.map.retain(|_, entry| {
+            entry.lease.take_if(|lease| lease.is_too_old(now));
+            entry.pinned || entry.lease.is_some() || entry.fetch.is_some()
+        });
+        self.due(now)
     }
 
     /// Whether a lease of this key that is not too old is under an older version than this.
@@ -236,13 +296,34 @@ impl Entries {
         })
     }
 
-    fn stale_leases(&mut self) -> Vec<LeaseKey> {
-        let dropped = std::mem::take(&mut self.dropped);
-        let stale = self
-            .map
-            .iter()
-            .filter(|(_, entry)| entry.stale && entry.lease.is_some());
-        stale.map(|(what, _)| what.clone()).chain(dropped).collect()
+    /// The leases to fetch without a caller: the most urgent pinned ones, and all others that are
+    /// stale.
+    fn due(&mut self, now: Duration) -> Vec<LeaseKey> {
+        let mut due = std::mem::take(&mut self.dropped);
+        let mut pinned = Vec::new();
+        let mut running = 0;
+
+        for (what, entry) in &self.map {
+            if entry.fetch.is_some() {
+                running += 1;
+            } else if entry.pinned && now >= entry.fetch_ahead_at {
+                let renew_at = entry.lease.as_deref().map(Lease::renew_ahead_at);
+                pinned.push((renew_at, what));
+            } else if !entry.pinned && entry.stale && entry.lease.is_some() {
+                due.push(what.clone());
+            }
+        }
+
+        // Missing leases come first, then the oldest: frequent resyncs leave none behind.
+        pinned.sort_unstable_by_key(|(renew_at, _)| *renew_at);
+        pinned.truncate(PINNED_FETCHES_MAX.saturating_sub(running));
+
+        due.extend(pinned.into_iter().map(|(_, what)| what.clone()));
+        due
+    }
+
+    fn capacity(&self) -> usize {
+        LEASES_MAX + self.pinned
     }
 
     #[cfg(test)]
@@ -251,7 +332,7 @@ impl Entries {
     }
 
     fn entry(&mut self, what: &LeaseKey, now: Duration) -> &mut Entry {
-        if self.map.len() >= LEASES_MAX && !self.map.contains_key(what) {
+        if self.map.len() >= self.capacity() && !self.map.contains_key(what) {
             self.evict_oldest();
         }
         let entry = self.map.entry(what.clone()).or_default();
@@ -260,7 +341,8 @@ impl Entries {
     }
 
     fn evict_oldest(&mut self) {
-        let oldest = self.map.iter().min_by_key(|(_, entry)| entry.last_used);
+        let unpinned = self.map.iter().filter(|(_, entry)| !entry.pinned);
+        let oldest = unpinned.min_by_key(|(_, entry)| entry.last_used);
         if let Some(what) = oldest.map(|(what, _)| what.clone()) {
             self.map.remove(&what);
         }
@@ -287,6 +369,23 @@ impl Entry {
     fn mark_stale(&mut self) {
         self.invalidations += 1;
         self.retry_at = Duration::ZERO;
+        self.fetch_ahead_at = Duration::ZERO;
         self.stale = true;
     }
+}
+
+/// Whether the cluster has decided against the key or the caller. A broken node or a wrong clock
+/// decides nothing, although it may last until somebody acts.
+pub(super) fn is_denial(reason: Reason) -> bool {
+    let is_fault = matches!(
+        reason,
+        Reason::CertificateExpired
+            | Reason::CertificateForeign
+            | Reason::Internal
+            | Reason::NodeRemoved
+            | Reason::NotInitialised
+            | Reason::Storage
+            | Reason::StorageFull
+    );
+    !is_fault && !reason.may_pass()
 }

@@ -3,6 +3,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use common::backoff::jitter;
 use envelope::context::EncryptionContext;
 use envelope::id::{DataKeyId, KeyId, KeyVersion};
 use envelope::secret::SecretKey;
@@ -18,6 +19,7 @@ pub struct Lease {
     limits: CacheLimits,
     /// On the clock that also runs while the machine sleeps; the age counts from here.
     sent_at: Duration,
+    renew_ahead_at: Duration,
     used: Mutex<Used>,
 }
 
@@ -35,12 +37,15 @@ impl Lease {
         limits: CacheLimits,
         sent_at: Duration,
     ) -> Self {
+        let age_part = RENEW_AHEAD_LATEST - RENEW_AHEAD_SPREAD * jitter();
+
         Self {
             key,
             key_id,
             key_version,
             limits,
             sent_at,
+            renew_ahead_at: sent_at + limits.max_age.mul_f64(age_part),
             used: Mutex::default(),
         }
     }
@@ -119,6 +124,11 @@ impl Lease {
             || used.bytes >= self.limits.max_bytes / 2
     }
 
+    /// When its successor is fetched if it is pinned.
+    pub(super) fn renew_ahead_at(&self) -> Duration {
+        self.renew_ahead_at
+    }
+
     pub(super) fn is_too_old(&self, now: Duration) -> bool {
         now.saturating_sub(self.sent_at) >= self.limits.max_age
     }
@@ -139,6 +149,13 @@ impl archive::kms::Lease for Lease {
         Self::refund(self, bytes);
     }
 }
+
+/// The part of its maximum age at which a pinned lease is renewed at the latest, so that the
+/// successor has arrived at half of it.
+const RENEW_AHEAD_LATEST: f64 = 0.49;
+
+/// It is renewed earlier by up to this part, so that leases that began together drift apart.
+const RENEW_AHEAD_SPREAD: f64 = 0.04;
 
 #[cfg(test)]
 mod tests {

@@ -21,7 +21,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{MissedTickBehavior, interval};
 
-use self::entries::{Entries, Fetch, FetchResult, LeaseKey};
+use self::entries::{Entries, Fetch, FetchResult, LeaseKey, is_denial};
 pub use self::lease::Lease;
 use crate::client::{Client, KeyStream, Watch};
 use crate::limits::{FAULT_LINE_PERIOD, LEASE_FETCHES_MAX, LEASE_SWEEP};
@@ -32,6 +32,7 @@ use crate::model::{DataKeyKind, DataKeys, KeySelector, WatchEvent, WatchEventKin
 /// - A lease serves until its age (counted from its request on, also while the machine
 ///   sleeps), its objects or its bytes are used up. At half of any of them a successor is fetched
 ///   in the background.
+/// - A [pinned](Self::pin) lease is also renewed while nobody uses it.
 /// - When its key is rotated or disabled, a lease is dropped at once, and wiped when the last
 ///   object begun under it is done.
 /// - When events may have been missed, each lease is stale: its successor is fetched at once, and
@@ -111,6 +112,14 @@ impl DataKeyCache {
         self.shared.lock().holds_older(now, key_id, version)
     }
 
+    /// Whether the cluster denies data keys of this key, as far as is known: the key is disabled,
+    /// say, or the caller may not use it. An outage or a fault of the cluster is no denial, and
+    /// ends none.
+    #[must_use]
+    pub fn is_denied(&self, key: &KeySelector) -> bool {
+        self.refusal(key).is_some_and(is_denial)
+    }
+
     /// Why the cluster refused the last fetch for this key, if it did.
     #[must_use]
     pub fn refusal(&self, key: &KeySelector) -> Option<Reason> {
@@ -122,6 +131,26 @@ impl DataKeyCache {
     pub fn prefetch(&self, key: &KeySelector, context: &EncryptionContext) {
         let what = LeaseKey::new(key, context);
         self.shared.fetch_if_needed(&what, true);
+    }
+
+    /// Holds a lease ready until [`unpin`](Self::unpin), so that half of its age is left whenever
+    /// an outage of the cluster begins. May be called from any thread.
+    ///
+    /// Pinned leases are never evicted, so the caller must limit their number. Those that nobody
+    /// uses are fetched in the background, a few hundred a second.
+    pub fn pin(&self, key: &KeySelector, context: &EncryptionContext) {
+        self.shared.lock().pin(LeaseKey::new(key, context));
+    }
+
+    /// Lets a lease end with its age unless it is used.
+    pub fn unpin(&self, key: &KeySelector, context: &EncryptionContext) {
+        self.shared.lock().unpin(&LeaseKey::new(key, context));
+    }
+
+    /// Counts the pinned leases that are there.
+    #[must_use]
+    pub fn pinned_leases(&self) -> usize {
+        self.shared.lock().pinned_leases()
     }
 }
 
@@ -234,15 +263,16 @@ impl Shared {
     }
 
     fn apply(self: &Arc<Self>, event: &WatchEvent) {
+        let now = sys::clock::boottime();
         let to_fetch = match &event.kind {
-            WatchEventKind::KeyChanged(change) => self.lock().withdraw(change),
-            WatchEventKind::Resync => self.lock().mark_all_stale(),
+            WatchEventKind::KeyChanged(change) => self.lock().withdraw(change, now),
+            WatchEventKind::Resync => self.lock().mark_all_stale(now),
             WatchEventKind::DeviceChanged(_) | WatchEventKind::Heartbeat { .. } => return,
         };
         self.fetch_all(to_fetch);
     }
 
-    /// Drops leases that are too old, and replaces stale ones even if no caller uses them.
+    /// Drops leases that are too old, and replaces stale and pinned ones without a caller.
     fn sweep(self: &Arc<Self>, now: Duration) {
         let to_fetch = self.lock().sweep(now);
         self.fetch_all(to_fetch);

@@ -1,5 +1,6 @@
 //! The cache against a source and events made by hand.
 
+mod pinned;
 mod restore;
 
 use std::sync::atomic::{AtomicU32, Ordering};
