@@ -9,16 +9,22 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use crate::crash::{self, Point};
+use crate::disk::with_reserve;
 use crate::durable;
 
 /// Puts `bytes` at `path` so that, whenever the power goes, the file is the old one or the new
 /// one, whole; when this returns, it is the new one. `mode` is set exactly, whatever the umask.
+/// On a full disk it uses the process's [reserve](with_reserve).
 ///
 /// # Errors
 ///
 /// The error of the file system, with the path. The old file is then unchanged; only where its
 /// directory could not be synced, the new one may have replaced it, perhaps not durably.
 pub fn write_atomic(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
+    with_reserve(directory_of(path), is_full, || replace(path, bytes, mode))
+}
+
+fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     let (temporary, file) = create_temporary(path, mode)?;
     let written = write_and_rename(file, &temporary, path, bytes, mode);
     if written.is_err() {

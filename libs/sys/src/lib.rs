@@ -9,6 +9,7 @@
 //!
 //! * Files that survive a power cut: `file.rs`
 //! * Syncs, and what follows a failed one: `durable.rs`
+//! * Free space, and the reserve for a full disk: `disk/`
 //! * Files that others must not read: `private_file.rs`
 //! * Escaping for terminals: `terminal.rs`
 
@@ -16,6 +17,7 @@ pub mod alloc;
 pub mod clock;
 pub mod connect;
 pub mod crash;
+pub mod disk;
 pub mod durable;
 pub mod ethernet;
 pub mod file;
