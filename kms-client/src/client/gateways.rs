@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use common::disk::DiskReport;
 use common::error::Error;
 use common::generation::Generation;
 use net::identity::Incarnation;
@@ -90,7 +91,7 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<Lease, Error> {
-        Ok(self.request_lease(condition, &[], false).await?.0)
+        Ok(self.request_lease(condition, &[], &[], false).await?.0)
     }
 
     /// As [`renew_lease_with_condition`](Self::renew_lease_with_condition), for a program that
@@ -103,21 +104,22 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<(Lease, Option<String>), Error> {
-        self.renew_lease_with_floating(condition, &[]).await
+        self.renew_lease_with_host(condition, &[], &[]).await
     }
 
     /// As [`renew_member_lease`](Self::renew_member_lease), and reports the gateway's floating
-    /// addresses with its condition.
+    /// addresses and disks with its condition.
     ///
     /// # Errors
     ///
     /// As [`renew_lease`](Self::renew_lease).
-    pub async fn renew_lease_with_floating(
+    pub async fn renew_lease_with_host(
         &self,
         condition: Option<&GatewayCondition>,
         floating: &[FloatingReport],
+        disks: &[DiskReport],
     ) -> Result<(Lease, Option<String>), Error> {
-        self.request_lease(condition, floating, true).await
+        self.request_lease(condition, floating, disks, true).await
     }
 
     /// Returns the gateways that report that their host has this floating address.
@@ -134,6 +136,7 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
         floating: &[FloatingReport],
+        disks: &[DiskReport],
         knows_groups: bool,
     ) -> Result<(Lease, Option<String>), Error> {
         // Stored before each attempt is sent; the answer belongs to the last one.
@@ -143,7 +146,7 @@ impl Client {
             sent_at_ns.store(now_ns, Ordering::Relaxed);
             let request = v1::RenewLeaseRequest {
                 generation: attempt.generation.number(),
-                condition: condition.map(|condition| condition_to_wire(condition, floating)),
+                condition: condition.map(|condition| condition_to_wire(condition, floating, disks)),
                 knows_groups,
             };
             async move {

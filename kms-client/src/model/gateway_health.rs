@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use common::disk::DiskReport;
 use ward_proto::v1;
 
 /// The condition of a gateway when it last got a lease.
@@ -67,6 +68,7 @@ impl GatewayHealth {
 pub(crate) fn condition_to_wire(
     condition: &GatewayCondition,
     floating: &[FloatingReport],
+    disks: &[DiskReport],
 ) -> v1::GatewayCondition {
     let milliseconds = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let address = |report: &FloatingReport| v1::FloatingAddress {
@@ -82,6 +84,7 @@ pub(crate) fn condition_to_wire(
 
     v1::GatewayCondition {
         floating: floating.iter().map(address).collect(),
+        disks: disks.iter().map(v1::DiskSpace::from).collect(),
         archive_without_store: condition.archive_without_store,
         ready: condition.ready,
         devices: condition.devices,

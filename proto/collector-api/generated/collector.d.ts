@@ -74,6 +74,15 @@ declare namespace collector {
     written_ms: number;
     is_for_class: boolean;
   }
+  interface DiskSpace {
+    folder: string;
+    free_bytes: number;
+    total_bytes: number;
+    free_inodes: number;
+    total_inodes: number;
+    time_left_s: number | null;
+    observed_s: number;
+  }
   interface Equipment {
     manufacturer: string;
     model: string;
@@ -239,6 +248,7 @@ declare namespace collector {
     siem: SiemDestination[];
     firewalls: Firewall[];
     loss_warning: string | null;
+    disks: DiskSpace[];
   }
   interface Host {
     address: string;

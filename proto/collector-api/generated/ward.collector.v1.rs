@@ -2447,6 +2447,35 @@ pub struct GetCollectorStatusResponse {
     /// `warnings` that says so. Older collectors never set it.
     #[prost(string, optional, tag = "9")]
     pub loss_warning: ::core::option::Option<::prost::alloc::string::String>,
+    /// The disks that it writes to; empty for older collectors.
+    #[prost(message, repeated, tag = "15")]
+    pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
+}
+/// The file system of a folder that a process writes to.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DiskSpace {
+    /// What the folder is for, such as `data`. It is no path.
+    #[prost(string, tag = "1")]
+    pub folder: ::prost::alloc::string::String,
+    /// What a process without privileges can still write.
+    #[prost(uint64, tag = "2")]
+    pub free_bytes: u64,
+    /// Used and free bytes; 0 if there is no recent measurement.
+    #[prost(uint64, tag = "3")]
+    pub total_bytes: u64,
+    /// How many more files fit.
+    #[prost(uint64, tag = "4")]
+    pub free_inodes: u64,
+    /// 0 if the number of files has no limit.
+    #[prost(uint64, tag = "5")]
+    pub total_inodes: u64,
+    /// Seconds until it is full; absent if it was not seen to fill.
+    #[prost(uint64, optional, tag = "6")]
+    pub time_left_s: ::core::option::Option<u64>,
+    /// The seconds of history behind that forecast; 0 if there are too few for one.
+    #[prost(uint64, tag = "7")]
+    pub observed_s: u64,
 }
 /// A gateway that has reported.
 #[derive(serde::Serialize)]

@@ -24,6 +24,7 @@ pub mod alarm;
 pub mod alert;
 mod client;
 mod device_table;
+mod disk_space;
 pub mod event;
 mod evidence;
 pub mod fact;

@@ -8,6 +8,7 @@
 //! check in the file of its subject.
 
 mod backups;
+mod disks;
 mod floating;
 mod gateways;
 mod nodes;
@@ -22,12 +23,13 @@ use std::collections::BTreeMap;
 use common::status::Status;
 use common::text::first_of;
 
+pub use self::disks::{ClusterDisks, disk_verdict};
 pub use self::floating::{UnassignedAddresses, holders};
 pub use self::gateways::gateway_runs;
 pub use self::problem::{
     BackupCoverage, FailingNode, GatewayFault, NAMES_SHOWN, NodeFault, Problem, Severity,
 };
-pub use self::verdict::{Subject, Verdict};
+pub use self::verdict::{DiskOwner, Subject, Verdict};
 pub use crate::v1::Ailment as NodeFaultKind;
 use crate::v1::GetClusterStatusResponse;
 
@@ -36,6 +38,7 @@ use crate::v1::GetClusterStatusResponse;
 pub struct Health {
     verdicts: BTreeMap<Subject, Verdict>,
     backup_coverage: Option<BackupCoverage>,
+    disks: ClusterDisks,
 }
 
 impl Health {
@@ -43,15 +46,18 @@ impl Health {
     #[must_use]
     pub fn assess(status: &GetClusterStatusResponse, now_ms: u64) -> Self {
         let backups = status.backups.as_ref();
+        let disks = disks::reported(status);
 
         let mut verdicts = BTreeMap::new();
         verdicts.extend(nodes::assess(status));
         verdicts.extend(gateways::assess(status));
+        verdicts.extend(disks::assess(status, &disks));
         verdicts.extend(backups::assess(status, now_ms));
         verdicts.extend(seals::assess(status));
 
         Self {
             verdicts,
+            disks,
             backup_coverage: backups.map(|backups| backups::coverage(backups, now_ms)),
         }
     }
@@ -81,6 +87,11 @@ impl Health {
     #[must_use]
     pub fn backup_coverage(&self) -> Option<BackupCoverage> {
         self.backup_coverage
+    }
+
+    #[must_use]
+    pub fn disks(&self) -> &ClusterDisks {
+        &self.disks
     }
 
     /// The verdict on a gateway, also on one that has never announced itself.

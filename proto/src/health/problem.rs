@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
+use common::disk::{DISK_REMEDY, DiskReport};
 use common::text::{counted, first_of};
 use common::time::rounded;
 
@@ -60,6 +61,10 @@ pub enum Problem {
     /// The gateway's only fault is that it cannot check its firewall rules.
     FirewallUnconfirmed(Vec<GatewayFault>),
 
+    /// One of these disks of a process has little space or time left.
+    DiskLow(Vec<DiskReport>),
+    DiskFull(Vec<DiskReport>),
+
     BackupsUnreported,
     NoVerifiedBackup(BackupCoverage),
     UnsavedChanges(BackupCoverage),
@@ -110,6 +115,7 @@ impl Problem {
             | Self::GroupUnserved
             | Self::LeaseExpired(_)
             | Self::GatewayFailing(_)
+            | Self::DiskFull(_)
             | Self::NoVerifiedBackup(_)
             | Self::BackupFailing { .. }
             | Self::SealedByHand { .. }
@@ -129,6 +135,7 @@ impl Problem {
             Self::NodeCatchingUp { .. }
             | Self::DeletionsPostponed(_)
             | Self::GatewayStartsOrStops
+            | Self::DiskLow(_)
             | Self::UnsavedChanges(_)
             | Self::UnsavedKeys { .. }
             | Self::NoBackupSchedule
@@ -149,6 +156,7 @@ impl Problem {
                 "run `ward backup save --out FILE` and `ward backup verify FILE`"
             }
             Self::SealedByHand { .. } => "no key is used until `ward unseal`",
+            Self::DiskLow(_) | Self::DiskFull(_) => DISK_REMEDY,
             Self::CheckFailed { remedy, .. } => remedy,
             _ => "",
         }
@@ -182,6 +190,7 @@ impl fmt::Display for Problem {
             Self::ConditionUnreported => "has a lease",
             Self::GatewayStartsOrStops => "starting or stopping",
             Self::GatewayFailing(all) | Self::FirewallUnconfirmed(all) => &joined(all, "; "),
+            Self::DiskLow(all) | Self::DiskFull(all) => &joined(all, "; "),
 
             Self::BackupsUnreported => "the node that answered is too old to report backups",
             Self::NoVerifiedBackup(coverage)
@@ -336,7 +345,10 @@ fn unsaved_keys(names: &[String], more: u64) -> String {
     }
 }
 
-fn joined(parts: impl IntoIterator<Item = impl fmt::Display>, separator: &str) -> String {
+pub(super) fn joined(
+    parts: impl IntoIterator<Item = impl fmt::Display>,
+    separator: &str,
+) -> String {
     let parts: Vec<_> = parts.into_iter().map(|part| part.to_string()).collect();
     parts.join(separator)
 }
