@@ -122,6 +122,9 @@ pub struct Status {
     pub group: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub floating: Vec<FloatingAddress>,
+    /// Empty from an older process.
+    #[serde(default)]
+    pub disks: Vec<common::disk::DiskReport>,
 }
 
 /// An address that moves between the hosts of an edge group.

@@ -132,6 +132,14 @@ pub(crate) fn offline_time_left(seconds: u64) {
     gauge!("ward_offline_time_left_seconds").set(seconds as f64);
 }
 
+pub(crate) fn disks(reports: &[common::disk::DiskReport]) {
+    for disk in reports {
+        for (name, value) in disk.gauges() {
+            gauge!(name, "folder" => disk.folder.clone()).set(value);
+        }
+    }
+}
+
 pub(crate) fn order_acknowledged(outcome: &'static str) {
     counter!("ward_containment_acknowledgements_total", "outcome" => outcome).increment(1);
 }
@@ -174,6 +182,10 @@ pub(crate) fn accept_failed() {
 /// When the certificate that expires first does so, in ms since 1970.
 pub(crate) fn certificate_expires(not_after_ms: u64) {
     gauge!("ward_certificate_expires_seconds").set(not_after_ms as f64 / 1000.0);
+}
+
+pub(crate) fn leased_devices(count: usize) {
+    gauge!("ward_archive_leased_devices").set(count as f64);
 }
 
 pub(crate) fn reloaded(taken: bool) {

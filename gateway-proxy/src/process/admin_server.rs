@@ -188,6 +188,7 @@ impl AdminState {
             time_left: now.time_left,
             group: self.device_table.group(),
             floating: self.health.floating_addresses(),
+            disks: self.health.disks(),
             cluster_routes: self.routes.borrow().state(&self.health),
             reporting: self.reporting.load().as_ref().map(|it| it.status()),
         }

@@ -103,6 +103,7 @@ impl ContainmentSync {
             follower,
             answer_files: AnswerFiles::new(config),
         };
+        containment.health().watch_disks(config);
         containment.health().set_host_names(config);
         containment.health().set_required_rules(config);
         containment.load_saved();
@@ -209,9 +210,10 @@ impl SyncTasks {
             let reports_condition = self.reports_condition.load(Ordering::Relaxed);
             let condition = reports_condition.then(|| self.health.condition());
             let floating = self.health.floating_reports();
+            let disks = self.health.disks();
             let renewed = self
                 .client
-                .renew_lease_with_floating(condition.as_ref(), &floating);
+                .renew_lease_with_host(condition.as_ref(), &floating, &disks);
             let pause = match renewed.await {
                 Ok((lease, group)) => {
                     if self.device_table.set_group(group) {

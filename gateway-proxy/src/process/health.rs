@@ -5,10 +5,13 @@
 //! one that the KMS does not know, except that it is named.
 
 mod addresses;
+mod cause;
+mod disks;
 mod floating;
 mod level;
 mod link;
 mod progress;
+mod stores;
 #[cfg(test)]
 mod tests;
 
@@ -19,6 +22,7 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use archive::writer::{Lack, SegmentFolder};
+use common::disk::DiskMonitor;
 use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
 use common::status::Status;
@@ -26,6 +30,7 @@ use kms_client::model::{GatewayCondition, GatewayFault};
 use routes::EntryName;
 
 use self::addresses::{Extent, ListenAddresses, Lost};
+use self::cause::{AT_RISK, Cause, NOT_SERVED};
 use self::floating::Observations;
 pub(crate) use self::level::Level;
 pub(crate) use self::progress::{GatewayState, Progress};
@@ -34,7 +39,7 @@ use crate::admin::{Fault, TimeLeft};
 use crate::admission::{DeviceTable, Leave};
 use crate::config::Config;
 use crate::edge::{EdgeRoutes, Floating, UnservedReason};
-use crate::firewall::{BridgeFault, DroppedTraffic, RequiredRules, RulesCheck, RulesFault};
+use crate::firewall::{RequiredRules, RulesCheck, RulesFault};
 use crate::limits::{HEALTH_INTERVAL, NAME_RETRY_INTERVAL};
 use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
@@ -62,8 +67,10 @@ struct Shared {
     host_names: ArcSwap<HostNames>,
     required_rules: ArcSwap<RequiredRules>,
     archive: ArcSwapOption<SegmentFolder>,
+    state_fault: ArcSwapOption<String>,
     archive_without_store: AtomicBool,
     data_keys: ArcSwapOption<KmsDataKeys>,
+    disks: DiskMonitor,
     /// Why the KMS granted no lease at the last request.
     no_lease: ArcSwapOption<NoLease>,
     /// Since when each fault has been there, on `CLOCK_BOOTTIME`.
@@ -88,29 +95,6 @@ pub(crate) struct Condition {
     pub(crate) time_left: Option<TimeLeft>,
 }
 
-/// Why something is not done for a device.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Cause {
-    Revoked,
-    Firewall(RulesFault),
-    /// A box's host drops traffic that has no route.
-    BridgeBlocked,
-    NoBackstop,
-    NoLease,
-    Unknown,
-    NoCertificate,
-    CertificateExpired,
-    NoCore,
-    SomeCores,
-    NoRoute(Extent),
-    NoAddress(Extent),
-    /// Of the archive, and whether the device is blocked for that.
-    Archive(Lack, bool),
-    StaleAddress,
-    /// A floating address cannot move to or from this host.
-    NoFailover,
-}
-
 impl Health {
     pub(crate) fn new(device_table: DeviceTable, devices: HashSet<DeviceId>) -> Self {
         Self(Arc::new(Shared {
@@ -127,8 +111,10 @@ impl Health {
             host_names: ArcSwap::default(),
             required_rules: ArcSwap::default(),
             archive: ArcSwapOption::empty(),
+            state_fault: ArcSwapOption::empty(),
             archive_without_store: AtomicBool::new(false),
             data_keys: ArcSwapOption::empty(),
+            disks: DiskMonitor::default(),
             no_lease: ArcSwapOption::empty(),
             since: Mutex::default(),
         }))
@@ -136,6 +122,10 @@ impl Health {
 
     pub(crate) fn progress(&self) -> &Progress {
         &self.0.progress
+    }
+
+    pub(crate) fn routed_devices(&self) -> Arc<HashSet<DeviceId>> {
+        self.0.devices.load_full()
     }
 
     /// The settings name these devices now.
@@ -303,7 +293,11 @@ impl Health {
         let bridge = rules.is_bridge_blocked.then_some(Cause::BridgeBlocked);
         let backstop = rules.lacks_backstop.then_some(Cause::NoBackstop);
         let failover = self.lacks_failover().then_some(Cause::NoFailover);
-        [bridge, backstop, failover].into_iter().flatten()
+        let stores = self.store_faults().map(|(cause, _)| cause);
+        [bridge, backstop, failover]
+            .into_iter()
+            .flatten()
+            .chain(stores)
     }
 
     fn listener_fault(&self, device: &DeviceId) -> Option<Cause> {
@@ -399,6 +393,7 @@ impl Health {
             self.0.lost_addresses.store(Arc::new(lost));
             let now = self.check();
             telemetry::ready(now.readiness.is_good());
+            telemetry::disks(&self.disks());
             self.observe_floating(&now);
             telemetry::offline_time_left(self.time_left().map_or(0, |left| left.first_s));
             for cause in Cause::ALL {
@@ -450,6 +445,9 @@ impl Health {
     }
 
     fn sentence(&self, cause: Cause, devices: &[&DeviceId]) -> String {
+        if let Some((_, sentence)) = self.store_faults().find(|(found, _)| *found == cause) {
+            return sentence.to_string();
+        }
         if let (Cause::Archive(Lack::DataKey, _), Some(keys)) = (cause, &*self.0.data_keys.load())
             && let Some(refusal) = devices.iter().find_map(|it| keys.refusal(it))
         {
@@ -517,163 +515,5 @@ fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
     keys
 }
 
-impl Cause {
-    const ALL: [Self; 27] = [
-        Self::NoBackstop,
-        Self::NoFailover,
-        Self::BridgeBlocked,
-        Self::Firewall(RulesFault::SomeDropped),
-        Self::Firewall(RulesFault::AllDropped),
-        Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)),
-        Self::Firewall(RulesFault::Unconfirmed),
-        Self::Firewall(RulesFault::Unrecorded),
-        Self::Firewall(RulesFault::Missing),
-        Self::Revoked,
-        Self::NoLease,
-        Self::Unknown,
-        Self::NoCertificate,
-        Self::CertificateExpired,
-        Self::StaleAddress,
-        Self::NoCore,
-        Self::SomeCores,
-        Self::NoRoute(Extent::All),
-        Self::NoRoute(Extent::Some),
-        Self::NoAddress(Extent::All),
-        Self::NoAddress(Extent::Some),
-        Self::Archive(Lack::Disk, false),
-        Self::Archive(Lack::Disk, true),
-        Self::Archive(Lack::Space, false),
-        Self::Archive(Lack::Space, true),
-        Self::Archive(Lack::DataKey, false),
-        Self::Archive(Lack::DataKey, true),
-    ];
-
-    /// What it means for the devices.
-    fn effect(self) -> &'static str {
-        match self {
-            Self::Revoked
-            | Self::Firewall(
-                RulesFault::Missing | RulesFault::Bridge(_) | RulesFault::AllDropped,
-            )
-            | Self::NoLease
-            | Self::Unknown
-            | Self::NoCertificate
-            | Self::CertificateExpired
-            | Self::NoCore
-            | Self::NoRoute(Extent::All)
-            | Self::NoAddress(Extent::All)
-            | Self::Archive(_, true) => NOT_SERVED,
-            Self::BridgeBlocked
-            | Self::Firewall(RulesFault::SomeDropped)
-            | Self::SomeCores
-            | Self::NoRoute(Extent::Some)
-            | Self::NoAddress(Extent::Some) => "partly_served",
-            Self::Archive(_, false) => "not_archived",
-            Self::Firewall(RulesFault::Unconfirmed | RulesFault::Unrecorded)
-            | Self::NoBackstop
-            | Self::NoFailover
-            | Self::StaleAddress => AT_RISK,
-        }
-    }
-
-    fn reason(self) -> &'static str {
-        match self {
-            Self::Revoked => "DENIED",
-            Self::Firewall(RulesFault::Unconfirmed) => routes::FIREWALL_UNCONFIRMED,
-            Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)) => "CABLES_SWAPPED",
-            Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => "HOST_FIREWALL",
-            Self::BridgeBlocked => routes::BRIDGE_BLOCKED,
-            Self::NoBackstop => routes::NO_BACKSTOP,
-            Self::Firewall(_) => routes::NO_FIREWALL_RULES,
-            Self::NoFailover => "NO_FAILOVER",
-            Self::NoLease => "NO_LEASE",
-            Self::Unknown => "DEVICE_NOT_FOUND",
-            Self::NoCertificate => "NO_CERTIFICATE",
-            Self::CertificateExpired => "CERTIFICATE_EXPIRED",
-            Self::StaleAddress => "NAME_SERVER_FAILED",
-            Self::NoCore | Self::SomeCores => "CORE_UNREACHABLE",
-            Self::NoRoute(_) => "ROUTE_NOT_APPLIED",
-            Self::NoAddress(_) => routes::ADDRESS_LOST,
-            Self::Archive(Lack::Disk, _) => "ARCHIVE_STALLED",
-            Self::Archive(Lack::Space, _) => "ARCHIVE_FULL",
-            Self::Archive(Lack::DataKey, _) => "NO_DATA_KEY",
-        }
-    }
-
-    /// What is wrong, and what to do.
-    fn explanation(self) -> &'static str {
-        match self {
-            Self::Revoked => "the KMS has revoked this gateway; enrol it again",
-            Self::Firewall(RulesFault::Unconfirmed) => {
-                "nothing checks rules that were loaded by hand; enable ward-gateway-rules-follow"
-            }
-            Self::Firewall(RulesFault::Unrecorded) => {
-                "nothing shows that their firewall rules are loaded, so their packets may pass \
-                    this gateway unencrypted; enable ward-gateway-rules-follow"
-            }
-            Self::Firewall(RulesFault::Bridge(fault)) => fault.explanation(),
-            Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => {
-                DroppedTraffic::REMEDY
-            }
-            Self::BridgeBlocked => DroppedTraffic::BRIDGED_EXPLANATION,
-            Self::NoBackstop => {
-                "its host has no backstop, so it would pass plain text after a flush of nftables; \
-                    restart ward-gateway-rules-follow, and check the modules: sch_ingress and \
-                    cls_bpf with `tc` on a box, xfrm_user on a router"
-            }
-            Self::Firewall(RulesFault::Missing) => {
-                "their firewall rules are not loaded, so their packets pass this gateway \
-                    unencrypted; enable ward-gateway-rules-follow"
-            }
-            Self::NoLease => {
-                "the KMS was unreachable for longer than their offline allowance; check that its \
-                    nodes run, and the network to them"
-            }
-            Self::Unknown => {
-                "the KMS does not know them; enrol them, or correct their names in the settings"
-            }
-            Self::NoCertificate => {
-                "they have no valid certificate yet; check that they are enrolled at this edge, \
-                    and the log"
-            }
-            Self::CertificateExpired => {
-                "the core gateways refuse their certificates as expired; check the clocks of both \
-                    gateways, and that the KMS can renew them"
-            }
-            Self::StaleAddress => {
-                "the name server fails, so the last known addresses are used, for at most a day; \
-                    repair it before this gateway is restarted"
-            }
-            Self::SomeCores => {
-                "only their routes and reverse listeners there are not served; start that core \
-                    gateway, or check the network to it"
-            }
-            Self::NoCore => {
-                "no core gateway of their route answers; start one, or check the network between \
-                    them"
-            }
-            Self::NoFailover => {
-                "keepalived does not check this gateway, or the link to the devices is down; see \
-                    `systemctl status keepalived` and the cable"
-            }
-            Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
-            Self::NoAddress(_) => {
-                "this host no longer has the address that it listens on for them; see `ip address`"
-            }
-            Self::Archive(Lack::Disk, _) => {
-                "the archive's disk is not writable; check the disk, and the log"
-            }
-            Self::Archive(Lack::Space, _) => {
-                "the archive's capacity is used up; raise it, or free space"
-            }
-            Self::Archive(Lack::DataKey, _) => {
-                "the KMS issues no data key for them; check the network to its nodes"
-            }
-        }
-    }
-}
-
-const NOT_SERVED: &str = "not_served";
-const AT_RISK: &str = "at_risk";
 /// Devices that are named of each fault.
 const NAMES_MAX: usize = 10;

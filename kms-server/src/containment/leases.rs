@@ -98,6 +98,9 @@ fn bounded(mut condition: GatewayCondition) -> GatewayCondition {
         .floating
         .retain(|it| it.address.parse::<IpAddr>().is_ok());
     condition.floating.truncate(FLOATING_MAX);
+
+    condition.disks.retain(|disk| is_identifier(&disk.folder));
+    condition.disks.truncate(DISKS_MAX);
     condition
 }
 
@@ -111,6 +114,8 @@ const GATEWAYS_MAX: usize = 4_096;
 const FAULTS_MAX: usize = 32;
 /// Most floating addresses of one gateway.
 const FLOATING_MAX: usize = 256;
+/// Most disks of one gateway.
+const DISKS_MAX: usize = 8;
 /// The longest reason or effect of a fault.
 const FAULT_TEXT_BYTES_MAX: usize = 40;
 
@@ -127,6 +132,7 @@ mod tests {
         let with_faults = |reasons: &[&str]| GatewayCondition {
             archive_without_store: false,
             floating: Vec::new(),
+            disks: Vec::new(),
             ready: false,
             devices: 2,
             faults: reasons

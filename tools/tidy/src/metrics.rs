@@ -7,13 +7,19 @@ use crate::tree::File;
 
 /// The HELP texts of each kind of process, with the crates whose metrics it serves.
 const TEXTS: [(&str, &[&str]); 3] = [
-    ("kms-server/src/node/pages/metrics.txt", &["kms-server"]),
+    (
+        "kms-server/src/node/pages/metrics.txt",
+        &["kms-server", DISKS],
+    ),
     (
         "gateway-proxy/src/process/metrics.txt",
-        &["gateway-proxy", "libs/archive"],
+        &["gateway-proxy", "libs/archive", DISKS],
     ),
-    ("collector/src/process/metrics.txt", &["collector"]),
+    ("collector/src/process/metrics.txt", &["collector", DISKS]),
 ];
+
+/// The metrics of disks, which every process serves.
+const DISKS: &str = "libs/common/src/disk";
 
 const RULES: &str = "deploy/monitoring/ward.rules.yml";
 const RULE_TESTS: &str = "deploy/monitoring/ward.rules.test.yml";

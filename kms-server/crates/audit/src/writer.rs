@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use sys::crash::{self, Point};
+use sys::disk::with_reserve;
 use tokio::sync::{mpsc, oneshot};
 
 use super::chain::ChainHead;
@@ -85,6 +86,7 @@ impl Audit {
         let seen = Arc::new(Mutex::new(WriterProgress::of(&log)));
         let writer = Writer {
             log,
+            dir: config.dir.clone(),
             jobs,
             seen: Arc::clone(&seen),
         };
@@ -109,12 +111,25 @@ impl Audit {
         record: AuditRecord,
     ) -> impl Future<Output = Result<DurableRecord, AuditError>> {
         // Boxed first: the future of every request would otherwise have a copy of it.
-        self.record_boxed(Box::new(record))
+        self.record_boxed(Box::new(record), Urgency::Ordinary)
     }
 
-    async fn record_boxed(&self, record: Box<AuditRecord>) -> Result<DurableRecord, AuditError> {
+    /// As [`record`](Self::record), but on a full disk it uses the process's reserve. For what has
+    /// taken rights away, and cannot be refused any more.
+    pub fn record_urgent(
+        &self,
+        record: AuditRecord,
+    ) -> impl Future<Output = Result<DurableRecord, AuditError>> {
+        self.record_boxed(Box::new(record), Urgency::Urgent)
+    }
+
+    async fn record_boxed(
+        &self,
+        record: Box<AuditRecord>,
+        urgency: Urgency,
+    ) -> Result<DurableRecord, AuditError> {
         let (answer, answered) = oneshot::channel();
-        let job = Job::Record(record, answer);
+        let job = Job::Record(record, Caller { answer, urgency });
         self.queue.send(job).await.map_err(|_| AuditError::Closed)?;
         let sequence = answered.await.map_err(|_| AuditError::Closed)??;
         Ok(DurableRecord { sequence })
@@ -123,7 +138,9 @@ impl Audit {
     /// Queues a record that no answer depends on. It is lost where the queue is full or closed.
     pub fn record_without_waiting(&self, record: Box<AuditRecord>) {
         let (answer, _) = oneshot::channel();
-        if self.queue.try_send(Job::Record(record, answer)).is_err() {
+        let urgency = Urgency::Ordinary;
+        let job = Job::Record(record, Caller { answer, urgency });
+        if self.queue.try_send(job).is_err() {
             tracing::warn!("the record of an abandoned request is not in the audit log");
         }
     }
@@ -214,13 +231,26 @@ impl WriterProgress {
 }
 
 enum Job {
-    Record(Box<AuditRecord>, oneshot::Sender<Result<u64, AuditError>>),
+    Record(Box<AuditRecord>, Caller),
     Checkpoint(oneshot::Sender<Result<(), AuditError>>),
     Close(oneshot::Sender<()>),
 }
 
+/// Who waits for a record.
+struct Caller {
+    answer: oneshot::Sender<Result<u64, AuditError>>,
+    urgency: Urgency,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Urgency {
+    Ordinary,
+    Urgent,
+}
+
 struct Writer {
     log: Log,
+    dir: PathBuf,
     jobs: mpsc::Receiver<Job>,
     seen: Arc<Mutex<WriterProgress>>,
 }
@@ -256,15 +286,28 @@ impl Writer {
         let result = self.log.commit(&batch.records, sign);
         crash::at(Point::AuditSynced);
         self.note(batch.records.len(), &result);
-        for (position, answer) in batch.answers.drain(..).enumerate() {
-            let result = result.clone().map(|first| first + position as u64);
-            // A caller whose deadline passed has given up; its record remains.
-            answer.send(result).unwrap_or(());
+
+        if result.as_ref().is_err_and(is_full) {
+            self.commit_with_reserve(batch.split_urgent());
         }
-        for answer in batch.checkpoints.drain(..) {
-            answer.send(result.clone().map(drop)).unwrap_or(());
+        batch.answer(&result);
+    }
+
+    /// The log still counts as unavailable afterwards: ordinary records would not fit.
+    fn commit_with_reserve(&mut self, mut urgent: Batch) {
+        if urgent.records.is_empty() {
+            return;
         }
-        batch.records.clear();
+
+        let commit = || self.log.commit(&urgent.records, true);
+        let result = with_reserve(&self.dir, is_full, commit);
+        if result.is_ok() {
+            metrics::counter!("ward_audit_records_total").increment(urgent.records.len() as u64);
+        }
+
+        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        seen.update(&self.log);
+        urgent.answer(&result);
     }
 
     fn note(&self, records: usize, result: &Result<u64, AuditError>) {
@@ -290,7 +333,7 @@ impl Writer {
 #[derive(Default)]
 struct Batch {
     records: Vec<AuditRecord>,
-    answers: Vec<oneshot::Sender<Result<u64, AuditError>>>,
+    callers: Vec<Caller>,
     checkpoints: Vec<oneshot::Sender<Result<(), AuditError>>>,
     closed: Option<oneshot::Sender<()>>,
 }
@@ -298,12 +341,46 @@ struct Batch {
 impl Batch {
     fn take(&mut self, job: Job) {
         match job {
-            Job::Record(record, answer) => {
+            Job::Record(record, caller) => {
                 self.records.push(*record);
-                self.answers.push(answer);
+                self.callers.push(caller);
             }
             Job::Checkpoint(answer) => self.checkpoints.push(answer),
             Job::Close(answer) => self.closed = Some(answer),
         }
     }
+
+    /// Moves the urgent records into a batch of their own.
+    fn split_urgent(&mut self) -> Self {
+        let records = std::mem::take(&mut self.records);
+        let callers = std::mem::take(&mut self.callers);
+
+        let mut urgent = Self::default();
+        for (record, caller) in records.into_iter().zip(callers) {
+            let batch = match caller.urgency {
+                Urgency::Ordinary => &mut *self,
+                Urgency::Urgent => &mut urgent,
+            };
+            batch.records.push(record);
+            batch.callers.push(caller);
+        }
+        urgent
+    }
+
+    /// Answers all callers; `result` has the sequence of the first record.
+    fn answer(&mut self, result: &Result<u64, AuditError>) {
+        for (position, caller) in self.callers.drain(..).enumerate() {
+            let result = result.clone().map(|first| first + position as u64);
+            // A caller whose deadline passed has given up; its record remains.
+            caller.answer.send(result).unwrap_or(());
+        }
+        for answer in self.checkpoints.drain(..) {
+            answer.send(result.clone().map(drop)).unwrap_or(());
+        }
+        self.records.clear();
+    }
+}
+
+fn is_full(error: &AuditError) -> bool {
+    matches!(error, AuditError::Disk(cause) if sys::file::is_full(cause))
 }

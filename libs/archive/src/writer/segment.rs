@@ -16,6 +16,7 @@ use envelope::segment::{
     CommitMark, Entry, FlowOpened, SEGMENT_HEADER_BYTES, SegmentHeader, SideCar, SideCarKey,
     append, segment_name, side_car_name,
 };
+use sys::disk::Space;
 
 use super::limits::{COMMIT_BYTES, COMMIT_INTERVAL, COMMIT_KEYS, SEGMENT_KEYS, WRITE_BYTES};
 use super::metrics;
@@ -60,6 +61,8 @@ impl SegmentFile {
         entries: &[u8],
         keys: &[Arc<SideCarKey>],
     ) -> io::Result<Self> {
+        check_headroom(dir, entries.len(), NEW_FILES)?;
+
         let header = SegmentHeader {
             segment_id: SegmentId::random(),
             created_ms: now_ms,
@@ -103,6 +106,8 @@ impl SegmentFile {
 
     /// Writes what of `pending` is not in the file yet, behind the last commit; side-car first.
     pub(super) fn write(&mut self, pending: &[u8], keys: &[Arc<SideCarKey>]) -> io::Result<()> {
+        check_headroom(&self.dir, pending.len() - self.written, 0)?;
+
         self.add_keys(keys)?;
         let at = self.committed + self.written as u64;
         self.file.write_all_at(&pending[self.written..], at)?;
@@ -189,6 +194,20 @@ impl SegmentFile {
     }
 }
 
+/// Fails like a full disk while there is still space for the gateway's state, for the jobs that
+/// upload and delete segments, and for nodes on the same disk. If the disk cannot be measured, the
+/// write itself finds out.
+fn check_headroom(dir: &Path, bytes: usize, new_files: u64) -> io::Result<()> {
+    if Space::of(dir).is_ok_and(|space| !space.fits(bytes as u64, new_files)) {
+        let message = "the disk is nearly full, and the archive leaves the rest; free some space";
+        return Err(io::Error::new(io::ErrorKind::StorageFull, message));
+    }
+    Ok(())
+}
+
+/// A segment and its side-car.
+const NEW_FILES: u64 = 2;
+
 impl PendingTruncation {
     /// Cuts the file back to its last commit.
     pub(super) fn cut(&self) -> io::Result<()> {
@@ -249,6 +268,33 @@ impl SegmentWriter {
     pub(super) fn publish_open_from(&mut self, open_from: FirstOpenSegment) {
         self.open_from = open_from;
         self.release_closed();
+    }
+
+    /// Ends the open segment at its last commit, without using its path. What is pending remains.
+    pub(super) fn leave_segment(&mut self) -> io::Result<()> {
+        if self.truncation.is_some() {
+            let message = "the last segment is not synced: mount its disk, and restart the gateway";
+            return Err(io::Error::other(message));
+        }
+
+        // What was written ahead would be there twice. A disk that is gone has no length.
+        if let Some(segment) = &mut self.segment {
+            let length = segment.file.metadata().map_or(0, |file| file.len());
+            if segment.written > 0 || length > segment.committed {
+                segment.file.set_len(segment.committed)?;
+                segment.written = 0;
+                sys::durable::sync(&segment.file)?;
+            }
+        }
+        self.segment = None;
+        Ok(())
+    }
+
+    /// Sets where the next segment begins, and how large segments grow there.
+    pub(super) fn continue_in(&mut self, dir: &Path, next_sequence: u64, segment_bytes: u64) {
+        self.dir = dir.to_owned();
+        self.next_sequence = next_sequence;
+        self.segment_bytes = segment_bytes;
     }
 
     /// Closes the segment that is written; another one follows.
@@ -324,15 +370,19 @@ impl SegmentWriter {
         Some(self.pending_since? + COMMIT_INTERVAL)
     }
 
+    /// Whether [`write_ahead`](Self::write_ahead) would write now.
+    pub(super) fn is_write_due(&self) -> bool {
+        let written = self.segment.as_ref().map(SegmentFile::written);
+        written.is_some_and(|written| self.pending.len() - written >= WRITE_BYTES)
+    }
+
     /// Writes ahead of the commit once there is enough, so that the disk works while more is
     /// sealed.
     pub(super) fn write_ahead(&mut self) -> io::Result<()> {
-        let Some(segment) = &mut self.segment else {
+        let is_due = self.is_write_due();
+        let Some(segment) = self.segment.as_mut().filter(|_| is_due) else {
             return Ok(());
         };
-        if self.pending.len() - segment.written() < WRITE_BYTES {
-            return Ok(());
-        }
         segment.write_ahead(&self.pending, &self.pending_keys)
     }
 

@@ -6,21 +6,17 @@
 //! removed and the log uses its blocks, also for entries that wait before that write. The file is
 //! created again once there is enough space.
 
-use std::fs::File;
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::io;
+use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-
-use rustix::fs::{FallocateFlags, fallocate};
-use rustix::io::Errno;
 
 use crate::limits::LOG_RESERVE_BYTES;
 
 /// The file, and whether its space is needed.
 #[derive(Debug)]
 pub(crate) struct Reserve {
-    path: PathBuf,
+    space: sys::disk::Reserve,
     /// Until when urgent writes are expected.
     urgent_until: Mutex<Option<Instant>>,
 }
@@ -28,7 +24,7 @@ pub(crate) struct Reserve {
 impl Reserve {
     pub(super) fn new(dir: &Path) -> Self {
         Self {
-            path: dir.join("reserve"),
+            space: sys::disk::Reserve::new(dir.join("reserve"), LOG_RESERVE_BYTES),
             urgent_until: Mutex::default(),
         }
     }
@@ -46,42 +42,22 @@ impl Reserve {
 
     /// Frees the space if an urgent write needs it; returns whether it did.
     pub(super) fn release(&self) -> bool {
-        self.is_needed() && std::fs::remove_file(&self.path).is_ok()
+        self.is_needed() && self.space.release()
     }
 
     pub(crate) fn is_allocated(&self) -> bool {
-        std::fs::metadata(&self.path).is_ok_and(|found| found.len() >= LOG_RESERVE_BYTES)
+        self.space.is_allocated()
     }
 
     /// Reserves the space. Not durable: the next start reserves it again if it is missing.
     pub(crate) fn allocate(&self) -> io::Result<()> {
-        let taken = File::create(&self.path).and_then(take);
-        if taken.is_err() {
-            // Half a reserve is of no use, and others need the space.
-            drop(std::fs::remove_file(&self.path));
-        }
-        taken
+        self.space.allocate()
     }
 
     fn until(&self) -> MutexGuard<'_, Option<Instant>> {
         // Replaced in one step.
         let until = self.urgent_until.lock();
         until.unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-fn take(mut file: File) -> io::Result<()> {
-    match fallocate(&file, FallocateFlags::empty(), 0, LOG_RESERVE_BYTES) {
-        Err(Errno::OPNOTSUPP) => {
-            let zeros = vec![0; 1024 * 1024];
-            let mut left = LOG_RESERVE_BYTES;
-            while left > 0 {
-                file.write_all(&zeros)?;
-                left = left.saturating_sub(zeros.len() as u64);
-            }
-            Ok(())
-        }
-        taken => Ok(taken?),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Makes the index of a closed segment by reading it once, out of the page cache, which it then
 //! leaves.
 
+use std::io;
 use std::path::Path;
 
 use envelope::segment::{Summary, index_name, segment_name};
@@ -37,11 +38,17 @@ pub(super) fn summary(
     if let Some(at) = scanned.damaged_at {
         tracing::error!(sequence, at, "a segment is damaged: restore it from a copy");
     }
-    let written = scanned
-        .index
-        .map(|index| sys::file::write_atomic(&dir.join(index_name(sequence)), &index, 0o600));
+    let written = scanned.index.map(|index| store(dir, sequence, &index));
     if let Some(Err(error)) = written {
         tracing::warn!(sequence, %error, "a segment has no index: the next start makes it");
     }
     Some(scanned.summary)
+}
+
+/// An index can be large and is made again, so it must not use the reserve of the gateway's state.
+fn store(dir: &Path, sequence: u64, index: &[u8]) -> io::Result<()> {
+    if sys::disk::Space::of(dir).is_ok_and(|space| space.free_bytes < index.len() as u64) {
+        return Err(io::ErrorKind::StorageFull.into());
+    }
+    sys::file::write_atomic(&dir.join(index_name(sequence)), index, 0o600)
 }
