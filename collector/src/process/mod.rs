@@ -74,7 +74,7 @@ async fn run_until(config: Config, stop: LocalBoxFuture<'_, ()>) -> Result<(), E
         never = Box::pin(collector.send_to_siem()) => match never {},
         never = Box::pin(collector.maintain()) => match never {},
         never = Box::pin(collector.follow_findings()) => match never {},
-        never = Box::pin(collector.follow_refusals()) => match never {},
+        never = Box::pin(collector.follow_nodes()) => match never {},
         never = Box::pin(collector.cases.follow(&collector.client)) => match never {},
     };
     if let Err(error) = collector.blocking(Collector::flush).await {

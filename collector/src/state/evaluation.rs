@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use collector_api::v1;
 use common::error::Error;
+use common::reason::Reason;
 use common::time::DAY_MS;
 use findings::Rating;
 use findings::evaluation::{
@@ -28,6 +29,7 @@ use crate::discovery::evidence::stored_hosts;
 use crate::limits::{
     DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN,
 };
+use crate::store::Store;
 use crate::summary::Summaries;
 
 /// The findings, and what they are evaluated from.
@@ -152,16 +154,20 @@ impl Collector {
         }
     }
 
-    /// Evaluates whenever the nodes have refused another identity.
-    pub(crate) async fn follow_refusals(self: &Arc<Self>) -> Infallible {
+    /// Evaluates whenever the nodes have refused another identity, or the state of a disk changes.
+    pub(crate) async fn follow_nodes(self: &Arc<Self>) -> Infallible {
         loop {
             sleep(REFUSALS_POLL).await;
-            self.read_refusals().await;
+            self.poll_nodes().await;
         }
     }
 
-    async fn read_refusals(self: &Arc<Self>) {
-        if self.evaluator.refusals.read(&self.client).await {
+    async fn poll_nodes(self: &Arc<Self>) {
+        let (has_new_refusal, have_disks_changed) = futures::join!(
+            self.evaluator.refusals.read(&self.client),
+            self.disks.read(&self.client)
+        );
+        if has_new_refusal || have_disks_changed {
             self.evaluate_findings(sys::clock::monotonic()).await;
         }
     }
@@ -170,7 +176,7 @@ impl Collector {
     pub(crate) async fn refresh_findings(self: &Arc<Self>) {
         let since = sys::clock::monotonic();
         let read = self.read_declarations_if(|last| last.is_none_or(|it| it.began < since));
-        futures::future::join(read, self.read_refusals()).await;
+        futures::future::join(read, self.poll_nodes()).await;
         self.evaluate_findings(since).await;
     }
 
@@ -312,6 +318,7 @@ impl Collector {
         let input = Input {
             refused: &refused,
             is_refused_current: self.evaluator.refusals.is_current(),
+            disks: &self.disks.latest(),
             hosts: &hosts,
             controls: &declarations.controls,
             snapshot: &Snapshot::join_owned(&declarations.declared, observed),
@@ -323,7 +330,7 @@ impl Collector {
         self.cases.note_last_seen(&input.snapshot.rows, &hosts);
         let update = evaluate(&self.evaluator.register(), &input, patches, &clock);
         if !update.is_empty() {
-            self.writer().store.save_findings(&update, now_ms)?;
+            self.save(|store| store.save_findings(&update, now_ms))?;
         }
         let register = self.evaluator.register.write();
         let mut register = register.unwrap_or_else(PoisonError::into_inner);
@@ -339,10 +346,22 @@ impl Collector {
             ..totals.clone()
         };
         if !is_same_day || counts != *stored {
-            self.writer().store.save_finding_totals(&totals)?;
+            self.save(|store| store.save_finding_totals(&totals))?;
             *stored = totals;
         }
         Ok(())
+    }
+
+    /// Uses the store's reserve if necessary: the finding may be about its own disk.
+    fn save(&self, write: impl Fn(&mut Store) -> Result<(), Error>) -> Result<(), Error> {
+        let mut writer = self.writer();
+        match write(&mut writer.store) {
+            Err(error) if error.reason() == Reason::StorageFull => {
+                writer.store.release_reserve();
+                write(&mut writer.store)
+            }
+            result => result,
+        }
     }
 
     fn export_metrics(&self, totals: &v1::FindingTotals, input: &Input<'_>) {

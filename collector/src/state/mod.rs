@@ -1,5 +1,6 @@
 //! The running collector: its store, its memory and its view of the cluster, shared by all tasks.
 
+mod disks;
 mod evaluation;
 mod feeds;
 mod imports;
@@ -16,9 +17,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 
 use common::confirmed_time::ConfirmedClock;
 use common::error::Error;
+use common::known_store::KnownStore;
 use common::reason::Reason;
 use kms_client::Client;
 
+use self::disks::Disks;
 use self::evaluation::Evaluator;
 use self::writer::{Health, Writer};
 use crate::cluster::access::Access;
@@ -28,10 +31,11 @@ use crate::config::Config;
 use crate::edge_sources::EdgeSources;
 use crate::feeds::{FeedBounds, Feeds};
 use crate::firewalls::Firewalls;
+use crate::known;
 use crate::model::Observations;
 use crate::ports::Ports;
 use crate::siem::Siem;
-use crate::store::{Reader, Store};
+use crate::store::Reader;
 use crate::vendors::Vendors;
 
 /// Everything that requests and background jobs use.
@@ -49,9 +53,11 @@ pub(crate) struct Collector {
     pub(crate) ports: Ports,
     pub(crate) edge_sources: EdgeSources,
     evaluator: Evaluator,
+    disks: Disks,
     /// The time by which it deletes, and whether that has kept something at the last expiry.
     clock: ConfirmedClock,
     is_expiry_postponed: AtomicBool,
+    known_store: KnownStore,
     store_bytes_max: u64,
     observations: RwLock<Observations>,
     /// Dropped before the writer, which then folds the write-ahead log into the file.
@@ -65,7 +71,8 @@ impl Collector {
     /// Opens the store; it does not wait for the cluster.
     pub(crate) fn open(config: &Config, client: Client) -> Result<Self, Error> {
         let vendors = Vendors::load(config.oui_file.as_deref())?;
-        let mut store = Store::open(&config.data_dir, config.store_bytes_max)?;
+        let known_store = known::known_store(config);
+        let mut store = known::open(&known_store, config.store_bytes_max)?;
         let observations = store.load(sys::clock::wall_ms())?;
         let reports = observations.reporters.values().map(|it| it.last_report_ms);
         Ok(Self {
@@ -82,6 +89,8 @@ impl Collector {
             ports: Ports::default(),
             edge_sources: EdgeSources::default(),
             evaluator: Evaluator::new(store.load_findings()?)?,
+            disks: Disks::watch(config),
+            known_store,
             store_bytes_max: config.store_bytes_max,
             observations: RwLock::new(observations),
             reader: Mutex::new(store.reader()?),

@@ -1,6 +1,7 @@
 //! The collector's status, its readiness and its gauges.
 
 use collector_api::v1;
+use common::disk::DiskReport;
 use common::released_text::health::STORE_LOST;
 use common::time::{DAY_MS, is_future};
 use metrics::gauge;
@@ -19,7 +20,12 @@ impl Collector {
         let mut warnings = self.faults();
         let loss_warning = self.loss_warning(now_ms);
         warnings.extend(loss_warning.clone());
+        let store_fault = self.known_store.check().err();
+        warnings.extend(store_fault.map(|fault| self.known_store.sentence(&fault)));
         warnings.extend(self.postponed());
+        let disks = self.disks.own();
+        let low_disks = disks.iter().filter_map(DiskReport::warning);
+        warnings.extend(low_disks.map(|it| format!("The collector's {it}.")));
         let siem = self.siem.status();
         let failing = siem.iter().filter(|destination| destination.is_failing());
         warnings.extend(failing.map(|it| format!("SIEM {}: {}.", it.name, it.error)));
@@ -50,6 +56,7 @@ impl Collector {
             loss_warning,
             siem,
             firewalls,
+            disks: disks.iter().map(Into::into).collect(),
             reporters: reporters.collect(),
         }
     }
@@ -87,6 +94,11 @@ impl Collector {
         let view = self.directory.view().unwrap_or_default();
         self.feeds.update_gauges(status.now_ms);
         status.siem.iter().for_each(siem::update_metrics);
+        for disk in self.disks.own() {
+            for (name, value) in disk.gauges() {
+                gauge!(name, "folder" => disk.folder.clone()).set(value);
+            }
+        }
         let observations = self.observations();
         let devices = observations.devices.iter();
         let since =

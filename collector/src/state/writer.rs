@@ -83,6 +83,7 @@ impl Collector {
             writer.store.release_reserve();
             None
         });
+        writer.store.create_reserve();
         if let Ok(usage) = writer.store.usage() {
             locked(&self.health).usage = usage;
         }

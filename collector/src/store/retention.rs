@@ -4,14 +4,12 @@
 //! Freed pages are used again, and the file does not shrink for a disk that others have filled:
 //! otherwise they could make the collector delete all it has.
 
-use std::fs::OpenOptions;
 use std::ops::Range;
-use std::os::unix::fs::OpenOptionsExt;
 
 use common::confirmed_time::ClockReading;
 use common::error::Error;
 use common::time::{DAY_MS, HOUR_MS, date_and_minute};
-use rustix::fs::{FallocateFlags, fallocate, statvfs};
+use sys::disk::{Reserve, Space};
 
 use super::Store;
 use super::sql::{failed, int, uint};
@@ -64,7 +62,6 @@ impl Store {
                 while self.delete_oldest(detail, dates.clone())?.is_some() {}
             }
         }
-        self.create_reserve();
         Ok(())
     }
 
@@ -109,8 +106,7 @@ impl Store {
 
     /// After a write has found the disk full: frees the reserve and empties the write-ahead log.
     pub(crate) fn release_reserve(&mut self) {
-        // There is none if it was released before.
-        drop(std::fs::remove_file(self.dir.join(RESERVE_FILE)));
+        self.reserve().release();
         self.checkpoint();
     }
 
@@ -153,22 +149,23 @@ impl Store {
         }
     }
 
-    fn create_reserve(&self) {
-        if self.free_bytes() < 2 * RESERVE_BYTES {
+    /// Allocates the reserve, also after it was released, once there is space for it.
+    pub(crate) fn create_reserve(&self) {
+        let reserve = self.reserve();
+        if reserve.is_allocated() || self.free_bytes() < 2 * RESERVE_BYTES {
             return;
         }
-        let mut options = OpenOptions::new();
-        let options = options.create(true).append(true).mode(0o600);
-        let created = options
-            .open(self.dir.join(RESERVE_FILE))
-            .and_then(|file| Ok(fallocate(&file, FallocateFlags::empty(), 0, RESERVE_BYTES)?));
-        if let Err(error) = created {
+        if let Err(error) = reserve.allocate() {
             tracing::debug!(%error, "no disk space is reserved");
         }
     }
 
+    fn reserve(&self) -> Reserve {
+        Reserve::new(self.dir.join(RESERVE_FILE), RESERVE_BYTES)
+    }
+
     fn free_bytes(&self) -> u64 {
-        statvfs(&self.dir).map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize))
+        Space::of(&self.dir).map_or(u64::MAX, |space| space.free_bytes)
     }
 }
 

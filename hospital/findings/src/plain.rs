@@ -114,6 +114,7 @@ const CLAUSES: &[(&str, &str)] = &[
     ("clear-text-service", "it uses a network service that has no encryption"),
     ("cut-off", "a firewall may block its traffic, and nobody has chosen that"),
     ("default-name", "it still has its factory name, so it can be confused with others"),
+    ("disk-space", "a disk of Ward is filling up, so records may soon be lost"),
     ("duplicate-name", "it shares its name with another device, so their data can be mixed up"),
     ("indicator", "its traffic or software matches what others have seen in attacks"),
     ("mds2", "its maker declares that it lacks a basic protection"),

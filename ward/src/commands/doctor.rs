@@ -114,10 +114,21 @@ fn hardening(report: &mut Report, warnings: &[String]) {
 
 fn disk(report: &mut Report, dir: &Path) {
     let shown = dir.display();
-    match rustix::fs::statvfs(dir) {
+    match sys::disk::Space::of(dir) {
+        Err(error) if error.kind() == std::io::ErrorKind::ReadOnlyFilesystem => {
+            report.warn(
+                "disk",
+                format!("{shown} is read-only"),
+                "mount it for writing",
+            );
+        }
         Err(error) => report.fail("disk", format!("{shown}: {error}"), "correct the path"),
-        Ok(facts) => {
-            let free_mib = facts.f_bavail.saturating_mul(facts.f_frsize) >> 20;
+        Ok(space) if space.free_inodes < space.headroom_inodes() => {
+            let finding = format!("{} inodes are free at {shown}", space.free_inodes);
+            report.fail("disk", finding, "delete some files");
+        }
+        Ok(space) => {
+            let free_mib = space.free_bytes >> 20;
             let finding = format!("{free_mib} MiB are free at {shown}");
             match free_mib {
                 0..FREE_MIB_MIN => report.fail("disk", finding, "free some space"),

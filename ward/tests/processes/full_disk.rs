@@ -3,13 +3,18 @@
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
+use sys::disk::Space;
 
 use crate::archive::{listed, send_messages};
-use crate::harness::{Stack, free_address, refused, skip, succeeded, wait_for};
+use crate::console::api::Console;
+use crate::harness::{Stack, files_below, free_address, refused, skip, succeeded, wait_for};
+use crate::readiness::{address, until_printed, until_served};
+use crate::routes::{json_of, run};
 use crate::servers::{Server, mllp};
 
 /// A file system of its own, small and in memory; unmounted when dropped.
@@ -20,7 +25,7 @@ impl SmallDisk {
     pub(crate) fn mount(at: PathBuf) -> Option<Self> {
         std::fs::create_dir_all(&at).unwrap();
         let mut mount = Command::new("mount");
-        mount.args(["-t", "tmpfs", "-o", "size=64m", "ward-test"]);
+        mount.args(["-t", "tmpfs", "-o", "size=64m,nr_inodes=2000", "ward-test"]);
         if mount.arg(&at).status().is_ok_and(|status| status.success()) {
             return Some(Self(at));
         }
@@ -31,7 +36,11 @@ impl SmallDisk {
     /// Writes a file until nothing more fits.
     pub(crate) fn fill(&self) -> PathBuf {
         let path = self.0.join("filler");
-        let mut file = File::create(&path).unwrap();
+        let mut file = File::options()
+            .create(true)
+            .append(true)
+            .open(&path)
+            .unwrap();
         for chunk in [vec![0; 64 * 1024], vec![0; 64]] {
             let error = loop {
                 if let Err(error) = file.write_all(&chunk) {
@@ -41,6 +50,27 @@ impl SmallDisk {
             assert_eq!(error.kind(), ErrorKind::StorageFull);
         }
         path
+    }
+
+    fn space(&self) -> Space {
+        Space::of(&self.0).unwrap()
+    }
+
+    /// Writes a file that leaves so many bytes free.
+    fn leave(&self, free_bytes: u64) -> PathBuf {
+        let path = self.0.join("filler");
+        let bytes = usize::try_from(self.space().free_bytes - free_bytes).unwrap();
+        std::fs::write(&path, vec![0; bytes]).unwrap();
+        path
+    }
+
+    /// Creates empty files until no inode is left, and returns their folder.
+    fn use_all_inodes(&self) -> PathBuf {
+        let dir = self.0.join("empty-files");
+        std::fs::create_dir(&dir).unwrap();
+        let full = (0..).find_map(|number: u32| File::create(dir.join(number.to_string())).err());
+        assert_eq!(full.unwrap().kind(), ErrorKind::StorageFull);
+        dir
     }
 }
 
@@ -118,6 +148,129 @@ fn a_full_disk_stops_writes_and_no_device() {
     stack.stop();
     drop(disk);
     assert!(is_empty(&stack.dir()), "everything was on the small disk");
+}
+
+/// One node and its gateways on a small disk, with the device `mon-1` at `monitor`.
+fn small_stack(server: &Server, monitor: SocketAddr, more: &[&str]) -> Option<(Stack, SmallDisk)> {
+    let route = format!("mon-1:hl7@{monitor}={}", server.address);
+    let mut stack = Stack::new(&[&["--nodes", "1", "--route", &route], more].concat());
+    let disk = SmallDisk::mount(stack.dir())?;
+    stack.start();
+    Some((stack, disk))
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_filling_disk_is_announced_and_the_archive_leaves_space_for_the_node() {
+    let server = Server::hl7();
+    let monitor = free_address();
+    let Some((mut stack, disk)) = small_stack(&server, monitor, &[]) else {
+        return;
+    };
+    stack.wait_for_collector();
+
+    let filler = disk.leave(8 << 20);
+    until_all_warn(&stack);
+
+    let message = mllp(&format!("MSH|^~\\&|MON|{}\r", "x".repeat(100_000)));
+    send_messages(monitor, &vec![message.clone(); 90]);
+    until_printed(&stack, "cluster status", "ARCHIVE_STALLED");
+    json_of(&stack, "key create meanwhile");
+
+    std::fs::remove_file(filler).unwrap();
+    wait_for("all that has waited to be archived", || {
+        (archived_bytes(&stack) == 90 * message.len() as u64).then_some(())
+    });
+    wait_for("the warnings to end", || {
+        let findings = run(&stack, "finding list").stdout;
+        let is_good = json_of(&stack, "cluster status")["disk_status"]["state"] == "good";
+        (is_good && !String::from_utf8_lossy(&findings).contains("a disk")).then_some(())
+    });
+    stack.stop();
+}
+
+/// Waits until statuses, findings, metrics and console name the low disk of each process.
+fn until_all_warn(stack: &Stack) {
+    let config = stack.dir().join("core/gateway.toml");
+    let gateway_status = format!("gateway status --config {}", config.display());
+    for (line, disk) in [
+        ("cluster status", "node-1: data"),
+        ("cluster status", "core: archive"),
+        (&gateway_status, "warning: state"),
+        ("collector status", "collector's data"),
+        ("finding list", "node:1: a"),
+        ("finding list", "gateway:core: a"),
+        ("finding list", "ward:collector: a"),
+    ] {
+        until_printed(stack, line, &format!("{disk} disk is "));
+    }
+
+    for (file, setting, folder) in [
+        ("node-1/node.toml", ["listen", "ops"], "data"),
+        ("core/gateway.toml", ["ops", "listen"], "archive"),
+        ("collector/collector.toml", ["ops", "listen"], "data"),
+    ] {
+        let low = format!("\nward_disk_low{{folder=\"{folder}\"}} 1");
+        until_served(address(stack, file, setting), "/metrics", &[&low]);
+    }
+
+    let console = Console::open(stack);
+    wait_for("the console to warn of four processes", || {
+        let system = console.get("/api/system");
+        let lines = system["disks"].as_array()?.iter();
+        let warnings = lines.filter(|line| line["state"] == "warning" || line["state"] == "bad");
+        (warnings.count() == 4).then_some(())
+    });
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn orders_are_saved_and_audited_while_another_program_takes_every_byte_and_inode() {
+    let server = Server::hl7();
+    let Some((mut stack, disk)) = small_stack(&server, free_address(), &["--collector", "off"])
+    else {
+        return;
+    };
+    json_of(&stack, "key create stolen");
+    // A process reports a disk after it has allocated the reserve.
+    wait_for("all disks to be measured", || {
+        (json_of(&stack, "cluster status")["disk_status"]["state"] == "good").then_some(())
+    });
+
+    let filler = disk.fill();
+    let empty_files = disk.use_all_inodes();
+    for (line, action) in [
+        ("device contain mon-1 --level isolate --yes", "\"Contain"),
+        ("key disable stolen", "\"DisableKey"),
+    ] {
+        wait_for("an audit log that is full", || {
+            disk.fill();
+            let encrypted = stack.ward_with(&["encrypt", "--key", "stolen"], b"x");
+            (!encrypted.status.success()).then_some(())
+        });
+        json_of(&stack, line);
+
+        let log = files_below(&stack.dir().join("node-1/audit"));
+        assert!(log.iter().any(|file| contains(file, action)), "{line}");
+    }
+    for gateway in ["core", "edge"] {
+        let saved = stack.dir().join(gateway).join("containment.toml");
+        wait_for("the saved order", || {
+            contains(&saved, "isolate").then_some(())
+        });
+    }
+
+    std::fs::remove_file(filler).unwrap();
+    std::fs::remove_dir_all(empty_files).unwrap();
+    wait_for("an intact log and a whole reserve", || {
+        let reserve = stack.dir().join("node-1/.reserve").metadata().ok()?;
+        (run(&stack, "audit verify").status.success() && reserve.len() == 2 << 20).then_some(())
+    });
+    stack.stop();
+}
+
+fn contains(file: &Path, text: &str) -> bool {
+    std::fs::read_to_string(file).is_ok_and(|content| content.contains(text))
 }
 
 /// Bytes to the service that are in objects.

@@ -10,7 +10,7 @@ use crate::harness::{Stack, wait_for};
 use crate::nodes::Nodes;
 use crate::routes::{run, with_lab};
 
-fn until_printed(stack: &Stack, line: &str, expected: &str) {
+pub(crate) fn until_printed(stack: &Stack, line: &str, expected: &str) {
     wait_for(&format!("`{line}` to print {expected}"), || {
         let stdout = run(stack, line).stdout;
         String::from_utf8_lossy(&stdout)
@@ -19,7 +19,7 @@ fn until_printed(stack: &Stack, line: &str, expected: &str) {
     });
 }
 
-fn until_served(address: SocketAddr, path: &str, expected: &[&str]) {
+pub(crate) fn until_served(address: SocketAddr, path: &str, expected: &[&str]) {
     wait_for(&format!("{path} to have {expected:?}"), || {
         page(address, path).filter(|page| expected.iter().all(|part| page.contains(part)))
     });

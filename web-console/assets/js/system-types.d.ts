@@ -7,7 +7,7 @@ interface SystemItem {
   device: string | null;
 }
 
-type SystemSection = "nodes" | "gateways" | "routes" | "backups" | "seals" | "siem";
+type SystemSection = "nodes" | "gateways" | "routes" | "disks" | "backups" | "seals" | "siem";
 
 interface SystemData extends Record<SystemSection, SystemItem[]> {
   status: Status;

@@ -9,6 +9,7 @@ use kms_client::model::Secret;
 use segments::Plan;
 
 use super::identities::Identities;
+use super::process_disks::ProcessDisks;
 use super::refused::Refused;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
@@ -23,6 +24,7 @@ pub struct Input<'a> {
     pub refused: &'a [Refused],
     /// Whether `refused` has a recent answer of the nodes.
     pub is_refused_current: bool,
+    pub disks: &'a ProcessDisks,
     pub hosts: &'a StoredHosts,
     pub controls: &'a Controls,
     pub now_ms: u64,

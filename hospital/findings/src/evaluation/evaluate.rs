@@ -274,6 +274,9 @@ impl Evaluation<'_> {
             subject: &finding.subject,
             former,
         };
+        if Rule::of(finding) == Some(Rule::DiskSpace) {
+            return resolution::of_disks(&case);
+        }
         if former.device_id.starts_with('?') {
             if Rule::of(finding) == Some(Rule::WrongSegment) {
                 return resolution::of_host_in_segment(&case);

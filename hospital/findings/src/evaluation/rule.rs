@@ -16,6 +16,7 @@ pub enum Rule {
     ClearTextService,
     CutOff,
     DefaultName,
+    DiskSpace,
     DuplicateName,
     Indicator,
     Mds2,
@@ -42,7 +43,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Self; 32] = [
+    pub(super) const ALL: [Self; 33] = [
         Self::Advisory,
         Self::Question,
         Self::ArchiveGap,
@@ -52,6 +53,7 @@ impl Rule {
         Self::ClearTextService,
         Self::CutOff,
         Self::DefaultName,
+        Self::DiskSpace,
         Self::DuplicateName,
         Self::Indicator,
         Self::Mds2,
@@ -102,6 +104,7 @@ impl Rule {
             Self::ClearTextService => "clear-text-service",
             Self::CutOff => "cut-off",
             Self::DefaultName => "default-name",
+            Self::DiskSpace => "disk-space",
             Self::DuplicateName => "duplicate-name",
             Self::Indicator => "indicator",
             Self::Mds2 => "mds2",

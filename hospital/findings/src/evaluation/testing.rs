@@ -17,6 +17,7 @@ use crate::decision::{Decision, Outcome, Target, Who};
 use crate::evaluation::detection::{Controls, Input};
 use crate::evaluation::evaluate::evaluate;
 use crate::evaluation::identities::Identities;
+use crate::evaluation::process_disks::ProcessDisks;
 use crate::evaluation::refused::Refused;
 use crate::evaluation::register::{Register, Update};
 use crate::evaluation::{list, totals};
@@ -37,6 +38,7 @@ pub struct Site {
     pub patches: Patches,
     pub register: Register,
     pub refused: Vec<Refused>,
+    pub disks: ProcessDisks,
     pub are_nodes_silent: bool,
     pub elapsed_ms: u64,
     /// The sentences of the last evaluation.
@@ -139,6 +141,7 @@ impl Site {
             decisions: &Decisions::new(self.decisions.clone()),
             refused: &self.refused,
             is_refused_current: !self.are_nodes_silent,
+            disks: &self.disks,
             hosts: &self.hosts,
             controls: &self.controls,
             now_ms: self.now_ms(),

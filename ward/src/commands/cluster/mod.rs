@@ -2,6 +2,7 @@
 
 pub(crate) mod backups;
 pub(crate) mod confirm_time;
+mod disks;
 mod failed_routes;
 mod groups;
 mod health;

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
+use common::disk::{DiskLevel, DiskReport};
 use common::text::{grouped, size};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::disk_lines::disk_lines;
 use crate::duration::approximate;
 use crate::error::Failure;
 use crate::output::{Output, print};
@@ -94,6 +96,12 @@ impl Output for StatusView<'_> {
         if !status.siem.is_empty() {
             text += &siem_table(status);
         }
+
+        // The others are among the warnings.
+        let disks = status.disks.iter().map(DiskReport::from);
+        let disks: Vec<_> = disks.filter(|it| it.level() < DiskLevel::Low).collect();
+        text += &disk_lines("", &disks);
+
         for warning in &status.warnings {
             text += &format!("warning: {warning}\n");
         }

@@ -16,6 +16,7 @@ use gateway_proxy::limits::{UPGRADE_DRAIN_MAX, UPGRADE_DRAIN_TIMEOUT};
 use gateway_proxy::undone;
 use serde::Serialize;
 
+use crate::disk_lines::disk_lines;
 use crate::duration::{self, written};
 use crate::error::{Failure, Reason};
 use crate::gateway_socket::{Running, flows_of};
@@ -242,6 +243,7 @@ impl Output for StatusView {
             file.display(),
             memory_line(memory)
         );
+        text += &disk_lines("", &self.now.disks);
         text += &group_lines(&self.now);
         if *plain_flows > 0 {
             text += &format!("PLAIN TEXT: {plain_flows} flows bypass the cores, under an order\n");

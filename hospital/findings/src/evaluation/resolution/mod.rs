@@ -6,6 +6,7 @@
 
 mod alarms;
 mod case;
+mod disks;
 mod firmware;
 mod gateways;
 mod hardening;
@@ -18,6 +19,7 @@ use common::status::Status;
 use inventory::Row;
 
 pub(super) use self::case::Case;
+pub(super) use self::disks::of_disks;
 pub(super) use self::hosts::of_unknown_host;
 pub use self::hosts::retests;
 pub(super) use self::indicator::of_indicator;
@@ -66,9 +68,11 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::WrongSegment => segments::wrong_segment(case, row),
         Rule::ZeekNotice => hosts::logged_alert(case, AlertKind::Notice, Source::Zeek),
         // The caller resolves these by their advisory, their host or the nodes' answer.
-        Rule::Advisory | Rule::Question | Rule::NotEnrolled | Rule::RefusedIdentity => {
-            Status::unknown(UNKNOWN_RULE)
-        }
+        Rule::Advisory
+        | Rule::Question
+        | Rule::DiskSpace
+        | Rule::NotEnrolled
+        | Rule::RefusedIdentity => Status::unknown(UNKNOWN_RULE),
     }
 }
 

@@ -9,6 +9,7 @@ mod clear_password;
 mod clear_text_service;
 mod cut_off;
 mod default_name;
+pub(super) mod disk_space;
 mod duplicate_name;
 pub(super) mod evidence;
 mod indicator;
@@ -53,6 +54,7 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::ClearTextService => clear_text_service::detect(input),
         Rule::CutOff => cut_off::detect(input),
         Rule::DefaultName => default_name::detect(input),
+        Rule::DiskSpace => disk_space::detect(input),
         Rule::DuplicateName => duplicate_name::detect(input),
         Rule::Indicator => indicator::detect(input),
         Rule::Mds2 => mds2::detect(input),

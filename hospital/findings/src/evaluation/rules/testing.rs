@@ -30,6 +30,7 @@ pub(super) fn detect_with(rule: Rule, snapshot: &Snapshot, controls: &Controls) 
         decisions: &Default::default(),
         refused: &[],
         is_refused_current: true,
+        disks: &Default::default(),
         hosts: &Default::default(),
         controls,
         now_ms: day(TODAY),

@@ -1,6 +1,7 @@
 //! Evaluations of small inventories, one after the other.
 
 mod decisions;
+mod disks;
 mod feeds;
 mod images;
 mod indicators;
