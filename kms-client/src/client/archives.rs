@@ -93,12 +93,46 @@ impl Client {
         held_devices: Option<Vec<String>>,
         postponed_segments: u64,
     ) -> Result<u64> {
+        self.send_retention(held_devices, postponed_segments, None)
+            .await
+    }
+
+    /// As [`report_retention`](Self::report_retention), for a gateway that has checked that
+    /// `archive` is the one that it used before. Only such a report lets the cluster destroy a
+    /// device's key. `is_accepted` says that an operator has given up its former archives.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` when the caller is not a core gateway.
+    pub async fn report_checked_retention(
+        &self,
+        archive: Option<ArchiveId>,
+        is_accepted: bool,
+        held_devices: Vec<String>,
+        postponed_segments: u64,
+    ) -> Result<u64> {
+        let id = archive.map(|id| Bytes::copy_from_slice(id.as_bytes()));
+        let archive = v1::CheckedArchive {
+            archive_id: id.unwrap_or_default(),
+            accepted: is_accepted,
+        };
+        self.send_retention(Some(held_devices), postponed_segments, Some(archive))
+            .await
+    }
+
+    async fn send_retention(
+        &self,
+        held_devices: Option<Vec<String>>,
+        postponed_segments: u64,
+        archive: Option<v1::CheckedArchive>,
+    ) -> Result<u64> {
         let request = v1::ReportArchiveRequest {
             report: None,
             retention: Some(v1::RetentionReport {
                 holds_known: held_devices.is_some(),
                 held_devices: held_devices.unwrap_or_default(),
                 postponed_segments,
+                archive,
             }),
         };
         Ok(self.call(request).await?.confirmed_time_ms)

@@ -72,6 +72,9 @@ fn one_node(node: &NodeStatus, leader: Option<ClusterHealth>) -> Verdict {
     if let Some(failing) = failing_node(node) {
         return Problem::NodeFailing(failing).into();
     }
+    if let Some(fault) = node.audit_log_fault.clone() {
+        return Status::from(fault).into();
+    }
     let Some(leader) = leader else {
         return Problem::NodeUnconfirmed.into();
     };

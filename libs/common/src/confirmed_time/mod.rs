@@ -59,6 +59,12 @@ impl ConfirmedClock {
         Self { path, history }
     }
 
+    /// Whether a process has run such a clock in `dir`.
+    #[must_use]
+    pub fn is_stored_in(dir: &Path) -> bool {
+        dir.join(FILE).exists()
+    }
+
     #[must_use]
     pub fn read(&self) -> ClockReading {
         self.history().observe(sys::clock::wall_ms(), boottime_ms())
