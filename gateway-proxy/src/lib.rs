@@ -97,6 +97,7 @@ mod process;
 mod reporting;
 pub mod socket;
 mod state_file;
+pub mod stores;
 mod telemetry;
 pub mod timeouts;
 pub mod tunnel;

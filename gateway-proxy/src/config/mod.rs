@@ -186,6 +186,8 @@ pub struct CoreConfig {
     pub reverse: Vec<Arc<ReverseListener>>,
     /// Where and how copies are stored, if they are.
     pub archive: Option<writer::WriterConfig>,
+    /// The folder in `[archive]`, also if its mode is `off`.
+    pub archive_dir: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug)]
@@ -368,6 +370,7 @@ fn core(written: &ConfigFile) -> Result<CoreConfig, ConfigError> {
         services,
         reverse,
         archive: retention::archive(written.archive.as_ref())?,
+        archive_dir: written.archive.as_ref().map(|archive| archive.dir.clone()),
     })
 }
 

@@ -462,6 +462,7 @@ fn start_core(
         max_delay_ms: 0,
     });
     let config = CoreConfig {
+        archive_dir: None,
         tunnel_listen: "127.0.0.1:0".parse().unwrap(),
         services: vec![service],
         reverse: vec![Arc::clone(&reverse)],

@@ -9,6 +9,7 @@
 //!
 //! * A slow or full disk: `writer/backpressure.rs`
 //! * Slowing a device that sends faster than the disk writes: `writer/pace.rs`
+//! * An archive that is not mounted, or another one: `writer/destination.rs`, `reader/known.rs`
 //! * Recovery after a crash: `writer/recovery.rs`
 //! * When retention ends: `maintenance/retention/catalog.rs`; the deletion: `work.rs` there
 //! * Legal holds: `reader/holds.rs`; the check before a deletion: `maintenance/retention/delete.rs`

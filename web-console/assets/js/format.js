@@ -64,6 +64,8 @@ export function dateTime(ms) {
 /** The reasons of gateways that have only a code in messages. */
 /** @type {Record<string, string>} */
 const REASONS = {
+  ARCHIVE_MISSING: "its archive is missing, so messages wait on its own disk",
+  STATE_MISSING: "its state folder is not the one that it used before",
   ARCHIVE_STALLED: "the archive cannot be written",
   ANSWER_DROPPED: "answers of the server were dropped",
   BRIDGE_BLOCKED: "a firewall on the box drops traffic that has no route",

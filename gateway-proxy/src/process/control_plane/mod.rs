@@ -6,6 +6,7 @@ mod apply_config;
 mod reports;
 mod retention_reports;
 mod settings_copy;
+mod store_checks;
 
 use std::io;
 use std::path::Path;
@@ -33,10 +34,11 @@ pub(super) use self::apply_config::PreparedConfig;
 use self::apply_config::open_routes;
 use self::reports::Reports;
 pub(super) use self::reports::SharedStatus;
+use self::retention_reports::HoldSource;
 use super::cluster_routes::{Outcome, RouteEvent, follow_loop, report_loop, retry_loop};
 use super::containment_sync::ContainmentSync;
 use super::draining::DrainingProcesses;
-use super::{internal, spawn_owned};
+use super::{internal, lease_ahead, spawn_owned};
 use crate::admission::DeviceTable;
 use crate::config::{Config, CoreConfig, ReverseListener, RoleConfig};
 use crate::core::CoreContext;
@@ -46,7 +48,7 @@ use crate::process::health::Health;
 use crate::process::{BlockingKms, KmsDataKeys};
 use crate::socket::tls::session::TUNNEL_PROTOCOLS;
 use crate::timeouts::Timeouts;
-use crate::{reporting, telemetry};
+use crate::{reporting, stores, telemetry};
 
 /// What the data threads do, and share.
 #[derive(Clone)]
@@ -75,6 +77,7 @@ pub(super) struct ControlPlane {
     /// Keep the orders and routes of the KMS, and acknowledge them.
     answers: Vec<AbortOnDrop<()>>,
     archive: Option<ArchiveWriter>,
+    holds: HoldSource,
     /// Present with an archive.
     retention_clock: Option<RetentionClock>,
     leases: Option<Arc<KmsDataKeys>>,
@@ -100,10 +103,12 @@ pub(super) async fn prepare(config: &Config) -> Result<ControlPlane, Error> {
     let identity = client.identity();
     // First: certificates on disk and the gaps of the archive's recovery are reported, too.
     let reports = Reports::new(config, &client);
-    let gateway = match &config.role {
+    let mut gateway = match &config.role {
         RoleConfig::Edge(_) => prepare_edge(config, &identity, client),
         RoleConfig::Core(core) => prepare_core(config, core, identity, client)?,
     };
+    let checks = store_checks::state_loop(stores::state(config), gateway.health().clone());
+    gateway.spawn_task("state folder", checks);
     Ok(ControlPlane { reports, ..gateway })
 }
 
@@ -132,6 +137,7 @@ impl ControlPlane {
             cores: HealthChecker::default(),
             answers: Vec::new(),
             archive: None,
+            holds: HoldSource::default(),
             retention_clock: None,
             leases: None,
             jobs: Vec::new(),
@@ -282,9 +288,12 @@ impl ControlPlane {
             let anchor = anchor::start(segments, kms)?;
             self.jobs.extend([retention, anchor]);
         }
-        // Without an archive it reports that.
-        let rewrap = rewrap::start(segments.clone(), |stopped| self.blocking_kms(stopped))?;
-        self.jobs.push(rewrap);
+        // Without an archive the job reports no data keys, which a former one may still have.
+        let has_only_former = segments.is_none() && self.holds.may_have_segments();
+        if !has_only_former {
+            let rewrap = rewrap::start(segments.clone(), |stopped| self.blocking_kms(stopped))?;
+            self.jobs.push(rewrap);
+        }
         if let (Some(segments), Some(settings)) = (segments, self.upload.take()) {
             let store = S3Store::new(settings.store.clone()).map_err(io::Error::other)?;
             let clock = self.clock_check();
@@ -292,6 +301,7 @@ impl ControlPlane {
             self.jobs.push(upload);
         }
         self.watch_archive();
+        self.lease_ahead();
         Ok(())
     }
 
@@ -303,10 +313,10 @@ impl ControlPlane {
                 match clock.confirmed.run(warn).await {}
             });
         }
-        let dir = self.archive.as_ref().map(|it| it.segments().dir().into());
-        let archive = dir.zip(self.retention_clock.clone());
+        let holds = self.holds.clone();
+        let clock = self.retention_clock.clone();
         let announced = self.announced.subscribe();
-        let reports = retention_reports::report_loop(self.client.clone(), archive, announced);
+        let reports = retention_reports::report_loop(self.client.clone(), holds, clock, announced);
         self.spawn_task("legal holds", reports);
     }
 
@@ -321,6 +331,17 @@ impl ControlPlane {
         if let Some(watching) = watching {
             self.spawn_task("archive watch", watching);
         }
+    }
+
+    /// Holds data keys ready for quiet devices.
+    fn lease_ahead(&mut self) {
+        let (Some(archive), Some(keys)) = (&self.archive, self.leases.clone()) else {
+            return;
+        };
+
+        let health = self.health().clone();
+        let pinning = lease_ahead::pin_loop(keys, archive.segments(), health, self.device_table());
+        self.spawn_task("leases ahead", pinning);
     }
 
     /// The KMS, for the thread of a job.
@@ -396,7 +417,7 @@ fn prepare_core(
     client: Client,
 ) -> Result<ControlPlane, Error> {
     let tls = Arc::new(ArcSwap::from_pointee(tunnel_tls(&client)?));
-    let (archive, leases) = start_archive(core, &config.state_dir, &client)?;
+    let (archive, leases) = start_archive(config, core, &client)?;
     let capture: Arc<dyn TapFactory> = match &archive {
         Some(archive) => archive.sink(),
         None => Arc::new(NullTap),
@@ -421,6 +442,10 @@ fn prepare_core(
     let open_clock =
         |it: &ArchiveWriter| RetentionClock::open(&config.state_dir, it.segments().dir());
     let mut gateway = ControlPlane {
+        holds: HoldSource {
+            identity_dir: config.identity_dir.clone(),
+            archive: stores::archive(config),
+        },
         retention_clock: archive.as_ref().map(open_clock),
         archive,
         leases,
@@ -435,11 +460,22 @@ fn prepare_core(
 }
 
 /// Starts the archive where the configuration asks for one.
-fn start_archive(core: &CoreConfig, state_dir: &Path, client: &Client) -> Result<Archived, Error> {
+fn start_archive(config: &Config, core: &CoreConfig, client: &Client) -> Result<Archived, Error> {
     let Some(mut settings) = core.archive.clone() else {
         return Ok((None, None));
     };
-    settings.state_dir = Some(state_dir.to_owned());
+    settings.state_dir = Some(config.state_dir.clone());
+    settings.known = stores::archive(config);
+
+    // A first start that cannot create the archive leaves traces too, which must not count later.
+    if let Some(known) = settings.known.as_ref().filter(|known| !known.has_traces)
+        && let Err(error) = known
+            .record()
+            .and_then(|it| it.save(known.kind, &known.home))
+    {
+        tracing::warn!(%error, "cannot record which archive this gateway uses");
+    }
+
     let keys = Arc::new(KmsDataKeys::start(client.clone()));
     let started = ArchiveWriter::start_with(settings, keys.clone(), reporting::archive_gap);
     let started = started.map_err(|error| {

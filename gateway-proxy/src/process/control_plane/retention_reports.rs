@@ -1,30 +1,50 @@
 //! A core gateway reports its legal holds to the cluster, which destroys no key of a held device,
 //! and receives the time that an operator has confirmed (ADR 0066).
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use archive::maintenance::retention::RetentionClock;
+use archive::reader::{Ledger, holds, segments_in};
+use archive::writer::spool_dir;
+use common::error::Error;
+use common::known_store::{KnownStore, StoreKind, StoreRecord};
+use envelope::id::ArchiveId;
 use kms_client::Client;
 use tokio::sync::watch;
 
-/// Reports for as long as the gateway runs. Without an archive it holds nothing.
+/// Where a core gateway has its legal holds.
+#[derive(Clone, Default)]
+pub(super) struct HoldSource {
+    pub(super) identity_dir: PathBuf,
+    /// `None` if it has no archive, not even a former one.
+    pub(super) archive: Option<KnownStore>,
+}
+
+#[derive(Default)]
+struct Holds {
+    archive_id: Option<ArchiveId>,
+    is_accepted: bool,
+    devices: Vec<String>,
+}
+
+/// Reports for as long as the gateway runs.
 pub(super) async fn report_loop(
     client: Client,
-    archive: Option<(PathBuf, RetentionClock)>,
+    source: HoldSource,
+    clock: Option<RetentionClock>,
     mut announced: watch::Receiver<bool>,
 ) {
     // When the sender is dropped, so is this gateway.
     drop(announced.wait_for(|announced| *announced).await);
     loop {
-        let (held, postponed) = match &archive {
-            Some((dir, clock)) => (held(dir).await, clock.postponed.load(Ordering::Relaxed)),
-            None => (Some(Vec::new()), 0),
-        };
+        let postponed = clock
+            .as_ref()
+            .map_or(0, |it| it.postponed.load(Ordering::Relaxed));
         let mut pause = INTERVAL;
-        match (client.report_retention(held, postponed).await, &archive) {
-            (Ok(time_ms), Some((_, clock))) => clock.confirmed.confirm(time_ms),
+        match (report(&client, source.clone(), postponed).await, &clock) {
+            (Ok(time_ms), Some(clock)) => clock.confirmed.confirm(time_ms),
             (Ok(_), None) => {}
             (Err(error), _) => {
                 // The cluster's status names this gateway once a destruction waits for it.
@@ -38,12 +58,55 @@ pub(super) async fn report_loop(
     }
 }
 
-/// The held devices; `None` if they cannot be read, as when the archive's disk is not mounted.
-async fn held(dir: &Path) -> Option<Vec<String>> {
-    let dir = dir.to_owned();
-    let read = move || archive::reader::holds(&dir).ok().filter(|_| dir.is_dir());
-    let holds = tokio::task::spawn_blocking(read).await.ok()??;
-    Some(holds.into_keys().collect())
+async fn report(client: &Client, source: HoldSource, postponed: u64) -> Result<u64, Error> {
+    let Ok(Some(holds)) = tokio::task::spawn_blocking(move || source.read()).await else {
+        return client.report_retention(None, postponed).await;
+    };
+    client
+        .report_checked_retention(
+            holds.archive_id,
+            holds.is_accepted,
+            holds.devices,
+            postponed,
+        )
+        .await
+}
+
+impl HoldSource {
+    pub(super) fn may_have_segments(&self) -> bool {
+        let is_empty = |archive: &KnownStore| {
+            archive.check().is_ok() && segments_in(&archive.dir).is_ok_and(|it| it.is_empty())
+        };
+        !self.archive.as_ref().is_none_or(is_empty)
+    }
+
+    /// `None` if the holds are unknown, as when the archive's disk is not mounted.
+    fn read(&self) -> Option<Holds> {
+        let Some(archive) = &self.archive else {
+            let record = StoreRecord::load(StoreKind::Archive, &self.identity_dir).ok()?;
+            return Some(Holds {
+                is_accepted: record.is_some_and(|record| record.is_accepted),
+                ..Holds::default()
+            });
+        };
+
+        // The census lacks what is in the spool, so its keys would seem unused.
+        if spool_dir(&self.identity_dir).exists() {
+            return None;
+        }
+
+        // It is checked twice, since the disk may come or go in between.
+        archive.check().ok()?;
+        let held = holds(&archive.dir).ok()?;
+        let ledger = Ledger::open(&archive.dir).ok()?;
+        let record = archive.check().ok()?;
+
+        archive.dir.is_dir().then(|| Holds {
+            archive_id: ledger.map(|ledger| ledger.archive_id()),
+            is_accepted: record.is_accepted,
+            devices: held.into_keys().collect(),
+        })
+    }
 }
 
 const INTERVAL: Duration = Duration::from_secs(2);

@@ -14,6 +14,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use common::error::{Error, Result};
+use common::known_store::unless_absent;
 use common::reason::Reason;
 use sys::file::Lock;
 
@@ -50,7 +51,7 @@ const LOCK: &str = "holds.lock";
 
 impl HoldOrder {
     /// Writes the line; `None` when a field has what no line can have.
-    fn line(&self) -> Option<String> {
+    pub(crate) fn line(&self) -> Option<String> {
         let verb = if self.held { "hold" } else { "release" };
         let fields = [&self.time, &self.device, &self.by];
         let is_token = |text: &&String| !text.is_empty() && !text.contains(char::is_whitespace);
@@ -67,7 +68,7 @@ impl HoldOrder {
         Some(format!("{time} {verb} {device} {by} {reason}\n"))
     }
 
-    fn parse(line: &str) -> Option<Self> {
+    pub(crate) fn parse(line: &str) -> Option<Self> {
         let mut fields = line.splitn(5, ' ').map(str::to_owned);
         let mut next = || fields.next().filter(|field| !field.is_empty());
         let time = next()?;
@@ -205,6 +206,14 @@ pub fn holds(dir: &Path) -> Result<BTreeMap<String, HoldOrder>> {
         }
     }
     Ok(held)
+}
+
+/// How many holds and releases were ordered; `None` if some cannot be read.
+pub(super) fn order_count(dir: &Path) -> Option<u64> {
+    let text = unless_absent(read(&dir.join(HOLDS))).ok()?;
+    let text = text.unwrap_or_default();
+    let mut orders = whole(&text).lines().map(HoldOrder::parse);
+    orders.try_fold(0, |count, order| order.map(|_| count + 1))
 }
 
 fn read(path: &Path) -> io::Result<String> {

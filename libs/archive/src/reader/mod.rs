@@ -19,6 +19,7 @@ mod get;
 mod holds;
 mod index;
 pub mod keys;
+mod known;
 mod ledger;
 mod list;
 mod location;
@@ -46,6 +47,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use common::error::{Error, Result};
+use common::known_store::StoreFault;
 use common::reason::Reason;
 pub use deletions::{DELETIONS, Deletions};
 pub use export::Exported;
@@ -53,6 +55,7 @@ pub use gaps::{GapInfo, Gaps};
 pub use holds::{HoldLock, HoldOrder, holds};
 pub use index::Index;
 pub use keys::DataKeySource;
+pub use known::known_archive;
 pub use ledger::{LEDGER, Ledger};
 pub use list::Objects;
 pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
@@ -117,6 +120,10 @@ impl Archive {
         };
         let [seal, cluster, lock] = ["seal", "cluster.toml", "lock"].map(|name| dir.join(name));
         if there(&of_core)? || there(&seal)? || there(&cluster)? {
+            let known = known_archive(&dir.join("core").join("identity"), &of_core);
+            if let Err(fault @ StoreFault::Missing) = known.check() {
+                return Err(Error::new(Reason::Storage, known.sentence(&fault)));
+            }
             return Ok(Self::in_dir(&of_core));
         }
         let has_lock = there(&lock)?;
@@ -124,7 +131,8 @@ impl Archive {
             return Ok(Self::in_dir(dir));
         }
         let message = format!(
-            "no archive at {}: name the data directory of `ward up`, or an archive's folder",
+            "no archive at {}: name the data directory of `ward up`, or an archive's folder, and \
+             check that its disk is mounted",
             dir.display()
         );
         Err(Error::new(Reason::NotInitialised, message))

@@ -7,7 +7,8 @@ use envelope::object::{HEADER_MAX, SEALED_CHUNK_BYTES};
 use envelope::segment::{FRAGMENT_BYTES_MAX, SIDE_CAR_KEYS_MAX};
 use protocols::framer::{IDLE_TIMEOUT, OPAQUE_BYTES_MAX};
 
-/// Payload bytes that wait to be sealed. One device may have half of them.
+/// Payload bytes that wait to be sealed. One device may have half of them. As many again may wait
+/// for overdue data keys.
 pub(super) const QUEUE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Pieces of payload that wait to be sealed. One device may have half of them, too.
@@ -30,7 +31,8 @@ pub(super) const QUEUE_WAKE_BYTES: usize = 1024 * 1024;
 /// Longest piece of payload in the queue; what is recorded at once is split.
 pub(super) const PIECE_BYTES_MAX: usize = 256 * 1024;
 
-/// How long bytes wait for a data key before they become a gap.
+/// After so long a data key is overdue: that is reported, and a device that must lose nothing is
+/// blocked.
 pub(super) const KEY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Missing data keys that are requested at a time: each second, when it is also checked whether
@@ -72,6 +74,12 @@ pub(super) const WRITE_BYTES: usize = 1024 * 1024;
 
 /// A segment that has grown beyond this is followed by another.
 pub(super) const SEGMENT_BYTES: u64 = 128 * 1024 * 1024;
+
+/// The same in the spool. Moving one into the archive then takes about as long as a commit.
+pub(super) const SPOOL_SEGMENT_BYTES: u64 = 2 * COMMIT_BYTES as u64;
+
+/// How often the archive is compared with what the gateway knows of it.
+pub(super) const DESTINATION_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A segment older than this is followed by another.
 pub(super) const SEGMENT_AGE: Duration = Duration::from_secs(3_600);

@@ -9,18 +9,21 @@
 //!
 //! Bytes are recorded after they were forwarded. A device that sends faster than the disk writes is
 //! slowed for a moment (`pace`); beyond that the archive delays no traffic: a full queue, a full
-//! disk, or a missing data key becomes a recorded gap. Only flows of devices that are configured so
+//! disk, or a refused data key becomes a recorded gap. Only flows of devices that are configured so
 //! are blocked instead, whatever the cause ([`FailMode::Stop`]). Closed segments are the business
 //! of [`crate::maintenance`].
 
 mod backpressure;
 pub mod data_keys;
 mod deferred;
+mod destination;
 mod device_names;
 mod durable_reply;
 mod failed_start;
 mod flow;
 mod gap_log;
+mod hold_copy;
+mod key_wait;
 pub mod limits;
 mod metrics;
 mod missing_keys;
@@ -31,6 +34,7 @@ mod recovery;
 mod retention;
 mod segment;
 mod segments;
+mod spool;
 mod stream;
 mod taps;
 #[cfg(test)]
@@ -46,17 +50,20 @@ use std::time::Duration;
 
 pub use backpressure::{Backpressure, ExhaustedCapacity, Lack};
 use common::ids::DeviceId;
+use common::known_store::KnownStore;
 pub use data_keys::{DataKeyProvider, Lease, ObjectKey};
 pub use device_names::ExpectedNames;
 pub use gap_log::GapListener;
+pub use hold_copy::accept_archive;
 use queue::{QueueReceiver, QueueSender, queue};
 pub use retention::{FailMode, RetentionRule, RetentionRules};
-use segments::FirstOpenSegment;
 pub use segments::SegmentFolder;
+pub use spool::spool_dir;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::oneshot;
 use worker::{Worker, WorkerResources};
 
+use self::destination::Destination;
 use self::failed_start::FailedStart;
 use self::recovery::Recovered;
 use self::segment::SegmentWriter;
@@ -66,8 +73,10 @@ use crate::tap::TapFactory;
 
 #[derive(Clone, Debug)]
 pub struct WriterConfig {
-    /// The folder; made when missing.
+    /// The folder; made for a gateway that has had no archive.
     pub dir: PathBuf,
+    /// What the gateway remembers of that folder. Without it, any folder there is the archive.
+    pub known: Option<KnownStore>,
     /// Another folder, which records a run that cannot write to `dir`.
     pub state_dir: Option<PathBuf>,
     /// Most payload bytes that wait to be sealed.
@@ -100,6 +109,7 @@ impl WriterConfig {
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self {
             dir: dir.into(),
+            known: None,
             state_dir: None,
             queue_bytes: limits::QUEUE_BYTES_MAX,
             segment_bytes: limits::SEGMENT_BYTES,
@@ -149,7 +159,13 @@ impl ArchiveWriter {
         keys: Arc<dyn DataKeyProvider>,
         on_gap: GapListener,
     ) -> Result<Self, StartError> {
-        let lock = acquire(&settings)?;
+        let mut destination = Destination::new(&settings, on_gap);
+        let opened = match destination.open() {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                return Err(StartError::Locked(error));
+            }
+            opened => opened,
+        };
         let (queue, receiver) = queue(settings.queue_bytes);
         let queue = Arc::new(queue);
         let backpressure = Arc::new(Backpressure::new(settings.rules.clone()));
@@ -158,10 +174,12 @@ impl ArchiveWriter {
             keys.clone(),
             backpressure.clone(),
         ));
-        let open_from = FirstOpenSegment::default();
         let segments = SegmentFolder {
             dir: settings.dir.clone(),
-            open_from: open_from.clone(),
+            open_from: destination.open_from.clone(),
+            archived_devices: Arc::default(),
+            known: settings.known.clone(),
+            fault: destination.fault.clone(),
             queue: queue.clone(),
             backpressure: backpressure.clone(),
         };
@@ -177,7 +195,7 @@ impl ArchiveWriter {
                 tracing::info!(%error, "the archive's thread keeps the default scheduling policy");
             }
             receiver.attach();
-            run(lock, &settings, receiver, resources, open_from);
+            run(destination, opened, &settings, receiver, resources);
         };
         let builder = std::thread::Builder::new().name("ward-archive".into());
         let thread = builder.spawn(body).map_err(StartError::Thread)?;
@@ -230,33 +248,15 @@ impl ArchiveWriter {
     }
 }
 
-/// Takes the folder's lock; `None` when the disk does not even allow that yet.
-fn acquire(settings: &WriterConfig) -> Result<Option<sys::file::Lock>, StartError> {
-    let locked = sys::file::create_dirs(&settings.dir, 0o700)
-        .and_then(|()| sys::file::Lock::acquire(&settings.dir.join(LOCK)));
-    match locked {
-        Ok(lock) => Ok(Some(lock)),
-        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(StartError::Locked(error)),
-        Err(error) => {
-            static FAILED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
-            if let Some(Line { left_out }) = FAILED.next(()) {
-                tracing::error!(%error, left_out,
-                    "cannot open the archive yet; traffic continues");
-            }
-            Ok(None)
-        }
-    }
-}
-
 /// Recovers, then works until the gateway stops.
 fn run(
-    mut lock: Option<sys::file::Lock>,
+    mut destination: Destination,
+    opened: io::Result<()>,
     settings: &WriterConfig,
     receiver: QueueReceiver,
     resources: WorkerResources,
-    open_from: FirstOpenSegment,
 ) {
-    let Some(recovered) = recover(&mut lock, settings, &receiver) else {
+    let Some(recovered) = recover(&mut destination, opened, settings, &receiver) else {
         return;
     };
     let WriterConfig {
@@ -267,31 +267,25 @@ fn run(
         ..
     } = settings;
     let mut writer = SegmentWriter::new(dir, recovered.next_sequence, *segment_bytes, *segment_age);
-    writer.publish_open_from(open_from);
+    destination.direct(&mut writer, recovered.next_sequence);
     recovered.write(&mut writer, sys::clock::wall_ms());
     recovered.announce_gaps(resources.on_gap);
-    if Worker::new(receiver, writer, resources).run(*stop_timeout)
-        && let Err(error) = unclean_stop::clear(dir)
-    {
-        tracing::error!(%error, "cannot mark the stop as clean: the next start records a gap");
-    }
+    Worker::new(receiver, writer, destination, resources).run(*stop_timeout);
 }
 
-/// Tries until the archive can be written; `None` if the gateway stops before.
+/// Tries until the archive or the spool can be written; `None` if the gateway stops before.
 fn recover(
-    lock: &mut Option<sys::file::Lock>,
+    destination: &mut Destination,
+    mut opened: io::Result<()>,
     settings: &WriterConfig,
     receiver: &QueueReceiver,
 ) -> Option<Recovered> {
-    let dir = &settings.dir;
-    let mut failed_start = FailedStart::new(dir, settings.state_dir.as_deref());
-    while lock.is_none() && !receiver.stopping() {
-        failed_start.mark();
-        std::thread::park_timeout(limits::RETRY);
-        *lock = acquire(settings).ok().flatten();
-    }
+    let first_dir = destination.dir().to_owned();
+    let mut failed_start = FailedStart::new(&first_dir, settings.state_dir.as_deref());
     loop {
-        let recovered = recovery::recover(dir).and_then(|mut recovered| {
+        let dir = destination.dir();
+        let recovered = opened.and_then(|()| {
+            let mut recovered = recovery::recover(dir)?;
             if failed_start.happened_before() {
                 recovered.note_missing_flows();
             }
@@ -317,6 +311,7 @@ fn recover(
             tracing::error!(%error, left_out, "cannot recover the archive yet; it is tried again");
         }
         std::thread::park_timeout(limits::RETRY);
+        opened = destination.open();
     }
 }
 
@@ -333,6 +328,3 @@ impl Drop for AbortOnPanic {
         }
     }
 }
-
-/// Prevents that two gateways write into one folder.
-const LOCK: &str = "lock";

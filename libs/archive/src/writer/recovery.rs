@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::fs::{self, OpenOptions};
 use std::io;
 use std::io::ErrorKind::{InvalidData, UnexpectedEof};
-use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use envelope::context::reserved;
@@ -71,10 +70,7 @@ struct LastFragment {
 ///
 /// What the file system answers; nothing was changed that cannot be done again.
 pub(super) fn recover(dir: &Path) -> io::Result<Recovered> {
-    fs::DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(dir)?;
+    sys::file::create_dirs(dir, 0o700)?;
     let last = remove_unfinished(dir)?;
     let mut recovered = Recovered {
         unclean_since_ms: unclean_stop::since(dir)?,

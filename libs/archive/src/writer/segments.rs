@@ -2,11 +2,18 @@
 //! side-cars, so each side-car has one writer at any time, and the retention job deletes them once
 //! they have expired.
 
+use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+use arc_swap::ArcSwapOption;
+use common::known_store::KnownStore;
+
+use common::ids::DeviceId;
+use envelope::segment::Summary;
 
 use super::backpressure::Backpressure;
 use super::queue::QueueSender;
@@ -44,6 +51,10 @@ impl FirstOpenSegment {
 pub struct SegmentFolder {
     pub(super) dir: PathBuf,
     pub(super) open_from: FirstOpenSegment,
+    pub(super) known: Option<KnownStore>,
+    pub(super) fault: Arc<ArcSwapOption<String>>,
+    /// Devices that were found in closed segments, until they are taken.
+    pub(super) archived_devices: Arc<Mutex<HashSet<DeviceId>>>,
     pub(super) queue: Arc<QueueSender>,
     pub(super) backpressure: Arc<Backpressure>,
 }
@@ -52,6 +63,20 @@ impl SegmentFolder {
     #[must_use]
     pub fn dir(&self) -> &Path {
         &self.dir
+    }
+
+    /// Why the folder is not written as the gateway's archive, with what to do. It does not block.
+    #[must_use]
+    pub fn fault(&self) -> Option<Arc<String>> {
+        self.fault.load_full()
+    }
+
+    /// Whether the folder is the gateway's archive, and has all of it. A job checks that before
+    /// each step, since the archive's thread may notice a change only a second later.
+    #[must_use]
+    pub fn is_available(&self) -> bool {
+        let is_known = |known: &KnownStore| known.check().is_ok();
+        self.fault().is_none() && self.known.as_ref().is_none_or(is_known)
     }
 
     /// The first number that the archive's thread may still write. Segments below it, and their
@@ -83,6 +108,24 @@ impl SegmentFolder {
         Ok(closed)
     }
 
+    /// The devices in the closed segments that the retention job has read since the last call.
+    /// After a start it reads all of them.
+    #[must_use]
+    pub fn take_archived_devices(&self) -> HashSet<DeviceId> {
+        let devices = self.archived_devices.lock();
+        std::mem::take(&mut *devices.unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(crate) fn note_archived_devices(&self, summary: &Summary) {
+        let shares = summary.devices.iter();
+        let found = shares.filter_map(|share| share.device.parse::<DeviceId>().ok());
+
+        let devices = self.archived_devices.lock();
+        devices
+            .unwrap_or_else(PoisonError::into_inner)
+            .extend(found);
+    }
+
     /// What blocks flows, and the rules of the archive.
     #[must_use]
     pub fn backpressure(&self) -> &Backpressure {
@@ -100,3 +143,6 @@ impl SegmentFolder {
         self.queue.end_segment();
     }
 }
+
+/// Prevents that two gateways write into one folder.
+pub(super) const LOCK: &str = "lock";

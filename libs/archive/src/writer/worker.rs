@@ -3,8 +3,10 @@
 //! One loop, in this order: a stalled disk is tried again and nothing else happens until it takes
 //! the commit; then the queue, flows that wait for a data key, timers, the commit, and sleep.
 
+mod waiting;
+
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, BinaryHeap, HashMap};
+use std::collections::{BinaryHeap, HashMap};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -17,9 +19,11 @@ use tokio::sync::oneshot;
 use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
 use super::deferred::DeferredEvents;
-use super::flow::ArchivedFlow;
+use super::destination::Destination;
+use super::flow::{ArchivedFlow, StreamEvent};
 use super::gap_log::{GapListener, GapLog};
-use super::limits::{AWAITED_COMMIT_BYTES, QUEUE_POLL_INTERVAL, RECHECK_INTERVAL, RETRY};
+use super::key_wait::KeyWait;
+use super::limits::{AWAITED_COMMIT_BYTES, DESTINATION_CHECK_INTERVAL, QUEUE_POLL_INTERVAL, RETRY};
 use super::metrics;
 use super::queue::{CommitRequest, Event, QueueReceiver};
 use super::segment::{OpenFlows, SegmentWriter};
@@ -29,16 +33,14 @@ pub(super) struct Worker {
     receiver: QueueReceiver,
     deferred: DeferredEvents,
     writer: SegmentWriter,
+    destination: Destination,
     gap_log: GapLog,
     keys: Arc<dyn DataKeyProvider>,
     backpressure: Arc<Backpressure>,
     flows: HashMap<FlowId, ArchivedFlow>,
     /// At most one for each flow.
     timers: BinaryHeap<Reverse<(Instant, FlowId)>>,
-    /// Flows that wait for a data key.
-    waiting: BTreeSet<FlowId>,
-    /// When it is requested again.
-    retry_at: Instant,
+    waiting: KeyWait,
     /// Waiting for the next commit.
     flushes: Vec<oneshot::Sender<()>>,
     /// Answers that wait for the commit of what their flow sent to its service; it is the next one,
@@ -61,6 +63,7 @@ impl Worker {
     pub(super) fn new(
         receiver: QueueReceiver,
         writer: SegmentWriter,
+        destination: Destination,
         resources: WorkerResources,
     ) -> Self {
         let WorkerResources {
@@ -69,16 +72,16 @@ impl Worker {
             on_gap,
         } = resources;
         Self {
+            waiting: KeyWait::new(receiver.bytes_max()),
             receiver,
             deferred: DeferredEvents::default(),
             writer,
+            destination,
             gap_log: GapLog::new(on_gap),
             keys,
             backpressure,
             flows: HashMap::new(),
             timers: BinaryHeap::new(),
-            waiting: BTreeSet::new(),
-            retry_at: sys::clock::monotonic(),
             flushes: Vec::new(),
             commits: Vec::new(),
             stalled: false,
@@ -87,26 +90,34 @@ impl Worker {
     }
 
     /// Runs until the gateway stops; then writes what there is. `timeout` is how long a disk that
-    /// does not take it is waited for at the end. Answers whether everything is durable.
-    pub(super) fn run(mut self, timeout: Duration) -> bool {
+    /// does not take it is waited for at the end.
+    pub(super) fn run(mut self, timeout: Duration) {
         while !self.receiver.stopping() {
+            if !self.stalled {
+                // From here on the disk may block this thread, which is then no longer idle.
+                self.backpressure.record_progress();
+            }
+            let is_moving = self.destination.follow(&mut self.writer);
             if self.stalled {
                 std::thread::park_timeout(RETRY);
                 self.commit();
                 continue;
             }
-            self.backpressure.record_progress();
             let busy = self.drain();
             self.retry_waiting();
             self.end_awaited();
             self.fire_timers();
             self.commit_if_due();
             self.writer.end_old();
-            if !busy {
+            if !busy && !is_moving {
                 self.sleep();
             }
         }
-        self.stop(timeout)
+        if self.stop(timeout)
+            && let Err(error) = self.destination.close(&mut self.writer)
+        {
+            tracing::error!(%error, "cannot mark the stop as clean: the next start records a gap");
+        }
     }
 
     /// Takes events until there are none, or a commit is due; whether there were any.
@@ -138,7 +149,7 @@ impl Worker {
     /// Whether durable devices wait for a commit that is large enough, and no other is about to
     /// join them. A stop takes all events first.
     fn delays_answers(&self) -> bool {
-        let has_key = |request: &CommitRequest| !self.waiting.contains(&request.flow);
+        let has_key = |request: &CommitRequest| !self.is_waiting(request.flow);
         self.commits.last().is_some_and(has_key)
             && self.writer.pending_bytes() >= AWAITED_COMMIT_BYTES
             && !self.receiver.has_commit()
@@ -155,45 +166,44 @@ impl Worker {
             Event::Flush(done) => self.flushes.push(done),
             Event::Commit(request) => self.commits.push(request),
             Event::EndSegment => self.writer.end_segment(),
-            Event::Piece(piece) => {
-                self.with_flow(piece.flow, |flow, context| flow.piece(piece, context));
-            }
+            Event::Piece(piece) => self.write_or_hold(piece.flow, StreamEvent::Piece(piece, 0)),
             Event::Ended {
                 flow,
                 direction,
                 offset,
                 finished,
-            } => self.with_flow(flow, |flow, context| {
-                flow.end(direction, offset, finished, context);
-            }),
+            } => {
+                let ended = StreamEvent::Ended {
+                    direction,
+                    offset,
+                    finished,
+                };
+                self.write_or_hold(flow, ended);
+            }
             Event::Closed {
                 flow,
                 complete,
                 at_ms,
-            } => self.with_flow(flow, |flow, _| flow.close(complete, at_ms)),
+            } => {
+                self.with_flow(flow, |flow, _| flow.close(complete, at_ms));
+            }
         }
     }
 
-    /// Works on a flow, if it is still there; then sees to its timer, its wait for a data key, and
-    /// its end.
-    fn with_flow(
+    /// Works on a flow, if it is still there; then sees to its timer and its end.
+    fn with_flow<T>(
         &mut self,
         id: FlowId,
-        work: impl FnOnce(&mut ArchivedFlow, &mut WriteContext<'_>),
-    ) {
+        work: impl FnOnce(&mut ArchivedFlow, &mut WriteContext<'_>) -> T,
+    ) -> Option<T> {
         let loss = self.loss();
-        let Some(flow) = self.flows.get_mut(&id) else {
-            return;
-        };
+        let flow = self.flows.get_mut(&id)?;
         let resources = (self.keys.as_ref(), self.backpressure.as_ref());
         let out = (&mut self.writer, &mut self.gap_log);
         let mut context = WriteContext::new(out, resources, loss);
-        work(flow, &mut context);
-        if flow.is_waiting() {
-            self.waiting.insert(id);
-        } else {
-            self.waiting.remove(&id);
-        }
+
+        let result = work(flow, &mut context);
+
         if let Some(deadline) = flow.arm(context.now) {
             self.timers.push(Reverse((deadline, id)));
         }
@@ -201,6 +211,7 @@ impl Worker {
             self.flows.remove(&id);
             self.receiver.flow_done();
         }
+        Some(result)
     }
 
     fn context(&mut self) -> WriteContext<'_> {
@@ -219,39 +230,17 @@ impl Worker {
         }
     }
 
-    /// Tries again to get the data keys that flows wait for.
-    fn retry_waiting(&mut self) {
-        let now = sys::clock::monotonic();
-        if self.waiting.is_empty() || now < self.retry_at {
-            return;
-        }
-        for id in self.waiting.clone() {
-            self.with_flow(id, ArchivedFlow::retry);
-        }
-        let waiting = self.waiting.iter().filter_map(|id| self.flows.get(id));
-        let (long, fresh): (Vec<_>, Vec<_>) = waiting.partition(|flow| flow.waits_long(now));
-        // Most keys arrive at once. Later bytes of the device, in a flow that finds its key, must
-        // not be written before.
-        let pause = if fresh.is_empty() {
-            QUEUE_POLL_INTERVAL
-        } else {
-            RECHECK_INTERVAL
-        };
-        self.retry_at = now + pause;
-        let devices = long.iter().map(|it| it.info().device.as_str().to_owned());
-        self.backpressure.set_without_key(devices.collect());
-    }
-
     /// Ends the objects whose commit an answer waits for. Before the answer, a commit is of use
     /// only to a message that has ended.
     fn end_awaited(&mut self) {
         for request in std::mem::take(&mut self.commits) {
             if !request.has_answer.load(Ordering::Relaxed) {
                 let flow = self.flows.get(&request.flow);
-                if flow.is_some_and(ArchivedFlow::is_between_requests) {
+                let has_ended = flow.is_some_and(ArchivedFlow::is_between_requests);
+                if has_ended && !self.is_waiting(request.flow) {
                     self.flushes.push(request.done);
                 }
-            } else if self.waiting.contains(&request.flow) {
+            } else if self.is_waiting(request.flow) {
                 self.commits.push(request);
             } else {
                 self.with_flow(request.flow, ArchivedFlow::end_now);
@@ -272,7 +261,12 @@ impl Worker {
     }
 
     fn write_ahead(&mut self) {
-        let written = self.writer.write_ahead();
+        let written = if self.writer.is_write_due() {
+            let prepared = self.destination.prepare(&mut self.writer);
+            prepared.and_then(|()| self.writer.write_ahead())
+        } else {
+            Ok(())
+        };
         self.disk_answered(written);
     }
 
@@ -289,6 +283,11 @@ impl Worker {
     }
 
     fn commit(&mut self) {
+        if let Err(error) = self.destination.prepare(&mut self.writer) {
+            self.disk_answered(Err(error));
+            return;
+        }
+
         let now_ms = sys::clock::wall_ms();
         let until_ms = self.written_until_ms();
         let flows = &self.flows;
@@ -311,10 +310,7 @@ impl Worker {
     /// Everything that was recorded before then is written: in the queue, or without a data key,
     /// waits only what came later.
     fn written_until_ms(&self) -> u64 {
-        let waiting = self
-            .waiting
-            .iter()
-            .filter_map(|id| self.flows.get(id)?.waits_from_ms());
+        let waiting = self.waiting.oldest_ms().into_iter();
         waiting.fold(self.receiver.taken_until_ms(), u64::min)
     }
 
@@ -366,15 +362,13 @@ impl Worker {
     fn sleep(&self) {
         if !self.receiver.has_flows() && self.writer.is_clean() && self.waiting.is_empty() {
             self.backpressure.mark_idle();
-            match self.writer.old_in() {
-                Some(left) => std::thread::park_timeout(left),
-                None => std::thread::park(),
-            }
+            let until_old = self.writer.old_in().unwrap_or(Duration::MAX);
+            std::thread::park_timeout(until_old.min(DESTINATION_CHECK_INTERVAL));
             return;
         }
         let now = sys::clock::monotonic();
         let timer = self.timers.peek().map(|Reverse((deadline, _))| *deadline);
-        let retry = (!self.waiting.is_empty()).then_some(self.retry_at);
+        let retry = self.waiting.next_check();
         let due = [timer, retry, self.writer.due_at()];
         let due = due.into_iter().flatten().min();
         let until_due = due.map_or(QUEUE_POLL_INTERVAL, |due| {
@@ -385,7 +379,7 @@ impl Worker {
 
     /// Writes what is in the queue, ends the flows that are open, and commits; whether all of it
     /// is durable.
-    fn stop(mut self, timeout: Duration) -> bool {
+    fn stop(&mut self, timeout: Duration) -> bool {
         let deadline = sys::clock::monotonic() + timeout;
         loop {
             self.drain();
@@ -400,6 +394,8 @@ impl Worker {
             }
             std::thread::park_timeout(RETRY);
         }
+        // Most of the time is left to the disk.
+        self.end_waiting(timeout / 3);
         self.end_flows();
         loop {
             self.note_missed();

@@ -12,11 +12,13 @@ mod tests;
 mod work;
 
 use std::io;
+use std::time::Duration;
 
 use tokio::sync::watch;
 use work::AnchorWorker;
 
 use crate::maintenance::RunningJob;
+use crate::maintenance::job::Worker;
 use crate::maintenance::kms::Kms;
 use crate::writer::SegmentFolder;
 
@@ -26,5 +28,24 @@ pub fn start<K: Kms + 'static>(
     kms: impl FnOnce(watch::Receiver<bool>) -> K,
 ) -> io::Result<RunningJob> {
     let dir = segments.dir().to_owned();
-    RunningJob::start("anchor", |stopped| AnchorWorker::new(dir, kms(stopped)))
+    RunningJob::start("anchor", |stopped| OwnLedger {
+        segments: segments.clone(),
+        worker: AnchorWorker::new(dir, kms(stopped)),
+    })
+}
+
+/// Anchors nothing of another archive at the same path: an anchor cannot be taken back.
+struct OwnLedger<K> {
+    segments: SegmentFolder,
+    worker: AnchorWorker<K>,
+}
+
+impl<K: Kms + 'static> Worker for OwnLedger<K> {
+    fn run_once(&mut self) -> Duration {
+        if self.segments.is_available() {
+            self.worker.run_once()
+        } else {
+            work::PAUSE
+        }
+    }
 }

@@ -201,7 +201,7 @@ fn failed(error: io::Error) -> Error {
 }
 
 /// Between two checks for new entries.
-const PAUSE: Duration = Duration::from_secs(1);
+pub(super) const PAUSE: Duration = Duration::from_secs(1);
 
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 

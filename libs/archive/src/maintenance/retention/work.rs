@@ -71,6 +71,12 @@ struct LastReport {
 
 impl Worker for RetentionWorker {
     fn run_once(&mut self) -> Duration {
+        if !self.segments.is_available() {
+            // Its open files are of no use once the disk is mounted again.
+            self.deletion_log = None;
+            self.follower = Follower::default();
+            return PAUSE;
+        }
         if self.segments.open_from() == 0 {
             return RECOVERY_PAUSE;
         }
@@ -188,6 +194,9 @@ impl RetentionWorker {
             && bytes_of(&dir.join(segment_name(sequence)))? == 0
         {
             self.catalog.mark_evicted(sequence, bytes, summary);
+        }
+        if let Some(summary) = &summary {
+            self.segments.note_archived_devices(summary);
         }
         self.before = summary.map(|summary| (sequence, summary));
         self.pending.pop_front();

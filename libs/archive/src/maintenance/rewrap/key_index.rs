@@ -95,10 +95,10 @@ impl WrappedKeyIndex {
         };
         // Before looking: what is closed now stays as it is.
         let open_from = segments.open_from();
-        if open_from == 0 {
+        self.whole = false;
+        if open_from == 0 || !segments.is_available() {
             return Ok(());
         }
-        self.whole = false;
         let there = self.list(&segments)?;
         if !self.closed.is_subset(&there) {
             self.closed.retain(|sequence| there.contains(sequence));
@@ -122,7 +122,8 @@ impl WrappedKeyIndex {
             }
             self.count(&segments, sequence, sequence < open_from, again)?;
         }
-        self.whole = true;
+        // The disk may have gone during the count.
+        self.whole = segments.is_available();
         Ok(())
     }
 

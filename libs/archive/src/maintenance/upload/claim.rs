@@ -9,7 +9,7 @@ use envelope::segment::{segment_name, sequence_of};
 
 use super::record::{FileKind, UploadRecord};
 use super::work::UploadWorker;
-use crate::reader::{Deletions, Index, STORE_FILE, stored_sequence_of};
+use crate::reader::{Deletions, Index, STORE_FILE, stored_name, stored_sequence_of};
 
 impl UploadWorker {
     /// Reads the records of uploads, compares them with the store, and writes the store's settings
@@ -24,6 +24,9 @@ impl UploadWorker {
         waiting.retain(|it| !elsewhere.contains(it) && !self.has_payloads(*it));
         self.waiting = waiting;
         let names = self.store.names(SIDE_CAR)?;
+        if names.is_empty() {
+            self.forget_uploads(&mut elsewhere)?;
+        }
         self.try_out();
         let mut deleted = None;
         for name in &names {
@@ -67,6 +70,26 @@ impl UploadWorker {
             sys::file::write_atomic(&path, text.as_bytes(), 0o600)?;
         }
         Ok(())
+    }
+
+    /// An empty store is not the one that took earlier uploads, whatever its url. Segments that are
+    /// still here are uploaded again, and the others are added to `elsewhere`.
+    fn forget_uploads(&mut self, elsewhere: &mut BTreeSet<u64>) -> io::Result<()> {
+        for sequence in self.segments.closed()? {
+            if !self.has_payloads(sequence) {
+                continue;
+            }
+            self.noted.remove(&sequence);
+
+            let dir = self.segments.dir();
+            if dir.join(segment_name(sequence)).try_exists()? {
+                // At the next start the store may no longer be empty.
+                fs::remove_file(dir.join(stored_name(sequence)))?;
+            } else {
+                elsewhere.insert(sequence);
+            }
+        }
+        sys::file::sync_dir(self.segments.dir())
     }
 
     /// Tests once whether two archives with one prefix would be noticed. Uploads continue if not:

@@ -99,8 +99,8 @@ impl UploadWorker {
     /// Does one step at this time; returns how long to pause before the next one.
     pub(super) fn run_at(&mut self, now_ms: u64) -> Duration {
         let open_from = self.segments.open_from();
-        if open_from == 0 {
-            // The archive is not recovered yet.
+        if open_from == 0 || !self.segments.is_available() {
+            // The archive is not recovered yet, or not there.
             return PAUSE;
         }
         let result = self.step(open_from, now_ms);

@@ -9,9 +9,11 @@ pub(crate) mod fixture;
 mod gaps;
 mod keys;
 mod labels;
+mod missing;
 mod pace;
 mod partition;
 mod starts;
 mod verifying;
+mod waiting;
 
 use self::fixture::TestArchive;

@@ -13,6 +13,18 @@ fn all(store: &Memory) -> BTreeMap<String, Vec<u8>> {
     store.files.lock().unwrap().clone()
 }
 
+#[test]
+fn an_empty_store_under_the_same_url_gets_the_segments_again() {
+    let rig = archived(RetentionRules::default(), &["mon-1", "ct-1"]);
+    let store = Memory::new();
+    run_retention(&rig, 0);
+    run_pass(&mut worker(&rig, &store, None), 0);
+
+    let before = std::mem::take(&mut *store.files.lock().unwrap());
+    run_pass(&mut worker(&rig, &store, None), 0);
+    assert!(before.contains_key(&segment_name(1)) && all(&store) == before);
+}
+
 // Mutation: the longer segment of the same id is replaced by what an older copy has of it.
 #[test]
 fn a_folder_that_was_restored_from_an_older_copy_replaces_nothing() {

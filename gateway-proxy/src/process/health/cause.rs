@@ -1,0 +1,199 @@
+//! The causes of a gateway's faults, each with its reason code, its effect and its explanation.
+
+use archive::writer::Lack;
+
+use super::addresses::Extent;
+use crate::firewall::{BridgeFault, DroppedTraffic, RulesFault};
+
+/// Why something is not done for a device.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Cause {
+    Revoked,
+    Firewall(RulesFault),
+    /// A box's host drops traffic that has no route.
+    BridgeBlocked,
+    NoBackstop,
+    NoLease,
+    Unknown,
+    NoCertificate,
+    CertificateExpired,
+    NoCore,
+    SomeCores,
+    NoRoute(Extent),
+    NoAddress(Extent),
+    /// Of the archive, and whether the device is blocked for that.
+    Archive(Lack, bool),
+    ArchiveMissing,
+    StateMissing,
+    StaleAddress,
+    /// A floating address cannot move to or from this host.
+    NoFailover,
+}
+
+impl Cause {
+    pub(super) const ALL: [Self; 29] = [
+        Self::ArchiveMissing,
+        Self::StateMissing,
+        Self::NoBackstop,
+        Self::NoFailover,
+        Self::BridgeBlocked,
+        Self::Firewall(RulesFault::SomeDropped),
+        Self::Firewall(RulesFault::AllDropped),
+        Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)),
+        Self::Firewall(RulesFault::Unconfirmed),
+        Self::Firewall(RulesFault::Unrecorded),
+        Self::Firewall(RulesFault::Missing),
+        Self::Revoked,
+        Self::NoLease,
+        Self::Unknown,
+        Self::NoCertificate,
+        Self::CertificateExpired,
+        Self::StaleAddress,
+        Self::NoCore,
+        Self::SomeCores,
+        Self::NoRoute(Extent::All),
+        Self::NoRoute(Extent::Some),
+        Self::NoAddress(Extent::All),
+        Self::NoAddress(Extent::Some),
+        Self::Archive(Lack::Disk, false),
+        Self::Archive(Lack::Disk, true),
+        Self::Archive(Lack::Space, false),
+        Self::Archive(Lack::Space, true),
+        Self::Archive(Lack::DataKey, false),
+        Self::Archive(Lack::DataKey, true),
+    ];
+
+    /// What it means for the devices.
+    pub(super) fn effect(self) -> &'static str {
+        match self {
+            Self::Revoked
+            | Self::Firewall(
+                RulesFault::Missing | RulesFault::Bridge(_) | RulesFault::AllDropped,
+            )
+            | Self::NoLease
+            | Self::Unknown
+            | Self::NoCertificate
+            | Self::CertificateExpired
+            | Self::NoCore
+            | Self::NoRoute(Extent::All)
+            | Self::NoAddress(Extent::All)
+            | Self::Archive(_, true) => NOT_SERVED,
+            Self::BridgeBlocked
+            | Self::Firewall(RulesFault::SomeDropped)
+            | Self::SomeCores
+            | Self::NoRoute(Extent::Some)
+            | Self::NoAddress(Extent::Some) => "partly_served",
+            Self::Archive(_, false) => "not_archived",
+            Self::Firewall(RulesFault::Unconfirmed | RulesFault::Unrecorded)
+            | Self::NoBackstop
+            | Self::NoFailover
+            | Self::ArchiveMissing
+            | Self::StateMissing
+            | Self::StaleAddress => AT_RISK,
+        }
+    }
+
+    pub(super) fn reason(self) -> &'static str {
+        match self {
+            Self::Revoked => "DENIED",
+            Self::Firewall(RulesFault::Unconfirmed) => routes::FIREWALL_UNCONFIRMED,
+            Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)) => "CABLES_SWAPPED",
+            Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => "HOST_FIREWALL",
+            Self::BridgeBlocked => routes::BRIDGE_BLOCKED,
+            Self::NoBackstop => routes::NO_BACKSTOP,
+            Self::Firewall(_) => routes::NO_FIREWALL_RULES,
+            Self::NoFailover => "NO_FAILOVER",
+            Self::ArchiveMissing => "ARCHIVE_MISSING",
+            Self::StateMissing => "STATE_MISSING",
+            Self::NoLease => "NO_LEASE",
+            Self::Unknown => "DEVICE_NOT_FOUND",
+            Self::NoCertificate => "NO_CERTIFICATE",
+            Self::CertificateExpired => "CERTIFICATE_EXPIRED",
+            Self::StaleAddress => "NAME_SERVER_FAILED",
+            Self::NoCore | Self::SomeCores => "CORE_UNREACHABLE",
+            Self::NoRoute(_) => "ROUTE_NOT_APPLIED",
+            Self::NoAddress(_) => routes::ADDRESS_LOST,
+            Self::Archive(Lack::Disk, _) => "ARCHIVE_STALLED",
+            Self::Archive(Lack::Space, _) => "ARCHIVE_FULL",
+            Self::Archive(Lack::DataKey, _) => "NO_DATA_KEY",
+        }
+    }
+
+    /// What is wrong, and what to do.
+    pub(super) fn explanation(self) -> &'static str {
+        match self {
+            Self::Revoked => "the KMS has revoked this gateway; enrol it again",
+            Self::Firewall(RulesFault::Unconfirmed) => {
+                "nothing checks rules that were loaded by hand; enable ward-gateway-rules-follow"
+            }
+            Self::Firewall(RulesFault::Unrecorded) => {
+                "nothing shows that their firewall rules are loaded, so their packets may pass \
+                    this gateway unencrypted; enable ward-gateway-rules-follow"
+            }
+            Self::Firewall(RulesFault::Bridge(fault)) => fault.explanation(),
+            Self::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped) => {
+                DroppedTraffic::REMEDY
+            }
+            Self::BridgeBlocked => DroppedTraffic::BRIDGED_EXPLANATION,
+            Self::NoBackstop => {
+                "its host has no backstop, so it would pass plain text after a flush of nftables; \
+                    restart ward-gateway-rules-follow, and check the modules: sch_ingress and \
+                    cls_bpf with `tc` on a box, xfrm_user on a router, where no other program may \
+                    mark the packets of routes"
+            }
+            Self::Firewall(RulesFault::Missing) => {
+                "their firewall rules are not loaded, so their packets pass this gateway \
+                    unencrypted; enable ward-gateway-rules-follow"
+            }
+            Self::NoLease => {
+                "the KMS was unreachable for longer than their offline allowance; check that its \
+                    nodes run, and the network to them"
+            }
+            Self::Unknown => {
+                "the KMS does not know them; enrol them, or correct their names in the settings"
+            }
+            Self::NoCertificate => {
+                "they have no valid certificate yet; check that they are enrolled at this edge, \
+                    and the log"
+            }
+            Self::CertificateExpired => {
+                "the core gateways refuse their certificates as expired; check the clocks of both \
+                    gateways, and that the KMS can renew them"
+            }
+            Self::StaleAddress => {
+                "the name server fails, so the last known addresses are used, for at most a day; \
+                    repair it before this gateway is restarted"
+            }
+            Self::SomeCores => {
+                "only their routes and reverse listeners there are not served; start that core \
+                    gateway, or check the network to it"
+            }
+            Self::NoCore => {
+                "no core gateway of their route answers; start one, or check the network between \
+                    them"
+            }
+            Self::NoFailover => {
+                "keepalived does not check this gateway, or the link to the devices is down; see \
+                    `systemctl status keepalived` and the cable"
+            }
+            Self::ArchiveMissing | Self::StateMissing => "see `ward store list` on its host",
+            Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
+            Self::NoAddress(_) => {
+                "this host no longer has the address that it listens on for them; see `ip address`"
+            }
+            Self::Archive(Lack::Disk, _) => {
+                "the archive's disk is not writable; check the disk, and the log"
+            }
+            Self::Archive(Lack::Space, _) => {
+                "the archive's capacity is used up; raise it, or free space"
+            }
+            Self::Archive(Lack::DataKey, _) => {
+                "the KMS issues no data key for them; check the network to its nodes, and do not \
+                 restart this gateway: it would lose the messages that wait for a key"
+            }
+        }
+    }
+}
+
+pub(super) const NOT_SERVED: &str = "not_served";
+pub(super) const AT_RISK: &str = "at_risk";

@@ -1,0 +1,21 @@
+//! The faults of an archive or a state folder that is not the one that the gateway used before.
+
+use std::sync::Arc;
+
+use super::{Cause, Health};
+
+impl Health {
+    pub(crate) fn set_state_fault(&self, sentence: Option<String>) {
+        self.0.state_fault.store(sentence.map(Arc::new));
+    }
+
+    /// Each with its sentence.
+    pub(super) fn store_faults(&self) -> impl Iterator<Item = (Cause, Arc<String>)> + use<> {
+        let archive = self.0.archive.load_full().and_then(|it| it.fault());
+        let archive = archive.map(|sentence| (Cause::ArchiveMissing, sentence));
+
+        let state = self.0.state_fault.load_full();
+        let state = state.map(|sentence| (Cause::StateMissing, sentence));
+        archive.into_iter().chain(state)
+    }
+}

@@ -1,0 +1,338 @@
+//! Decides where the archive's thread writes: into the archive that the gateway knows, or else into
+//! the spool. Nothing is written to another folder at the archive's path (ADR 0090).
+//!
+//! ```text
+//! archive ── missing, another, older ──▶ spool ── it is back, or accepted ──▶ one segment moves
+//!    ▲                                                                        between two commits
+//!    └───────────────────────── the spool is empty ───────────────────────────────────┘
+//! ```
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use arc_swap::ArcSwapOption;
+use common::known_store::{KnownStore, StoreFault, unless_absent};
+use sys::file::Lock;
+
+use super::gap_log::GapListener;
+use super::limits::{DESTINATION_CHECK_INTERVAL, SPOOL_SEGMENT_BYTES};
+use super::segment::{OpenFlows, SegmentWriter};
+use super::segments::{FirstOpenSegment, LOCK};
+use super::spool::{Spool, spool_dir};
+use super::{WriterConfig, hold_copy, recovery, unclean_stop};
+use crate::reader::segments_in;
+
+/// Owned by the archive's thread.
+pub(super) struct Destination {
+    dir: PathBuf,
+    segment_bytes: u64,
+    known: Option<KnownStore>,
+    spool: Spool,
+    is_spooling: bool,
+    is_spool_full: bool,
+    archive: Option<LockedArchive>,
+    /// The name of the archive that the maintenance jobs have in memory.
+    maintained: Option<ArchiveName>,
+    /// While the spool is being moved: the archive's last segment.
+    moved_to: Option<u64>,
+    next_check: Instant,
+    on_gap: GapListener,
+    pub(super) open_from: FirstOpenSegment,
+    /// Why the archive is not written, with what to do.
+    pub(super) fault: Arc<ArcSwapOption<String>>,
+}
+
+struct LockedArchive {
+    _lock: Lock,
+    device: u64,
+    name: ArchiveName,
+}
+
+/// Distinguishes an archive from others and from its copies, also after a reboot.
+#[derive(Clone, PartialEq, Eq)]
+struct ArchiveName {
+    id: Option<String>,
+    lock_inode: u64,
+}
+
+impl Destination {
+    pub(super) fn new(settings: &WriterConfig, on_gap: GapListener) -> Self {
+        let known = settings.known.clone();
+        let home = known.as_ref().map_or(&settings.dir, |known| &known.home);
+        Self {
+            dir: settings.dir.clone(),
+            segment_bytes: settings.segment_bytes,
+            spool: Spool {
+                dir: spool_dir(home),
+            },
+            known,
+            is_spooling: false,
+            is_spool_full: false,
+            archive: None,
+            maintained: None,
+            moved_to: None,
+            next_check: sys::clock::monotonic(),
+            on_gap,
+            open_from: FirstOpenSegment::default(),
+            fault: Arc::default(),
+        }
+    }
+
+    /// Chooses the folder in which this run begins.
+    ///
+    /// # Errors
+    /// `WouldBlock` if another gateway writes the archive.
+    pub(super) fn open(&mut self) -> io::Result<()> {
+        let checked = self.check();
+        self.is_spooling = checked.is_err() || self.spool.dir.exists();
+
+        match checked {
+            Err(error) => self.report(error),
+            Ok(_) if self.is_spooling => self.report(MOVING),
+            Ok(id) => {
+                self.fault.store(None);
+                sys::file::create_dirs(&self.dir, 0o700)?;
+                self.maintained = Some(self.lock(id)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// The folder that is written now.
+    pub(super) fn dir(&self) -> &Path {
+        if self.is_spooling {
+            &self.spool.dir
+        } else {
+            &self.dir
+        }
+    }
+
+    /// Makes a writer without an open segment continue in that folder.
+    pub(super) fn direct(&self, writer: &mut SegmentWriter, next_sequence: u64) {
+        if self.is_spooling {
+            writer.continue_in(self.dir(), next_sequence, SPOOL_SEGMENT_BYTES);
+            // The maintenance jobs do not work on the spool.
+            writer.publish_open_from(FirstOpenSegment::default());
+        } else {
+            writer.continue_in(self.dir(), next_sequence, self.segment_bytes);
+            writer.publish_open_from(self.open_from.clone());
+        }
+    }
+
+    /// Called before each write. Fails if there is no folder that may take it.
+    pub(super) fn prepare(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
+        if self.known.is_some() && !self.is_spooling && self.is_replaced() {
+            let cause = self.check().err().map(|error| error.to_string());
+            self.report(cause.as_deref().unwrap_or(MOVING));
+            self.begin_spool(writer)?;
+        }
+
+        if self.is_spooling && self.is_spool_full {
+            let message = "the archive is missing, and its spool has used up its part of the disk";
+            return Err(io::Error::new(io::ErrorKind::StorageFull, message));
+        }
+        Ok(())
+    }
+
+    /// Checks the archive if that is due, and moves one segment of the spool if it is back. Returns
+    /// whether there is more to move.
+    pub(super) fn follow(&mut self, writer: &mut SegmentWriter) -> bool {
+        let now = sys::clock::monotonic();
+        if self.known.is_none() || (now < self.next_check && self.moved_to.is_none()) {
+            return false;
+        }
+        self.next_check = now + DESTINATION_CHECK_INTERVAL;
+
+        let followed = if self.is_spooling {
+            self.is_spool_full = self.spool.is_full().unwrap_or(false);
+            self.move_one(writer)
+        } else {
+            self.watch(writer)
+        };
+        if let Err(error) = followed {
+            self.moved_to = None;
+            self.report(error);
+        }
+        self.moved_to.is_some()
+    }
+
+    /// Marks the stop as clean, after everything is written.
+    pub(super) fn close(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
+        // Records the last segments and holds.
+        self.next_check = sys::clock::monotonic();
+        self.follow(writer);
+
+        self.prepare(writer)?;
+        unclean_stop::clear(self.dir())
+    }
+
+    /// Returns the id of the archive, if it is the known one.
+    fn check(&self) -> io::Result<Option<String>> {
+        let Some(known) = &self.known else {
+            return Ok(None);
+        };
+        match known.update() {
+            Ok(record) => Ok(record.known.id),
+            Err(fault) => Err(io::Error::other(known.sentence(&fault))),
+        }
+    }
+
+    /// Records what the archive has by now, or leaves it if it has lost something.
+    fn watch(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
+        self.prepare(writer)?;
+        let Some(known) = self.known.as_ref().filter(|_| !self.is_spooling) else {
+            return Ok(());
+        };
+
+        match known.update() {
+            Ok(_) => {
+                self.fault.store(None);
+                if let Err(error) = hold_copy::update(known) {
+                    tracing::debug!(%error, "the legal holds are not copied; it is tried again");
+                }
+            }
+            // A disk that fails is still the right one, and writes to it are tried again.
+            Err(fault @ StoreFault::Unreadable(_)) => self.report(known.sentence(&fault)),
+            Err(fault) => {
+                self.report(known.sentence(&fault));
+                self.begin_spool(writer)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the archive's path no longer leads to the folder that was locked.
+    fn is_replaced(&self) -> bool {
+        let Some(archive) = &self.archive else {
+            return true;
+        };
+        let locked = (archive.device, archive.name.lock_inode);
+        let found = unless_absent(fs::metadata(self.dir.join(LOCK)));
+        found.is_ok_and(|file| file.map(|file| (file.dev(), file.ino())) != Some(locked))
+    }
+
+    fn lock(&mut self, id: Option<String>) -> io::Result<ArchiveName> {
+        // This process may have the lock already.
+        self.archive = None;
+
+        let path = self.dir.join(LOCK);
+        let lock = Lock::acquire(&path)?;
+        let file = fs::metadata(&path)?;
+        let name = ArchiveName {
+            id,
+            lock_inode: file.ino(),
+        };
+        self.archive = Some(LockedArchive {
+            _lock: lock,
+            device: file.dev(),
+            name: name.clone(),
+        });
+        Ok(name)
+    }
+
+    fn begin_spool(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
+        writer.leave_segment()?;
+        let next_sequence = recovery::recover(&self.spool.dir)?.next_sequence;
+        unclean_stop::set(&self.spool.dir, sys::clock::wall_ms())?;
+        if let Some(name) = &self.maintained {
+            self.spool.set_predecessor(&name.text())?;
+        }
+
+        self.archive = None;
+        self.is_spooling = true;
+        self.is_spool_full = false;
+        self.direct(writer, next_sequence);
+        Ok(())
+    }
+
+    fn move_one(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
+        let id = self.check()?;
+        let mut last = match self.moved_to {
+            Some(last) if !self.is_replaced() => last,
+            Some(_) | None => self.begin_move(id)?,
+        };
+
+        let spooled = unless_absent(segments_in(&self.spool.dir))?.unwrap_or_default();
+        let is_last_step = spooled.len() <= 1;
+        if is_last_step {
+            writer.leave_segment()?;
+        }
+        if let Some(oldest) = spooled.first() {
+            let moved = self.spool.move_segment(*oldest, &self.dir, last);
+            last = moved.map_err(unwritable)?;
+        }
+        self.moved_to = Some(last);
+
+        if is_last_step {
+            self.end_spool(writer, last + 1).map_err(unwritable)?;
+        }
+        Ok(())
+    }
+
+    /// Prepares the archive for the spool's segments, and returns the number of its last one.
+    fn begin_move(&mut self, id: Option<String>) -> io::Result<u64> {
+        let name = self.lock(id).map_err(unwritable)?;
+        if self.maintained.as_ref().is_some_and(|known| *known != name) {
+            return Err(io::Error::other(RESTART));
+        }
+
+        if !self.spool.follows(&name.text()) {
+            self.recover_archive().map_err(unwritable)?;
+            self.spool.set_predecessor(&name.text())?;
+        }
+        self.report(MOVING);
+        Ok(segments_in(&self.dir)?.pop().unwrap_or(0))
+    }
+
+    /// Records the gaps of an unclean stop before the spool began, as a start does.
+    fn recover_archive(&self) -> io::Result<()> {
+        let recovered = recovery::recover(&self.dir)?;
+        let until_ms = self.spool.since_ms().unwrap_or_else(sys::clock::wall_ms);
+
+        let mut writer = SegmentWriter::new(&self.dir, recovered.next_sequence, 0, Duration::ZERO);
+        recovered.write(&mut writer, until_ms);
+        writer.commit(until_ms, until_ms, OpenFlows::default)?;
+        recovered.announce_gaps(self.on_gap);
+        Ok(())
+    }
+
+    fn end_spool(&mut self, writer: &mut SegmentWriter, next_sequence: u64) -> io::Result<()> {
+        let since_ms = unclean_stop::since(&self.spool.dir)?;
+        unclean_stop::set(&self.dir, since_ms.unwrap_or_else(sys::clock::wall_ms))?;
+        unless_absent(self.spool.remove())?;
+
+        self.is_spooling = false;
+        self.moved_to = None;
+        self.maintained = self.archive.as_ref().map(|archive| archive.name.clone());
+        self.direct(writer, next_sequence);
+        self.fault.store(None);
+        tracing::info!("the archive is written again, and has what was spooled");
+        Ok(())
+    }
+
+    /// The gateway's health check logs it.
+    fn report(&self, fault: impl ToString) {
+        self.fault.store(Some(Arc::new(fault.to_string())));
+    }
+}
+
+impl ArchiveName {
+    fn text(&self) -> String {
+        let id = self.id.as_deref().unwrap_or_default();
+        format!("{id} {}\n", self.lock_inode)
+    }
+}
+
+fn unwritable(error: io::Error) -> io::Error {
+    let message = format!(
+        "the spool cannot be moved into the archive ({error}): check its disk; under systemd, \
+         restart the gateway after mounting it"
+    );
+    io::Error::new(error.kind(), message)
+}
+
+const MOVING: &str = "what was spooled is being moved into the archive: wait for that";
+const RESTART: &str = "the archive was replaced while the gateway ran: restart the gateway";

@@ -1,0 +1,95 @@
+//! The folder that takes segments while the archive is missing, and their move into the archive.
+//!
+//! A segment's number is only in the names of its files, so it can follow any other segment.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use envelope::segment::{segment_name, side_car_name};
+
+use super::segment::UNFINISHED;
+use crate::reader::{SegmentReader, segments_in};
+
+/// Where the gateway that has its identity in `identity_dir` writes while its archive is missing.
+/// Its state folder may be on the missing disk too.
+#[must_use]
+pub fn spool_dir(identity_dir: &Path) -> PathBuf {
+    identity_dir.join("archive-spool")
+}
+
+pub(super) struct Spool {
+    pub(super) dir: PathBuf,
+}
+
+impl Spool {
+    /// Records that the archive with this name needs no recovery before the spool's segments: it
+    /// has no open flows, or they continue here.
+    pub(super) fn set_predecessor(&self, name: &str) -> io::Result<()> {
+        sys::file::write_atomic(&self.dir.join(PREDECESSOR), name.as_bytes(), 0o600)
+    }
+
+    pub(super) fn follows(&self, name: &str) -> bool {
+        fs::read_to_string(self.dir.join(PREDECESSOR)).is_ok_and(|stored| stored == name)
+    }
+
+    /// When its oldest segment was begun.
+    pub(super) fn since_ms(&self) -> Option<u64> {
+        let oldest = *segments_in(&self.dir).ok()?.first()?;
+        let reader = SegmentReader::open(&self.dir.join(segment_name(oldest))).ok()?;
+        Some(reader.header().created_ms)
+    }
+
+    /// Whether it has taken half of the space that its disk had for it. The gateway needs that disk
+    /// for its certificates and orders.
+    pub(super) fn is_full(&self) -> io::Result<bool> {
+        let mut bytes = 0;
+        for entry in fs::read_dir(&self.dir)? {
+            bytes += entry?.metadata()?.size();
+        }
+
+        let disk = rustix::fs::statvfs(&self.dir)?;
+        Ok(bytes >= disk.f_bavail.saturating_mul(disk.f_frsize))
+    }
+
+    /// Moves a segment behind the segment `last` of `archive`, and returns its number there. After
+    /// an error or a crash it can be called again.
+    pub(super) fn move_segment(&self, sequence: u64, archive: &Path, last: u64) -> io::Result<u64> {
+        let segment = self.dir.join(segment_name(sequence));
+        let side_car = self.dir.join(side_car_name(sequence));
+
+        let id_of = |path: &Path| Some(SegmentReader::open(path).ok()?.header().segment_id);
+        let last_id = id_of(&archive.join(segment_name(last)));
+        let was_copied = last_id.is_some() && last_id == id_of(&segment);
+        let number = if was_copied { last } else { last + 1 };
+
+        // The side-car comes first, as when a segment is begun.
+        copy(&side_car, archive, &side_car_name(number))?;
+        copy(&segment, archive, &segment_name(number))?;
+
+        fs::remove_file(segment)?;
+        sys::file::sync_dir(&self.dir)?;
+        Ok(number)
+    }
+
+    /// Removes the folder, once all its segments are moved.
+    pub(super) fn remove(&self) -> io::Result<()> {
+        fs::remove_dir_all(&self.dir)?;
+        self.dir.parent().map_or(Ok(()), sys::file::sync_dir)
+    }
+}
+
+fn copy(from: &Path, dir: &Path, name: &str) -> io::Result<()> {
+    let unfinished = dir.join(format!(".{name}{UNFINISHED}"));
+    let copied =
+        fs::copy(from, &unfinished).and_then(|_| sys::durable::sync(&File::open(&unfinished)?));
+    if copied.is_err() {
+        // It would occupy the rest of a full disk.
+        drop(fs::remove_file(&unfinished));
+    }
+    copied?;
+    sys::file::rename(&unfinished, &dir.join(name))
+}
+
+const PREDECESSOR: &str = "predecessor";

@@ -1,0 +1,157 @@
+//! An archive whose disk is not mounted, goes, returns, or has something else.
+
+use std::fs;
+
+use envelope::segment::{segment_name, side_car_name};
+use protocols::protocol::Protocol;
+
+use super::TestArchive;
+use super::fixture::{block_on, copy_dir, message, until};
+use crate::reader::{Direction, Filter, known_archive};
+use crate::writer::{accept_archive, spool_dir};
+
+/// A running archive with message 0.
+fn used() -> TestArchive {
+    let rig = TestArchive::start_with(|settings| {
+        let home = settings.dir.parent().unwrap();
+        settings.known = Some(known_archive(home, &settings.dir));
+    });
+    send(&rig, 0);
+    rig
+}
+
+fn send(rig: &TestArchive, number: usize) {
+    let mut flow = rig.open(Protocol::Hl7);
+    flow.taps.to_service.record(&message(number));
+    rig.close(flow);
+    rig.flush();
+}
+
+fn unmount(rig: &TestArchive) {
+    fs::rename(rig.path(), rig.path().with_extension("away")).unwrap();
+    fs::create_dir(rig.path()).unwrap();
+}
+
+/// Fails if anything was written below the mount point.
+fn mount(rig: &TestArchive) {
+    fs::rename(rig.path().with_extension("away"), rig.path()).unwrap();
+}
+
+fn wait_for_fault(rig: &TestArchive, text: &str) {
+    let segments = rig.running().segments();
+    until(text, || segments.fault().filter(|it| it.contains(text)));
+    assert!(!segments.is_available());
+}
+
+fn wait_until_available(rig: &TestArchive) {
+    let segments = rig.running().segments();
+    until("the archive", || segments.is_available().then_some(()));
+}
+
+fn check_messages(rig: &TestArchive, numbers: &[usize], gaps: usize) {
+    wait_until_available(rig);
+    rig.flush();
+
+    let expected: Vec<u8> = numbers.iter().copied().flat_map(message).collect();
+    assert_eq!(rig.joined(&rig.objects(), Direction::ToService), expected);
+    assert_eq!(rig.gaps().len(), gaps);
+
+    let report = block_on(rig.reader().verify(Filter::default(), &*rig.keys)).unwrap();
+    assert!(report.is_sound(), "{report:?}");
+}
+
+#[test]
+fn runs_without_the_disk_are_in_the_archive_once_also_after_an_interrupted_move() {
+    let mut rig = used();
+    rig.stop();
+    unmount(&rig);
+    for number in [1, 2] {
+        rig.restart();
+        send(&rig, number);
+        wait_for_fault(&rig, "is missing");
+    }
+    rig.stop();
+    mount(&rig);
+
+    let spool = spool_dir(rig.path().parent().unwrap());
+    for name in [side_car_name, segment_name] {
+        fs::copy(spool.join(name(1)), rig.path().join(name(2))).unwrap();
+    }
+    rig.restart();
+    send(&rig, 3);
+    check_messages(&rig, &[0, 1, 2, 3], 0);
+    assert!(!spool.exists());
+}
+
+#[test]
+fn a_flow_continues_while_the_disk_goes_and_returns() {
+    let mut rig = used();
+    let mut flow = rig.open(Protocol::Hl7);
+    for (number, change) in [(1, unmount as fn(&TestArchive)), (2, mount)] {
+        flow.taps.to_service.record(&message(number));
+        rig.flush();
+        change(&rig);
+    }
+    wait_until_available(&rig);
+    flow.taps.to_service.record(&message(3));
+    rig.flush();
+
+    // The second time, the gateway stops before the disk is back.
+    unmount(&rig);
+    flow.taps.to_service.record(&message(4));
+    rig.close(flow);
+    rig.stop();
+    mount(&rig);
+    rig.restart();
+    check_messages(&rig, &[0, 1, 2, 3, 4], 0);
+}
+
+#[test]
+fn a_crash_before_a_start_without_the_disk_is_still_a_gap() {
+    let mut rig = used();
+    rig.stop();
+    fs::write(rig.path().join("running"), "1").unwrap();
+    unmount(&rig);
+
+    rig.restart();
+    send(&rig, 1);
+    mount(&rig);
+    check_messages(&rig, &[0, 1], 1);
+}
+
+#[test]
+fn an_older_copy_is_written_only_once_it_is_accepted() {
+    let mut rig = used();
+    rig.stop();
+    let copy = rig.path().with_extension("copy");
+    copy_dir(&rig.path(), &copy);
+    rig.restart();
+    send(&rig, 1);
+    rig.stop();
+
+    unmount(&rig);
+    fs::rename(copy, rig.path()).unwrap();
+    rig.restart();
+    send(&rig, 2);
+    wait_for_fault(&rig, "lacks segments");
+    assert_eq!(rig.objects().len(), 1);
+
+    accept_archive(rig.settings.known.as_ref().unwrap()).unwrap();
+    check_messages(&rig, &[0, 2], 0);
+}
+
+#[test]
+fn lost_holds_stop_the_jobs_at_once_and_return_with_the_acceptance() {
+    let mut rig = used();
+    let holds = rig.path().join("holds");
+    fs::write(&holds, "2026-11-24T12:00:00.000Z hold mon-1 alice case\n").unwrap();
+    rig.restart();
+
+    fs::remove_file(holds).unwrap();
+    assert!(!rig.running().segments().is_available());
+    wait_for_fault(&rig, "lacks legal holds");
+
+    accept_archive(rig.settings.known.as_ref().unwrap()).unwrap();
+    assert!(rig.reader().holds().unwrap().contains_key("mon-1"));
+    wait_for_fault(&rig, "restart the gateway");
+}
