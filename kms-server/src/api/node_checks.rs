@@ -23,6 +23,7 @@ struct Results {
     /// Whether each seal opened, by its name.
     seals: Option<(Instant, Vec<(String, bool)>)>,
     folder: Option<FolderSecrets>,
+    audit_log_fault: Option<Status>,
     backups: Option<(Instant, Option<OtherGeneration>)>,
     /// The last gateway that knew a later generation.
     gateway: Option<(Instant, String, Generation)>,
@@ -46,6 +47,15 @@ impl NodeChecks {
 
     pub(crate) fn folder_secrets(&self) -> Option<FolderSecrets> {
         self.results().folder.clone()
+    }
+
+    pub(crate) fn record_audit_log(&self, fault: Option<Status>) {
+        self.results().audit_log_fault = fault;
+    }
+
+    /// Present while the audit log is not the one that the node wrote before.
+    pub(crate) fn audit_log_fault(&self) -> Option<Status> {
+        self.results().audit_log_fault.clone()
     }
 
     /// Records that the backups were searched, and what was found.

@@ -3,6 +3,7 @@
 //! Every call blocks. Nothing is written to the node's own disk: a backup contains erase keys,
 //! which must be in one file of that disk only.
 
+mod mark;
 #[cfg(test)]
 mod tests;
 
@@ -57,6 +58,10 @@ impl Target {
     /// Begins a file that makes or replaces `name` when it is finished.
     pub fn create(&self, name: &str) -> io::Result<Upload> {
         check_name(name)?;
+        self.begin_upload(name)
+    }
+
+    fn begin_upload(&self, name: &str) -> io::Result<Upload> {
         Ok(Upload(match &self.0 {
             Location::Folder(dir) => Writer::File(TemporaryFile::create(dir, name)?),
             Location::Store(store, path) => {

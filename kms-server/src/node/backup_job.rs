@@ -120,6 +120,8 @@ async fn mark_missing(node: &Arc<NodeContext>) -> Result<(), ApiError> {
         let mut listed = in_target(&own);
         listed.retain(BackupRecord::is_usable);
         let target = own.backups.open_target()?;
+        // Each round begins here, so the mark precedes the first backup.
+        target.mark(own.cluster_id)?;
         let names = target.names()?;
         let newest = listed.pop();
         listed
@@ -290,6 +292,11 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
     while pause(node, schedule.increment).await {
         let own = Arc::clone(node);
         let retention = schedule.audit_retention;
+        // Another log has the same file names, and would replace the only copy of the lost one.
+        if node.checks.audit_log_fault().is_some() {
+            metrics::counter!("ward_backup_audit_failures_total").increment(1);
+            continue;
+        }
         let evidence = evidence(node).await;
         let copied;
         (copied, copier) = blocking(move || {

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use common::confirmed_time::UNCONFIRMED;
+use ward_proto::v1::CheckedArchive;
 
 use crate::api::context::NodeContext;
 use crate::api::retention::Evidence;
-use crate::state::{DESTRUCTION_WAIT_MAX_S, DestructionRecord, GatewayRole};
+use crate::state::{DESTRUCTION_WAIT_MAX_S, DestructionRecord, GatewayRole, Index};
 
 /// A destruction whose material is not deleted yet.
 pub(crate) struct Waiting {
@@ -14,7 +15,13 @@ pub(crate) struct Waiting {
     due_ms: u64,
     wait_min_s: u32,
     /// The gateways that may hold its device; none for other keys.
-    cores: Vec<String>,
+    cores: Vec<Core>,
+}
+
+struct Core {
+    id: String,
+    /// The archives that it has anchored.
+    archive_ids: Vec<[u8; 16]>,
 }
 
 impl Waiting {
@@ -29,7 +36,7 @@ impl Waiting {
                 key_name: key.name.clone(),
                 due_ms: stored.due_ms,
                 wait_min_s: node.destruction_wait_min_s,
-                cores: cores.map(|it| it.gateway_id.clone()).collect(),
+                cores: cores.map(|it| Core::of(index, &it.gateway_id)).collect(),
             })
         })
     }
@@ -43,7 +50,7 @@ impl Waiting {
 
     /// What postpones it, or will at the end of its waiting period; each with what to do.
     pub(crate) fn obstacles(&self, evidence: &Evidence) -> Vec<String> {
-        let holds = self.cores.iter().filter_map(|id| self.hold(id, evidence));
+        let holds = self.cores.iter().filter_map(|it| self.hold(it, evidence));
         let mut obstacles: Vec<_> = holds.collect();
         let hours = self.left_ms(evidence).div_ceil(60 * 60 * 1_000);
         if hours > 0 && self.due_ms <= evidence.now_ms {
@@ -60,11 +67,12 @@ impl Waiting {
 
     /// Whether every core that may hold its device has reported within this time.
     pub(crate) fn is_reported_within(&self, time: Duration, evidence: &Evidence) -> bool {
-        let mut reports = self.cores.iter().map(|id| evidence.core(id));
+        let mut reports = self.cores.iter().map(|core| evidence.core(&core.id));
         reports.all(|it| it.is_some_and(|it| Duration::from_millis(it.age_ms) < time))
     }
 
-    fn hold(&self, core: &str, evidence: &Evidence) -> Option<String> {
+    fn hold(&self, gateway: &Core, evidence: &Evidence) -> Option<String> {
+        let core = &gateway.id;
         let device = self.key_name.strip_prefix(DEVICE_PREFIX)?;
         let Some(report) = evidence.core(core).and_then(|it| it.report.as_ref()) else {
             return Some(format!(
@@ -74,14 +82,46 @@ impl Waiting {
         };
         if !report.holds_known {
             return Some(format!(
-                "the gateway {core} cannot read its legal holds; `ward archive stats` on its host \
-                 says why"
+                "the gateway {core} cannot read its legal holds; `ward store list` or `ward \
+                 archive stats` on its host says why"
             ));
         }
-        report.held_devices.iter().any(|it| it == device).then(|| {
-            format!(
+        if report.held_devices.iter().any(|it| it == device) {
+            return Some(format!(
                 "{device} is under a legal hold at the gateway {core}, until `ward archive \
                  release` on its host"
+            ));
+        }
+        gateway.unreported_holds(report.archive.as_ref())
+    }
+}
+
+impl Core {
+    fn of(index: &Index, id: &str) -> Self {
+        let anchored = index.anchored_archives(id);
+        let archives = anchored.iter().flat_map(|it| &it.archives);
+        Self {
+            id: id.to_owned(),
+            archive_ids: archives.map(|it| it.archive_id).collect(),
+        }
+    }
+
+    /// Why it may have more holds than those in the archive that it has read.
+    fn unreported_holds(&self, read: Option<&CheckedArchive>) -> Option<String> {
+        let core = &self.id;
+        let Some(read) = read else {
+            return Some(format!(
+                "the gateway {core} cannot show that its legal holds are complete; upgrade it and \
+                 all nodes"
+            ));
+        };
+
+        // A host that was installed again has forgotten its archive, but the cluster has not.
+        let has_others = self.archive_ids.iter().any(|id| read.archive_id != id[..]);
+        (has_others && !read.accepted).then(|| {
+            format!(
+                "the gateway {core} has had another archive, whose legal holds are unknown; set \
+                 them again, and run `ward store accept archive --config FILE` on its host"
             )
         })
     }
@@ -106,7 +146,35 @@ mod tests {
             key_name: "device/mon-1".to_owned(),
             due_ms,
             wait_min_s: DESTRUCTION_WAIT_MIN_S,
-            cores: cores.iter().map(|it| (*it).to_owned()).collect(),
+            cores: cores.iter().map(|id| core(id, &[])).collect(),
+        }
+    }
+
+    fn core(id: &str, archives: &[u8]) -> Core {
+        Core {
+            id: id.to_owned(),
+            archive_ids: archives.iter().map(|byte| [*byte; 16]).collect(),
+        }
+    }
+
+    #[test]
+    fn holds_count_only_from_the_only_archive_or_an_accepted_one() {
+        assert!(core("a", &[]).unreported_holds(None).is_some());
+
+        for (anchored, read, accepted, is_complete) in [
+            (&[][..], &[][..], false, true),
+            (&[1], &[1; 16], false, true),
+            (&[1], &[], false, false),
+            (&[1], &[2; 16], false, false),
+            (&[1, 2], &[2; 16], false, false),
+            (&[1, 2], &[2; 16], true, true),
+        ] {
+            let read = CheckedArchive {
+                archive_id: bytes::Bytes::copy_from_slice(read),
+                accepted,
+            };
+            let obstacle = core("a", anchored).unreported_holds(Some(&read));
+            assert_eq!(obstacle.is_none(), is_complete, "{anchored:?}");
         }
     }
 
@@ -146,6 +214,7 @@ mod tests {
                     holds_known,
                     held_devices: vec![held.to_owned()],
                     postponed_segments: 0,
+                    archive: Some(CheckedArchive::default()),
                 }),
             });
             let found = waiting.obstacles(&evidence);
