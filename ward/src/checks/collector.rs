@@ -4,6 +4,7 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use collector::{Config, LOCK_FILE, Vendors, check_destination, check_store};
+use common::known_store::StoreFault;
 use common::text::size;
 use net::identity::{IdentityDir, Role};
 
@@ -68,6 +69,11 @@ fn store(report: &mut Report, config: &Config) {
     let dir = &config.data_dir;
     if dir.exists() && !checks::folder(report, "data_dir", dir) {
         return;
+    }
+    let known = collector::known_store(config);
+    if let Err(fault @ StoreFault::Missing) = known.check() {
+        let cause = known.kind.cause(dir.display(), &fault);
+        return report.fail("store", cause, known.kind.remedy());
     }
     match check_store(dir) {
         Ok(Some(bytes)) => {

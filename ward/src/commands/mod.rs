@@ -38,6 +38,7 @@ mod routes;
 mod seals;
 mod secrets;
 mod segments;
+mod stores;
 #[cfg(test)]
 mod tests;
 
@@ -89,6 +90,7 @@ use self::seals::SealArguments;
 use self::seals::unseal::UnsealArguments;
 use self::secrets::SecretVerb;
 use self::segments::SegmentVerb;
+use self::stores::StoreVerb;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::context::gather;
@@ -251,6 +253,9 @@ pub(crate) enum Verb {
     /// Save, check, list and restore backups of the cluster.
     #[command(subcommand)]
     Backup(BackupVerb),
+    /// Check for a missing disk or share; accept another one.
+    #[command(subcommand)]
+    Store(StoreVerb),
     /// Manage the seals of the root key; alone: stop all use of keys.
     ///
     /// `ward seal` alone is for emergencies. It stops all use of keys on all nodes, also across
@@ -373,6 +378,7 @@ impl Cli {
             | Verb::Quota(_)
             | Verb::Cluster(_)
             | Verb::Backup(_)
+            | Verb::Store(_)
             | Verb::Unseal(_)
             | Verb::Ca(_)
             | Verb::Endpoints(_)
@@ -483,6 +489,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Endpoints(EndpointsVerb::Edit(arguments)) => {
             runtime::block_on(endpoints::set(&global, arguments))
         }
+        Verb::Store(verb) => stores::run(&verb, global.format()),
         Verb::Archive(verb) => archives::run(&global, verb),
         Verb::Audit(verb) => audit::run(&global, verb),
         Verb::Completions(arguments) => manual::completions(Cli::command(), &arguments),

@@ -29,7 +29,7 @@ pub(super) const GROUPS: [(&str, &str); 7] = [
     ),
     (
         "Install and operate",
-        "init enroll node gateway cluster backup seal unseal ca endpoints completions man",
+        "init enroll node gateway cluster backup store seal unseal ca endpoints completions man",
     ),
 ];
 

@@ -216,6 +216,25 @@ fn an_archive_that_was_removed_as_a_whole_is_missed() {
     stack.stop();
     let dir = stack.dir().join("core/archive");
     std::fs::remove_dir_all(&dir).unwrap();
+
+    let config = stack.dir().join("core/gateway.toml");
+    let config = config.to_str().unwrap();
+    stack.start();
+    wait_for("the gateway's fault", || {
+        let status = stack.json(&["gateway", "status", "--config", config]);
+        status.to_string().contains("ARCHIVE_MISSING").then_some(())
+    });
+    assert!(!stack.ward(&["archive", "list"]).status.success());
+    assert!(
+        !stack
+            .ward(&["store", "list", "--config", config])
+            .status
+            .success()
+    );
+    stack.stop();
+    assert!(!dir.exists());
+
+    stack.json(&["store", "accept", "archive", "--config", config]);
     for _ in 0..2 {
         stack.start();
         wait_for("a new ledger", || dir.join(LEDGER).exists().then_some(()));

@@ -1,0 +1,226 @@
+//! `ward store list` and `accept`: the stores that a process on this host has used. Needs no KMS.
+
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use archive::writer::{accept_archive, spool_dir};
+use clap::{Args, Subcommand, ValueEnum};
+use common::known_store::{KnownStore, StoreKind, StoreRecord};
+use gateway_proxy::config::RoleConfig;
+use kms_server::backup::TargetSettings;
+use kms_server::node::stores::{accept_target, audit_log, is_known_target};
+use serde::Serialize;
+
+use crate::error::{Failure, Reason};
+use crate::host::settings_kind::{is_collector, is_gateway};
+use crate::output::{Format, Output, print};
+use crate::report::Report;
+
+/// What to do about the stores of a process.
+#[derive(Debug, Subcommand)]
+pub(crate) enum StoreVerb {
+    /// Check that each store is the one that was used before; exits with 1 if one is not.
+    List(ProcessArguments),
+    /// Give up a lost store, and continue with what is at its location now.
+    ///
+    /// Mount the new disk first. An archive gets the legal holds that its gateway last saw. Others
+    /// end with this, and so do all if archiving is off: keys that are due are then destroyed.
+    Accept {
+        /// Which store.
+        store: StoreName,
+        #[command(flatten)]
+        process: ProcessArguments,
+    },
+}
+
+/// Which process.
+#[derive(Args, Debug)]
+pub(crate) struct ProcessArguments {
+    /// The settings of a gateway, node or collector on this host.
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum StoreName {
+    /// A core gateway's archive.
+    Archive,
+    /// A gateway's state folder.
+    State,
+    /// A node's audit log.
+    Audit,
+    /// The target of backups, for all nodes.
+    Backups,
+    /// The collector's store.
+    Collector,
+}
+
+/// The stores that one settings file names.
+#[derive(Default)]
+struct Stores {
+    /// The folder with the identity of the process.
+    home: PathBuf,
+    folders: Vec<KnownStore>,
+    backups: Option<TargetSettings>,
+    is_archiving_off: bool,
+}
+
+pub(crate) fn run(verb: &StoreVerb, format: Format) -> Result<(), Failure> {
+    match verb {
+        StoreVerb::List(process) => Stores::load(&process.config)?.report().finish(format),
+        StoreVerb::Accept { store, process } => {
+            let stores = Stores::load(&process.config)?;
+            stores.accept(store.kind())?;
+
+            let view = AcceptedView {
+                accepted: store.kind().to_string(),
+                next: store.next_step(),
+            };
+            print(format, &view)
+        }
+    }
+}
+
+impl Stores {
+    fn load(path: &Path) -> Result<Self, Failure> {
+        let mut stores = Self::default();
+        if is_gateway(path) {
+            let config = gateway_proxy::config::Config::load(path).map_err(invalid)?;
+            let is_core = matches!(config.role, RoleConfig::Core(_));
+            stores.is_archiving_off = is_core && !config.archives();
+            stores.folders.push(gateway_proxy::stores::state(&config));
+            stores
+                .folders
+                .extend(gateway_proxy::stores::archive(&config));
+            stores.home = config.identity_dir;
+        } else if is_collector(path) {
+            let config = collector::Config::load(path)?;
+            stores.folders.push(collector::known_store(&config));
+            stores.home = config.identity_dir;
+        } else {
+            let config = kms_server::Config::load(path).map_err(invalid)?;
+            stores.folders.push(audit_log(&config.data_dir));
+            stores.backups = config.backup.map(|schedule| schedule.target);
+            stores.home = config.data_dir;
+        }
+        Ok(stores)
+    }
+
+    fn report(&self) -> Report {
+        let mut report = Report::default();
+        for store in &self.folders {
+            report_folder(&mut report, store);
+        }
+
+        let spool = spool_dir(&self.home);
+        if spool.exists() {
+            let finding = format!("messages wait in {}", spool.display());
+            let remedy = "the running gateway moves them into the archive once that is there";
+            report.warn("spool", finding, remedy);
+        }
+
+        if let Some(target) = &self.backups {
+            let remedy = StoreKind::Backups.remedy();
+            match is_known_target(&self.home, target) {
+                Ok(true) => report.ok("backups", "the target is the one that was used before"),
+                Ok(false) => report.fail("backups", "the cluster has not used this target", remedy),
+                Err(error) => report.error("backups", &error),
+            }
+        }
+        report
+    }
+
+    fn accept(&self, kind: StoreKind) -> Result<(), Failure> {
+        self.require_owner()?;
+
+        let folder = self.folders.iter().find(|store| store.kind == kind);
+        let accepted = match (kind, folder, &self.backups) {
+            (StoreKind::Archive, _, _) if self.is_archiving_off => self.accept_no_archive(),
+            (StoreKind::Backups, _, Some(target)) => accept_target(&self.home, target),
+            (StoreKind::Archive, Some(store), _) => accept_archive(store),
+            (_, Some(store), _) => store.accept(),
+            (_, None, _) => {
+                let sentence =
+                    format!("these settings have no store `{kind}`; see `ward store list`");
+                return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+            }
+        };
+        accepted.map_err(|error| Failure::io("the store is not accepted", &error))
+    }
+
+    fn accept_no_archive(&self) -> io::Result<()> {
+        let record = StoreRecord {
+            is_accepted: true,
+            ..StoreRecord::default()
+        };
+        record.save(StoreKind::Archive, &self.home)
+    }
+
+    /// The process could not read what another user creates.
+    fn require_owner(&self) -> Result<(), Failure> {
+        let home = self.home.display();
+        let unreadable = |error| Failure::io(format!("cannot read {home}"), &error);
+        let owner = self.home.metadata().map_err(unreadable)?.uid();
+
+        if owner != rustix::process::geteuid().as_raw() {
+            let sentence = format!("run this as the user who owns {home}, as with `sudo -u ward`");
+            return Err(Failure::new(Reason::DENIED, sentence));
+        }
+        Ok(())
+    }
+}
+
+impl StoreName {
+    fn kind(self) -> StoreKind {
+        match self {
+            Self::Archive => StoreKind::Archive,
+            Self::State => StoreKind::State,
+            Self::Audit => StoreKind::Audit,
+            Self::Backups => StoreKind::Backups,
+            Self::Collector => StoreKind::Collector,
+        }
+    }
+
+    fn next_step(self) -> &'static str {
+        match self {
+            Self::Archive => "Check the holds in `ward archive stats`, and restart the gateway.",
+            Self::State => "The gateway's fault ends within seconds.",
+            Self::Audit => "`ward audit verify` still reports the lost records.",
+            Self::Backups => "Check that `ward cluster status` shows a new backup.",
+            Self::Collector => "Restart the collector.",
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct AcceptedView {
+    accepted: String,
+    #[serde(skip)]
+    next: &'static str,
+}
+
+impl Output for AcceptedView {
+    fn text(&self) -> String {
+        format!("The store `{}` is accepted. {}\n", self.accepted, self.next)
+    }
+}
+
+fn invalid(error: impl std::error::Error + 'static) -> Failure {
+    Failure::with_reason("INVALID_ARGUMENT", &error)
+}
+
+fn report_folder(report: &mut Report, store: &KnownStore) {
+    let subject = store.kind.to_string();
+    let dir = store.dir.display();
+    match store.check() {
+        Ok(record) if record.known.id.is_some() => {
+            report.ok(subject, format!("{dir} is the one that was used before"));
+        }
+        Ok(_) => {
+            let remedy = "its process records it while it runs, if it can write to its own folder";
+            report.warn(subject, format!("{dir} is not recorded yet"), remedy);
+        }
+        Err(fault) => report.fail(subject, store.kind.cause(dir, &fault), store.kind.remedy()),
+    }
+}
