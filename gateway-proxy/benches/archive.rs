@@ -199,6 +199,10 @@ impl OneKey {
 impl DataKeyProvider for OneKey {
     fn prefetch(&self, _device: &DeviceId) {}
 
+    fn is_refused(&self, _device: &DeviceId) -> bool {
+        false
+    }
+
     fn lease(&self, _device: &DeviceId, _bytes_max: u64) -> Option<ObjectKey> {
         Some(self.0.clone())
     }

@@ -71,9 +71,7 @@ impl Cause {
     /// The figure that changes, and at which gateway.
     fn alarm(self) -> (&'static str, &'static str) {
         match self {
-            Self::KmsPaused | Self::KmsKilled => {
-                ("core-1", "ward_archive_gaps_total{cause=\"no_data_key\"}")
-            }
+            Self::KmsPaused | Self::KmsKilled => ("core-1", "ward_archive_awaiting_key_bytes"),
             Self::CoreKilled => ("edge-1", "ward_core_up"),
             Self::ServerDown => ("core-1", "ward_flows_refused_total"),
             Self::DiskFull | Self::DiskSlow => ("core-1", STALLED),
@@ -184,9 +182,6 @@ fn expected(cause: Cause, device: &str) -> (Outcome, Outcome, Option<&'static st
     let is_strange = !DEVICES.contains(&device);
     match cause {
         Cause::KmsPaused | Cause::KmsKilled if is_strange && must_be_archived => WAITS,
-        Cause::KmsPaused | Cause::KmsKilled if is_strange => {
-            (Outcome::Answered, Outcome::Answered, Some("no_data_key"))
-        }
         Cause::DiskFull | Cause::DiskSlow if must_be_archived => WAITS,
         Cause::KmsPaused | Cause::KmsKilled | Cause::DiskFull | Cause::DiskSlow => {
             (Outcome::Answered, Outcome::Answered, None)

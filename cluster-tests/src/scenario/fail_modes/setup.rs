@@ -281,8 +281,9 @@ fn name(cause: GapCause) -> &'static str {
 /// One that continues with a gap, and one that stops without its archive; then the same with plain
 /// text allowed.
 pub(super) const DEVICES: [&str; 4] = ["mon-1", "ct-1", "mon-plain", "ct-plain"];
-/// As many for each outage of the KMS; the archive has nothing of them before.
-const NEW_DEVICES: [[&str; 2]; 2] = [["mon-2", "ct-2"], ["mon-3", "ct-3"]];
+/// As many for each outage of the KMS; the archive has nothing of them before. The one that stops
+/// sends first, so it is blocked when the metric shows the other.
+const NEW_DEVICES: [[&str; 2]; 2] = [["ct-2", "mon-2"], ["ct-3", "mon-3"]];
 /// What the archive has it lists by then, also after a start.
 const LISTED_WITHIN: Duration = Duration::from_secs(5);
 const DISK_BYTES: u64 = 64 << 20;

@@ -33,9 +33,9 @@ use crate::tap::Direction;
 pub struct Backpressure {
     rules: RetentionRules,
     full: ArcSwap<ExhaustedCapacity>,
-    /// Devices of which something has waited for a data key for long.
+    /// Devices that are blocked because their data key is overdue.
     keyless: ArcSwap<HashSet<String>>,
-    /// Devices with a gap for want of a data key, until there is one again.
+    /// Other devices whose data key is overdue or refused, until there is one again.
     without_data_key: MissingKeys,
     /// When the archive's thread last made progress, in milliseconds of `CLOCK_BOOTTIME`; [`IDLE`]
     /// while it has nothing to do.
@@ -94,8 +94,7 @@ impl Backpressure {
         self.for_device.wake();
     }
 
-    /// Sets the devices of which something has waited for a data key for long. Called after each
-    /// search for data keys.
+    /// Sets the devices that are blocked because their data key is overdue.
     pub(super) fn set_without_key(&self, devices: HashSet<String>) {
         let former = self.keyless.load();
         if **former == devices {

@@ -25,4 +25,8 @@ pub trait DataKeyProvider: Send + Sync + 'static {
     /// The data key for an object of at most `bytes_max` that begins now. `None` while there is
     /// none: it is being fetched. Must not block.
     fn lease(&self, device: &DeviceId, bytes_max: u64) -> Option<ObjectKey>;
+
+    /// Whether the KMS has decided against data keys for this device, so that waiting for one is
+    /// useless. Must not block.
+    fn is_refused(&self, device: &DeviceId) -> bool;
 }

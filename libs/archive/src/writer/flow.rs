@@ -1,9 +1,5 @@
 //! One flow in the archive: its two lanes and its end. Owned by the archive's thread.
-//!
-//! The events of a flow are handled in order: a framer has to see a request before its answer. So
-//! while one direction waits for a data key, later events wait too.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -11,7 +7,6 @@ use envelope::segment::{CloseCause, Entry, FlowClosed, FlowOpened, SideCarKey};
 use protocols::framer::IDLE_TIMEOUT;
 use protocols::message_framer::MessageFramer;
 
-use super::limits::KEY_TIMEOUT;
 use super::queue::CapturedBytes;
 use super::stream::{ArchivedStream, WriteContext};
 use crate::tap::{Direction, FlowInfo};
@@ -21,18 +16,13 @@ use crate::writer::stream::index;
 pub(super) struct ArchivedFlow {
     info: FlowInfo,
     streams: [ArchivedStream; 2],
-    /// Events that wait for a data key, and those behind them; bounded by the queue, whose capacity
-    /// they use.
-    held: VecDeque<PendingEvent>,
-    /// When the first of it began to wait.
-    held_since: Instant,
     closing: Option<Closing>,
     /// Whether a timer of this flow is running.
     timer: bool,
 }
 
 /// What happened to a direction.
-enum PendingEvent {
+pub(super) enum StreamEvent {
     /// Bytes came, of which so many were taken already.
     Piece(CapturedBytes, usize),
     Ended {
@@ -40,6 +30,16 @@ enum PendingEvent {
         offset: u64,
         finished: bool,
     },
+}
+
+impl StreamEvent {
+    /// When its bytes were recorded, if it has any.
+    pub(super) fn recorded_ms(&self) -> Option<u64> {
+        match self {
+            Self::Piece(piece, _) => Some(piece.at_ms),
+            Self::Ended { .. } => None,
+        }
+    }
 }
 
 struct Closing {
@@ -58,8 +58,6 @@ impl ArchivedFlow {
         let flow = Self {
             info,
             streams,
-            held: VecDeque::new(),
-            held_since: context.now,
             closing: None,
             timer: false,
         };
@@ -77,65 +75,9 @@ impl ArchivedFlow {
         &self.info
     }
 
-    /// The next bytes of a direction came.
-    pub(super) fn piece(&mut self, piece: CapturedBytes, context: &mut WriteContext<'_>) {
-        self.next(PendingEvent::Piece(piece, 0), context);
-    }
-
-    /// A direction ended at `offset`.
-    pub(super) fn end(
-        &mut self,
-        direction: Direction,
-        offset: u64,
-        finished: bool,
-        context: &mut WriteContext<'_>,
-    ) {
-        let ended = PendingEvent::Ended {
-            direction,
-            offset,
-            finished,
-        };
-        self.next(ended, context);
-    }
-
-    /// Whether something waits for a data key.
-    pub(super) fn is_waiting(&self) -> bool {
-        !self.held.is_empty()
-    }
-
-    /// Whether it waits for longer than a data key takes to come.
-    pub(super) fn waits_long(&self, now: Instant) -> bool {
-        self.is_waiting() && now >= self.held_since + KEY_TIMEOUT
-    }
-
-    /// When the first of the pieces that wait for a data key was recorded.
-    pub(super) fn waits_from_ms(&self) -> Option<u64> {
-        self.held.iter().find_map(|held| match held {
-            PendingEvent::Piece(piece, _) => Some(piece.at_ms),
-            PendingEvent::Ended { .. } => None,
-        })
-    }
-
-    /// Tries again to get the missing data key. After a long wait, bytes without one become a gap,
-    /// unless the device is blocked until there is one.
-    pub(super) fn retry(&mut self, context: &mut WriteContext<'_>) {
-        let is_blocked = context.backpressure.blocks(self.info.device.as_str());
-        if !is_blocked && self.waits_long(context.now) {
-            self.streams
-                .iter_mut()
-                .for_each(ArchivedStream::stop_waiting);
-        }
-        while let Some(held) = self.held.pop_front() {
-            if let Some(rest) = self.take(held, context) {
-                self.held.push_front(rest);
-                return;
-            }
-        }
-    }
-
     /// Whether the next commit has all that the device has sent, without ending an object early.
     pub(super) fn is_between_requests(&self) -> bool {
-        !self.is_waiting() && self.streams[index(Direction::ToService)].is_between_objects()
+        self.streams[index(Direction::ToService)].is_between_objects()
     }
 
     /// Ends what the device sent and only a timeout would end, since an answer waits for its
@@ -180,12 +122,6 @@ impl ArchivedFlow {
 
     /// Ends a flow that is still open when the gateway stops.
     pub(super) fn stop(&mut self, context: &mut WriteContext<'_>) {
-        while self.is_waiting() {
-            self.streams
-                .iter_mut()
-                .for_each(ArchivedStream::stop_waiting);
-            self.retry(context);
-        }
         for stream in &mut self.streams {
             stream.stop(&self.info, context);
         }
@@ -233,34 +169,40 @@ impl ArchivedFlow {
         Some(deadline.min(now + IDLE_TIMEOUT))
     }
 
-    /// Takes what happened next, behind what waits for a data key.
-    fn next(&mut self, held: PendingEvent, context: &mut WriteContext<'_>) {
-        if self.is_waiting() {
-            self.held.push_back(held);
-        } else if let Some(rest) = self.take(held, context) {
-            self.held_since = context.now;
-            self.held.push_back(rest);
+    /// As [`take`](Self::take), for an event that has waited: no timer saw the pause before it.
+    pub(super) fn take_delayed(
+        &mut self,
+        event: StreamEvent,
+        context: &mut WriteContext<'_>,
+    ) -> Option<StreamEvent> {
+        if let StreamEvent::Piece(piece, 0) = &event {
+            self.streams[index(piece.direction)].end_if_idle_before(piece.at_ms, context);
         }
+        self.take(event, context)
     }
 
     /// Takes what happened, which may end what is open in the other direction. Answers what of it
     /// has to wait for a data key.
-    fn take(&mut self, held: PendingEvent, context: &mut WriteContext<'_>) -> Option<PendingEvent> {
-        let (side, rest) = match held {
-            PendingEvent::Piece(piece, from) => {
+    pub(super) fn take(
+        &mut self,
+        event: StreamEvent,
+        context: &mut WriteContext<'_>,
+    ) -> Option<StreamEvent> {
+        let (side, rest) = match event {
+            StreamEvent::Piece(piece, from) => {
                 let side = index(piece.direction);
                 let taken = self.streams[side].take(&self.info, &piece, from, context);
                 let waits = taken < piece.bytes().len();
-                (side, waits.then_some(PendingEvent::Piece(piece, taken)))
+                (side, waits.then_some(StreamEvent::Piece(piece, taken)))
             }
-            PendingEvent::Ended {
+            StreamEvent::Ended {
                 direction,
                 offset,
                 finished,
             } => {
                 let side = index(direction);
                 let is_done = self.streams[side].finish(&self.info, offset, finished, context);
-                (side, (!is_done).then_some(held))
+                (side, (!is_done).then_some(event))
             }
         };
         self.streams[1 - side].check_other_direction(context);

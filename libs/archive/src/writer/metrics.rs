@@ -71,6 +71,11 @@ pub(super) fn waiting(bytes: usize) {
     gauge!("ward_archive_queue_bytes").set(bytes as f64);
 }
 
+/// Bytes that wait for overdue data keys.
+pub(super) fn awaiting_key(bytes: usize) {
+    gauge!("ward_archive_awaiting_key_bytes").set(bytes as f64);
+}
+
 /// What a framer has found since the last call.
 pub(super) fn anomalies(before: Anomalies, now: Anomalies) {
     if now != before {

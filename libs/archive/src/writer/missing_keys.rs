@@ -1,8 +1,8 @@
 //! Devices of which something is missing in the archive for want of a data key. Their keys are
 //! requested also while they send nothing.
 //!
-//! The KMS records each request, and the cache of data keys has a few thousand. So only some are
-//! requested at a time, and less and less often for the same device.
+//! The KMS records each request. So only some are requested at a time, and less and less often for
+//! the same device.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -116,6 +116,10 @@ mod tests {
 
     impl DataKeyProvider for Cache {
         fn prefetch(&self, _device: &DeviceId) {}
+
+        fn is_refused(&self, device: &DeviceId) -> bool {
+            *device == self.refused
+        }
 
         fn lease(&self, device: &DeviceId, bytes_max: u64) -> Option<ObjectKey> {
             let mut requested = self.requested.lock().unwrap();

@@ -65,7 +65,8 @@ pub(super) struct CapturedBytes {
     pub(super) offset: u64,
     pub(super) at_ms: u64,
     bytes: Box<[u8]>,
-    budget: Arc<Budget>,
+    /// `None` once they no longer count in the queue.
+    budget: Option<Arc<Budget>>,
     load: Arc<QueueUsage>,
 }
 
@@ -225,7 +226,7 @@ impl QueueSender {
             return false;
         };
         let bytes = bytes.into();
-        let budget = budget.clone();
+        let budget = Some(budget.clone());
         let load = source.load.clone();
         let sent = self.send(Event::Piece(CapturedBytes {
             flow: source.flow,
@@ -395,6 +396,10 @@ impl QueueReceiver {
         bytes > self.shared.budget.bytes_max / 2 || pieces > QUEUE_PIECES_MAX / 2
     }
 
+    pub(super) fn bytes_max(&self) -> usize {
+        self.shared.budget.bytes_max
+    }
+
     pub(super) fn waiting_bytes(&self) -> usize {
         self.shared.budget.all.now().0
     }
@@ -444,6 +449,13 @@ impl CapturedBytes {
         &self.bytes
     }
 
+    /// Releases their capacity in the queue.
+    pub(super) fn leave_queue(&mut self) {
+        if let Some(budget) = self.budget.take() {
+            budget.release(&self.load, self.bytes.len());
+        }
+    }
+
     /// How much of its device waits, with this piece.
     pub(super) fn device_backlog_bytes(&self) -> usize {
         self.load.now().0
@@ -457,7 +469,7 @@ impl CapturedBytes {
 
 impl Drop for CapturedBytes {
     fn drop(&mut self) {
-        self.budget.release(&self.load, self.bytes.len());
+        self.leave_queue();
     }
 }
 

@@ -9,7 +9,7 @@
 //! `position` only moves forward, and whatever it moves over is in an object or in a gap.
 
 use std::borrow::Cow;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use envelope::segment::{Entry, Gap, GapCause, Range, UNKNOWN_OFFSET};
 use protocols::framer::{Anomalies, Completeness, Framed, IDLE_TIMEOUT};
@@ -35,6 +35,14 @@ pub(super) struct WriteContext<'a> {
     pub(super) now_ms: u64,
     /// Why bytes that the queue dropped are missing.
     pub(super) loss: GapCause,
+    pub(super) without_key: WithoutKey,
+}
+
+/// What becomes of bytes for which there is no data key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum WithoutKey {
+    Wait,
+    Gap,
 }
 
 impl<'a> WriteContext<'a> {
@@ -52,6 +60,7 @@ impl<'a> WriteContext<'a> {
             now: sys::clock::monotonic(),
             now_ms: sys::clock::wall_ms(),
             loss,
+            without_key: WithoutKey::Wait,
         }
     }
 }
@@ -65,8 +74,6 @@ pub(super) struct ArchivedStream {
     /// The bytes behind it that [wait](MessageFramer::waits) for more; a kilobyte at most.
     waiting: Vec<u8>,
     object: Option<ObjectWriter>,
-    /// The wait for a data key timed out; until there is one, bytes are a gap at once.
-    keyless: bool,
     gap: Option<OpenGap>,
     /// Everything up to the end is in objects and gaps.
     done: bool,
@@ -92,7 +99,6 @@ impl ArchivedStream {
             position: 0,
             waiting: Vec::new(),
             object: None,
-            keyless: false,
             gap: None,
             done: false,
             last_byte: now,
@@ -148,7 +154,7 @@ impl ArchivedStream {
         let mut at = 0;
         while at < bytes.len() && !self.framer.waits(&bytes[at..]) {
             if self.object.is_none() && !self.begin(info, piece.at_ms, context) {
-                if !self.keyless {
+                if context.without_key == WithoutKey::Wait {
                     self.waiting = waiting[at.min(waiting.len())..].to_vec();
                     return from + at.saturating_sub(waiting.len());
                 }
@@ -202,9 +208,14 @@ impl ArchivedStream {
         true
     }
 
-    /// The data key did not come in time: until there is one, bytes are missing at once.
-    pub(super) fn stop_waiting(&mut self) {
-        self.keyless = true;
+    /// Ends the open object if the pause before a piece of this time would have ended it.
+    pub(super) fn end_if_idle_before(&mut self, at_ms: u64, context: &mut WriteContext<'_>) {
+        let pause = Duration::from_millis(at_ms.saturating_sub(self.recorded_from_ms));
+
+        if self.framer.idle_timeout().is_some_and(|it| it <= pause) {
+            let end = self.framer.end_idle();
+            self.end_object(&[], end, context);
+        }
     }
 
     /// Bytes of the other direction may have ended what is open here.
@@ -290,7 +301,7 @@ impl ArchivedStream {
         if self.done {
             return;
         }
-        self.stop_waiting();
+        context.without_key = WithoutKey::Gap;
         self.wait_for_nothing(info, context);
         self.end_object(&[], Completeness::Incomplete, context);
         self.recorded_from_ms = context.now_ms;
@@ -306,7 +317,7 @@ impl ArchivedStream {
         let mut at = 0;
         while at < waiting.len() {
             if self.object.is_none() && !self.begin(info, context.now_ms, context) {
-                if !self.keyless {
+                if context.without_key == WithoutKey::Wait {
                     self.waiting = waiting[at..].to_vec();
                     return false;
                 }
@@ -348,7 +359,6 @@ impl ArchivedStream {
         match ObjectWriter::begin(leased, reserved, info, self.direction, self.position, at_ms) {
             Ok(object) => {
                 self.close_gap(info, context);
-                self.keyless = false;
                 context.backpressure.has_data_key(&info.device);
                 self.object = Some(object);
                 true

@@ -60,7 +60,7 @@ fn continues(flow: &mut TestFlow) -> bool {
 #[test]
 fn without_a_data_key_a_device_is_blocked_or_has_a_gap_as_configured() {
     let rig = rig();
-    rig.keys.withhold(true);
+    rig.keys.refuse();
     let mut scanner = rig.open_of("ct-1", Protocol::Hl7);
     let mut monitor = rig.open(Protocol::Hl7);
     assert!(continues(&mut scanner), "a data key may take a moment");
@@ -106,7 +106,7 @@ fn a_device_that_is_not_archived_lacks_a_data_key_until_there_is_one() {
         time.unwrap().block_on(check).unwrap_err();
         segments.backpressure().lack(&"mon-1".parse().unwrap())
     };
-    rig.keys.withhold(true);
+    rig.keys.refuse();
     let mut monitor = rig.open(Protocol::Hl7);
     assert_eq!(lack(), None);
     monitor.taps.to_service.record(&message(1));

@@ -59,6 +59,8 @@ struct Current {
     leased: HashMap<DeviceId, ObjectKey>,
     /// Whose there are none of.
     withheld: Box<dyn Fn(&DeviceId) -> bool + Send>,
+    /// Whether they are refused, and not merely unavailable.
+    refused: bool,
 }
 
 struct TestLease {
@@ -81,6 +83,7 @@ impl TestKeys {
             version: KeyVersion(1),
             leased: HashMap::new(),
             withheld: Box::new(|_| false),
+            refused: false,
         };
         Self {
             master: SecretKey::generate(),
@@ -145,6 +148,12 @@ impl TestKeys {
         self.current.lock().unwrap().withheld = Box::new(move |_| withheld);
     }
 
+    /// Withholds all data keys, as for disabled keys.
+    pub(crate) fn refuse(&self) {
+        self.withhold(true);
+        self.current.lock().unwrap().refused = true;
+    }
+
     /// Lets there be none for this device.
     pub(crate) fn withhold_from(&self, device: &'static str) {
         self.current.lock().unwrap().withheld = Box::new(move |other| other.as_str() == device);
@@ -195,6 +204,11 @@ impl TestKeys {
 
 impl DataKeyProvider for TestKeys {
     fn prefetch(&self, _device: &DeviceId) {}
+
+    fn is_refused(&self, device: &DeviceId) -> bool {
+        let current = self.current.lock().unwrap();
+        current.refused && (current.withheld)(device)
+    }
 
     fn lease(&self, device: &DeviceId, _bytes_max: u64) -> Option<ObjectKey> {
         self.requests.fetch_add(1, Ordering::SeqCst);

@@ -1,29 +1,24 @@
 //! What cannot be kept is recorded as a gap, and traffic never waits.
 
-use std::time::Duration;
-
 use envelope::segment::GapCause;
 use protocols::protocol::Protocol;
 
 use super::TestArchive;
 use super::fixture::{message, until};
 use crate::reader::Direction;
-use crate::writer::limits::KEY_TIMEOUT;
 
 #[test]
-fn without_a_data_key_bytes_wait_and_then_become_a_gap() {
+fn bytes_whose_data_key_is_refused_become_a_gap() {
     let rig = TestArchive::start();
-    rig.keys.withhold(true);
+    rig.keys.refuse();
     let mut flow = rig.open(Protocol::Hl7);
     flow.taps.to_service.record(&message(1));
-    let begun = sys::clock::monotonic();
     let recorded_ms = sys::clock::wall_ms();
     let gap = until("the gap", || rig.gaps().pop());
     assert!(
         gap.gap.from_ms <= recorded_ms,
         "it includes the message's time"
     );
-    assert!(begun.elapsed() + Duration::from_millis(100) >= KEY_TIMEOUT);
     let lost = message(1).len() as u64;
     assert_eq!(
         (gap.gap.cause, gap.gap.ranges[0].to),
