@@ -1,6 +1,6 @@
 //! The archive's data keys, leased from the KMS for each device by the client library's cache.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use archive::writer::data_keys::{DataKeyProvider, ObjectKey};
@@ -20,6 +20,8 @@ pub(crate) struct KmsDataKeys {
     cache: DataKeyCache,
     /// The wrapped form of each device's current data key, made once for all its objects.
     wrapped: Mutex<HashMap<DeviceId, Arc<SideCarKey>>>,
+    /// Devices that have opened a flow, until they are taken.
+    connected: Mutex<HashSet<DeviceId>>,
 }
 
 impl KmsDataKeys {
@@ -33,7 +35,27 @@ impl KmsDataKeys {
         Self {
             cache: DataKeyCache::start(client),
             wrapped: Mutex::default(),
+            connected: Mutex::default(),
         }
+    }
+
+    /// Has a device's lease renewed also while it sends nothing.
+    pub(crate) fn pin(&self, device: &DeviceId) {
+        self.cache.pin(&key_of(device), &EncryptionContext::new());
+    }
+
+    pub(crate) fn unpin(&self, device: &DeviceId) {
+        self.cache.unpin(&key_of(device), &EncryptionContext::new());
+    }
+
+    pub(crate) fn pinned_leases(&self) -> usize {
+        self.cache.pinned_leases()
+    }
+
+    /// The devices that have opened a flow since the last call, which has pinned their leases.
+    pub(crate) fn take_connected(&self) -> HashSet<DeviceId> {
+        let connected = self.connected.lock();
+        std::mem::take(&mut *connected.unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Whether objects may still begin under an older version of a key than this.
@@ -77,8 +99,18 @@ impl KmsDataKeys {
 
 impl DataKeyProvider for KmsDataKeys {
     fn prefetch(&self, device: &DeviceId) {
+        // At once, or the leases of thousands that connect together would evict each other.
+        self.pin(device);
         self.cache
             .prefetch(&key_of(device), &EncryptionContext::new());
+
+        let connected = self.connected.lock();
+        let mut connected = connected.unwrap_or_else(PoisonError::into_inner);
+        connected.insert(device.clone());
+    }
+
+    fn is_refused(&self, device: &DeviceId) -> bool {
+        self.cache.is_denied(&key_of(device))
     }
 
     fn lease(&self, device: &DeviceId, bytes_max: u64) -> Option<ObjectKey> {
