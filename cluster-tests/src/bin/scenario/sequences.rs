@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use cluster_tests::process::keepalived;
 use cluster_tests::scenario::sequences::{
-    self, Counts, Failure, Inconclusive, Record, Report, Setup, Step,
+    self, Counts, Failure, Inconclusive, Record, Report, Setup, Step, Topic,
 };
 
 #[derive(Args)]
@@ -15,6 +15,9 @@ pub(super) struct Arguments {
     /// How many sequences, with consecutive seeds.
     #[arg(default_value_t = 20)]
     sequences: usize,
+    /// What the sequences are about.
+    #[arg(long, default_value = "traffic", conflicts_with_all = ["replay", "only_boxes"])]
+    topic: Topic,
     /// Begin no further sequence after so many minutes.
     #[arg(long)]
     minutes: Option<u64>,
@@ -42,7 +45,6 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
-    assert!(Setup::is_possible(), "sequences need {}", Setup::NEEDS);
     let setup = Setup {
         ward: ward.to_owned(),
         keepalived_file: arguments.keepalived.clone(),
@@ -56,10 +58,13 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
 }
 
 fn campaign(setup: &Setup, arguments: &Arguments) {
+    let topic = arguments.topic;
+    assert_possible(topic);
+
     let first_seed = super::or_random(arguments.seed);
     let duration = arguments.minutes.map_or(Duration::MAX, Duration::from_mins);
     let begun = sys::clock::monotonic();
-    let mut results = Results::default();
+    let mut results = Results::new(topic);
 
     let seeds = (0..)
         .map(|number| first_seed.wrapping_add(number))
@@ -70,7 +75,7 @@ fn campaign(setup: &Setup, arguments: &Arguments) {
         let observer = |record: &Record| print_step(arguments, record);
 
         println!("seed {seed} begins after {:.0?}", begun.elapsed());
-        let report = sequences::generate(setup, seed, arguments.steps, &observer);
+        let report = sequences::generate(setup, topic, seed, arguments.steps, &observer);
         results.add(&format!("seed {seed}"), &report);
     }
 
@@ -93,12 +98,23 @@ fn campaign(setup: &Setup, arguments: &Arguments) {
 fn replay(setup: &Setup, arguments: &Arguments, file: &Path) {
     let text = fs::read_to_string(file).expect("the file of --replay can be read");
     let steps = Step::parse_all(&text).expect("a list of steps");
+    let topic = Topic::of(&steps);
+    assert_possible(topic);
+
     let report = sequences::replay(setup, &steps, &|record| print_step(arguments, record));
 
-    let mut results = Results::default();
+    let mut results = Results::new(topic);
     results.add(&file.display().to_string(), &report);
     results.print_failures(setup, arguments.shorten.unwrap_or(0));
     results.assert_success();
+}
+
+fn assert_possible(topic: Topic) {
+    assert!(
+        Setup::is_possible(topic),
+        "sequences need {}",
+        Setup::needs(topic)
+    );
 }
 
 fn print_step(arguments: &Arguments, record: &Record) {
@@ -116,8 +132,8 @@ fn print_step(arguments: &Arguments, record: &Record) {
     }
 }
 
-#[derive(Default)]
 struct Results {
+    topic: Topic,
     counts: Counts,
     /// The shortest of all failures that are alike, with the seed or file that it came from.
     failures: Vec<(String, Failure)>,
@@ -125,12 +141,22 @@ struct Results {
 }
 
 impl Results {
+    fn new(topic: Topic) -> Self {
+        Self {
+            topic,
+            counts: Counts::new(topic),
+            failures: Vec::new(),
+            inconclusive_count: 0,
+        }
+    }
+
     fn add(&mut self, origin: &str, report: &Report) {
         let steps = report.records.len();
-        println!(
-            "{origin}: {steps} steps, {} messages had to arrive",
-            report.required_flows
-        );
+        let evidence = match self.topic {
+            Topic::Traffic => format!("{} messages had to arrive", report.required_flows),
+            Topic::Keys => report.opened.to_string(),
+        };
+        println!("{origin}: {steps} steps, {evidence}");
 
         if report.plain_text.controls > 0 {
             println!("{origin}: {}", report.plain_text);

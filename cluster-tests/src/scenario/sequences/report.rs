@@ -7,7 +7,7 @@ use strum::Display;
 
 use super::inline::DEVICE;
 use super::layout::Flow;
-use super::step::{Kind, Step};
+use super::step::{Kind, Step, Topic};
 
 /// The result of one sequence.
 #[derive(Debug, Default)]
@@ -16,6 +16,7 @@ pub struct Report {
     /// How often a flow had to arrive.
     pub required_flows: usize,
     pub plain_text: Evidence,
+    pub opened: Opened,
     /// Why it has ended early.
     pub inconclusive: Option<Inconclusive>,
 }
@@ -68,6 +69,24 @@ impl fmt::Display for Evidence {
     }
 }
 
+/// What the check *keys, records* has read back. Each figure is a sum over the steps.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Opened {
+    pub rows: usize,
+    pub secret_versions: usize,
+    pub messages: usize,
+}
+
+impl fmt::Display for Opened {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            out,
+            "{} ciphertexts, {} versions of secrets and {} archived messages had to open",
+            self.rows, self.secret_versions, self.messages
+        )
+    }
+}
+
 /// One step that has run.
 #[derive(Debug)]
 pub struct Record {
@@ -90,6 +109,8 @@ pub struct Violation {
     pub(super) flows: Vec<Flow>,
     /// What is affected of the box's device.
     pub(super) streams: Vec<String>,
+    /// The affected keys, secrets and records.
+    pub(super) items: Vec<String>,
 }
 
 impl Violation {
@@ -99,6 +120,7 @@ impl Violation {
             symptom: flows.iter().map(symptom).min()?,
             flows: flows.to_vec(),
             streams: Vec::new(),
+            items: Vec::new(),
         })
     }
 
@@ -108,6 +130,17 @@ impl Violation {
             symptom,
             flows: Vec::new(),
             streams: streams.iter().map(ToString::to_string).collect(),
+            items: Vec::new(),
+        })
+    }
+
+    /// `None` without an item.
+    pub(super) fn of_items(symptom: Symptom, items: Vec<String>) -> Option<Self> {
+        (!items.is_empty()).then_some(Self {
+            symptom,
+            flows: Vec::new(),
+            streams: Vec::new(),
+            items,
         })
     }
 }
@@ -119,7 +152,8 @@ impl fmt::Display for Violation {
             flows.push(format!("{} of {DEVICE}", self.streams.join(", ")));
         }
 
-        write!(out, "{}: {}", self.symptom, flows.join(", "))
+        let affected = [flows, self.items.clone()].concat();
+        write!(out, "{}: {}", self.symptom, affected.join(", "))
     }
 }
 
@@ -156,6 +190,36 @@ pub(super) enum Symptom {
     ReverseRouteLeaks,
     #[strum(serialize = "a device is called protected while its names are in plain text")]
     CalledProtected,
+    #[strum(serialize = "a key is destroyed too early or under a hold")]
+    KeyDestroyed,
+    #[strum(serialize = "an application's ciphertext does not open")]
+    RowLost,
+    #[strum(serialize = "a version of a secret cannot be read")]
+    SecretLost,
+    #[strum(serialize = "the agent does not serve the version in use")]
+    WrongSecret,
+    #[strum(serialize = "an answered message is not in the archive")]
+    MessageMissing,
+    #[strum(serialize = "an archived message does not open")]
+    MessageUnreadable,
+    #[strum(serialize = "a device is not served although node and gateways run")]
+    DeviceNotServed,
+    #[strum(serialize = "changes are in no backup although the share works")]
+    BackupsStopped,
+    #[strum(serialize = "the newest backup cannot be restored")]
+    RestoreFails,
+    #[strum(serialize = "a new version is in no backup, without a warning")]
+    NoBackupWarning,
+    #[strum(serialize = "a restore does not name what it has lost")]
+    LossNotNamed,
+    #[strum(serialize = "a rewrap is called complete while data is under an older version")]
+    RewrapCalledComplete,
+    #[strum(serialize = "the status does not name what no backup has")]
+    StatusOmitsUnsaved,
+    #[strum(serialize = "the status is good while the archive's disk is missing")]
+    StatusGoodWithoutDisk,
+    #[strum(serialize = "the status is good while the archive's disk is full")]
+    StatusGoodWithFullDisk,
 }
 
 /// A violation with the steps that lead to it. Its text can be replayed.
@@ -170,11 +234,14 @@ impl Failure {
         self.steps.len()
     }
 
-    /// Whether both have the same symptom after the same kind of step.
+    /// Whether both have the same symptom after the same kind of step. Keys and records are also
+    /// lost by background jobs, which may end during any step.
     pub fn is_like(&self, other: &Self) -> bool {
         let last_kind = |failure: &Self| failure.steps.last().map(|step| step.kind);
+        let ends_alike =
+            last_kind(self) == last_kind(other) || Topic::of(&self.steps) == Topic::Keys;
 
-        self.violation.symptom == other.violation.symptom && last_kind(self) == last_kind(other)
+        self.violation.symptom == other.violation.symptom && ends_alike
     }
 }
 
@@ -188,13 +255,22 @@ impl fmt::Display for Failure {
 }
 
 /// The steps of a campaign, by kind.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Counts {
+    topic: Topic,
     done: BTreeMap<Kind, usize>,
     refused: BTreeMap<Kind, usize>,
 }
 
 impl Counts {
+    pub fn new(topic: Topic) -> Self {
+        Self {
+            topic,
+            done: BTreeMap::new(),
+            refused: BTreeMap::new(),
+        }
+    }
+
     pub fn add(&mut self, record: &Record) {
         let counts = if record.is_done {
             &mut self.done
@@ -207,7 +283,8 @@ impl Counts {
 
     /// The kinds that the campaign has not tested: always refused, or never drawn.
     pub fn never_done(&self) -> Vec<Kind> {
-        Kind::all()
+        self.topic
+            .kinds()
             .filter(|kind| !self.done.contains_key(kind))
             .collect()
     }
@@ -217,7 +294,7 @@ impl fmt::Display for Counts {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(out, "{:28}{:>6}{:>9}", "STEP", "DONE", "REFUSED")?;
 
-        for kind in Kind::all() {
+        for kind in self.topic.kinds() {
             let done = self.done.get(&kind).unwrap_or(&0);
             let refused = self.refused.get(&kind).unwrap_or(&0);
             writeln!(out, "{:28}{done:6}{refused:9}", kind.to_string())?;
@@ -242,7 +319,7 @@ mod tests {
 
     #[test]
     fn a_kind_that_is_only_refused_or_never_drawn_is_named() {
-        let mut counts = Counts::default();
+        let mut counts = Counts::new(Topic::Traffic);
 
         for kind in Kind::all().filter(|kind| *kind != Kind::Outage) {
             counts.add(&record(kind, false));

@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use super::care::{Care, Change, wait_for_good_status};
 use super::draw::Generator;
+use super::keys::KeySequence;
 use super::layout::{Device, Traffic};
 use super::model::Model;
 use super::plain_text::PlainText;
 use super::report::{Inconclusive, Record, Report, Violation};
-use super::step::{Kind, Step};
+use super::sequence::{Sequence, State};
+use super::step::{Kind, Step, Topic};
 use super::world::{Outcome, Setup, World};
 use crate::process::wait;
 
@@ -19,14 +21,19 @@ use crate::process::wait;
 ///
 /// # Panics
 /// When a host or process does not start.
-pub fn generate(setup: &Setup, seed: u64, length: usize, observer: &dyn Fn(&Record)) -> Report {
-    let mut generator = Generator::new(seed);
+pub fn generate(
+    setup: &Setup,
+    topic: Topic,
+    seed: u64,
+    length: usize,
+    observer: &dyn Fn(&Record),
+) -> Report {
+    let generator = Generator::new(topic, seed);
 
-    run(setup, observer, |model, records| {
-        let output = records.last().map_or("", |record| &record.output);
-
-        (records.len() < length).then(|| generator.draw(model, &Step::suggested_in(output)))
-    })
+    match topic {
+        Topic::Traffic => run_drawn::<TrafficSequence>(setup, generator, length, observer),
+        Topic::Keys => run_drawn::<KeySequence>(setup, generator, length, observer),
+    }
 }
 
 /// As [`generate`], with given steps.
@@ -34,26 +41,46 @@ pub fn generate(setup: &Setup, seed: u64, length: usize, observer: &dyn Fn(&Reco
 /// # Panics
 /// Also when a step of the surroundings names something that the hospital lacks.
 pub fn replay(setup: &Setup, steps: &[Step], observer: &dyn Fn(&Record)) -> Report {
-    run(setup, observer, |_, records| {
-        steps.get(records.len()).cloned()
+    let next_step = |records: &[Record]| steps.get(records.len()).cloned();
+
+    match Topic::of(steps) {
+        Topic::Traffic => run::<TrafficSequence>(setup, observer, |_, records| next_step(records)),
+        Topic::Keys => run::<KeySequence>(setup, observer, |_, records| next_step(records)),
+    }
+}
+
+fn run_drawn<S: Sequence>(
+    setup: &Setup,
+    mut generator: Generator,
+    length: usize,
+    observer: &dyn Fn(&Record),
+) -> Report {
+    let mut final_steps = None;
+
+    run::<S>(setup, observer, |model, records| {
+        if records.len() >= length {
+            return final_steps
+                .get_or_insert_with(|| model.final_steps().into_iter())
+                .next();
+        }
+
+        let output = records.last().map_or("", |record| &record.output);
+        let mut suggested = Step::suggested_in(output);
+        suggested.retain(|step| step.kind.topic() == S::TOPIC);
+
+        Some(generator.draw(model, &suggested))
     })
 }
 
-fn run(
+fn run<S: Sequence>(
     setup: &Setup,
     observer: &dyn Fn(&Record),
-    mut next_step: impl FnMut(&Model, &[Record]) -> Option<Step>,
+    mut next_step: impl FnMut(&S::Model, &[Record]) -> Option<Step>,
 ) -> Report {
     let mut report = Report::default();
-    let mut sequence = Sequence {
-        world: World::start(setup),
-        model: Model::new(),
-        care: Care::default(),
-        plain_text: PlainText::default(),
-        awaited: BTreeMap::new(),
-    };
+    let mut sequence = S::start(setup);
 
-    while let Some(step) = next_step(&sequence.model, &report.records) {
+    while let Some(step) = next_step(sequence.model(), &report.records) {
         match sequence.advance(&step) {
             Ok(record) => {
                 observer(&record);
@@ -66,12 +93,11 @@ fn run(
         }
     }
 
-    report.required_flows = sequence.care.required_count;
-    report.plain_text = sequence.plain_text.evidence;
+    sequence.add_evidence(&mut report);
     report
 }
 
-struct Sequence {
+struct TrafficSequence {
     world: World,
     model: Model,
     care: Care,
@@ -80,7 +106,24 @@ struct Sequence {
     awaited: BTreeMap<(Device, Traffic), Ipv4Addr>,
 }
 
-impl Sequence {
+impl Sequence for TrafficSequence {
+    const TOPIC: Topic = Topic::Traffic;
+    type Model = Model;
+
+    fn start(setup: &Setup) -> Self {
+        Self {
+            world: World::start(setup),
+            model: Model::new(),
+            care: Care::default(),
+            plain_text: PlainText::default(),
+            awaited: BTreeMap::new(),
+        }
+    }
+
+    fn model(&self) -> &Model {
+        &self.model
+    }
+
     fn advance(&mut self, step: &Step) -> Result<Record, Inconclusive> {
         let mut violations = Vec::new();
         let mut outcome = Outcome::DONE;
@@ -130,6 +173,13 @@ impl Sequence {
         })
     }
 
+    fn add_evidence(&self, report: &mut Report) {
+        report.required_flows = self.care.required_count;
+        report.plain_text = self.plain_text.evidence;
+    }
+}
+
+impl TrafficSequence {
     fn check_box(&mut self) -> Result<Vec<Violation>, Inconclusive> {
         let state = &self.model.inline;
         self.world.streams().begin_epoch(state);

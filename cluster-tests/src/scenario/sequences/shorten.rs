@@ -3,7 +3,7 @@
 //! Each replay starts a hospital, so their number is limited and the likeliest cuts come first.
 
 use super::report::Failure;
-use super::step::{Kind, Step};
+use super::step::{Kind, Step, Topic};
 
 /// The shortest list found whose replay has ended in a like failure, or else the given one.
 pub fn shorten(
@@ -18,7 +18,10 @@ pub fn shorten(
         replays_max,
     };
 
-    search.cut_unrelated();
+    match Topic::of(&search.shortest.steps) {
+        Topic::Traffic => search.cut_unrelated(),
+        Topic::Keys => search.cut_other_names(),
+    }
     search.cut_chunks();
     search.shortest
 }
@@ -59,6 +62,16 @@ impl<R: FnMut(&[Step]) -> Vec<Failure>> Search<R> {
         if !self.try_only(|_, step| is_lasting(step) && is_related(step)) {
             self.try_only(|_, step| is_lasting(step));
         }
+    }
+
+    /// Leaves out the steps of the keys and secrets that the violation does not name.
+    fn cut_other_names(&mut self) {
+        let affected = self.shortest.violation.items.join(" ");
+
+        self.try_only(|_, step| {
+            let name = step.argument(0);
+            !name.contains('/') || affected.contains(name)
+        });
     }
 
     /// Cuts from the end, because later steps depend on earlier ones.
@@ -131,6 +144,7 @@ mod tests {
                 symptom,
                 flows: Vec::new(),
                 streams: Vec::new(),
+                items: Vec::new(),
             },
             steps: steps.to_vec(),
         }

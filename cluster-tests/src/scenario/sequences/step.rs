@@ -12,9 +12,11 @@
 use std::fmt;
 use std::str::FromStr;
 
+use clap::ValueEnum;
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
 use super::inline::{self, Action};
+use super::key_action::KeyAction;
 use super::layout::DEVICES;
 
 /// One action of a person or of the surroundings.
@@ -24,6 +26,28 @@ pub struct Step {
     pub(super) arguments: Vec<String>,
     /// The lines of the file that it imports, with the header.
     pub(super) file: Vec<String>,
+}
+
+/// What a sequence is about. Each topic has its own hosts, kinds of step and checks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Topic {
+    /// The checks of care and of plain text.
+    Traffic,
+    /// The check of keys and records.
+    Keys,
+}
+
+impl Topic {
+    /// That of the first step.
+    pub fn of(steps: &[Step]) -> Self {
+        steps
+            .first()
+            .map_or(Self::Traffic, |step| step.kind.topic())
+    }
+
+    pub fn kinds(self) -> impl Iterator<Item = Kind> {
+        Kind::all().filter(move |kind| kind.topic() == self)
+    }
 }
 
 /// The kinds of step. Each is shown as the beginning of its line.
@@ -96,18 +120,34 @@ pub enum Kind {
     /// A step at the bed with a box.
     #[strum(serialize = "inline")]
     Inline(Action),
+    /// A step of the topic *keys*.
+    Keys(KeyAction),
 }
 
 impl Kind {
-    /// With one kind for each [`Action`].
+    /// With one kind for each [`Action`] and [`KeyAction`].
     pub fn all() -> impl Iterator<Item = Self> {
-        let others = Self::iter().filter(|kind| !kind.is_inline());
+        let others = Self::iter().filter(|kind| !matches!(kind, Self::Inline(_) | Self::Keys(_)));
 
-        others.chain(Action::iter().map(Self::Inline))
+        others
+            .chain(Action::iter().map(Self::Inline))
+            .chain(KeyAction::all().map(Self::Keys))
+    }
+
+    pub fn topic(self) -> Topic {
+        if matches!(self, Self::Keys(_)) {
+            Topic::Keys
+        } else {
+            Topic::Traffic
+        }
     }
 
     /// Whether its line is a command of `ward`, as it stands.
     pub fn is_command(self) -> bool {
+        if let Self::Keys(action) = self {
+            return matches!(action, KeyAction::Command(_));
+        }
+
         !matches!(self, Self::Address | Self::Outage | Self::Inline(_))
     }
 
@@ -129,6 +169,10 @@ impl Kind {
 
 impl fmt::Display for Kind {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Self::Keys(action) = self {
+            return action.fmt(out);
+        }
+
         out.write_str(self.into())?;
 
         if let Self::Inline(action) = self {
@@ -154,15 +198,18 @@ impl Step {
     /// Reads a step from each line that is neither empty nor a `#` comment.
     ///
     /// # Errors
-    /// Names the first line that is no step.
+    /// Names the first line that is no step, or a step of another topic than the first.
     pub fn parse_all(text: &str) -> Result<Vec<Self>, String> {
         let is_step = |line: &&str| !line.is_empty() && !line.starts_with('#');
 
-        text.lines()
-            .map(str::trim)
-            .filter(is_step)
-            .map(str::parse)
-            .collect()
+        let lines = text.lines().map(str::trim).filter(is_step);
+        let steps: Vec<Self> = lines.map(str::parse).collect::<Result<_, _>>()?;
+
+        let topic = Topic::of(&steps);
+        match steps.iter().find(|step| step.kind.topic() != topic) {
+            Some(step) => Err(format!("`{step}` has another topic than the first step")),
+            None => Ok(steps),
+        }
     }
 
     /// The complete commands that Ward's output suggests between backticks, if they are steps.
@@ -212,6 +259,10 @@ impl Step {
 
     pub(super) fn value(&self, option: &'static str) -> Option<&str> {
         self.values(option).next()
+    }
+
+    pub(super) fn number(&self, option: &'static str) -> Option<u64> {
+        self.value(option)?.parse().ok()
     }
 
     pub(super) fn has_argument(&self, text: &str) -> bool {
@@ -286,6 +337,15 @@ mod tests {
         let error = Step::parse_all("outage node\nroute addition mon-1").unwrap_err();
 
         assert!(error.contains("route addition mon-1"), "{error}");
+    }
+
+    #[test]
+    fn a_list_has_one_topic() {
+        let steps = Step::parse_all("send mon-1\nkey rotate device/mon-1").unwrap();
+        assert_eq!(Topic::of(&steps), Topic::Keys);
+
+        let error = Step::parse_all("send mon-1\noutage node").unwrap_err();
+        assert!(error.contains("outage node"), "{error}");
     }
 
     #[test]

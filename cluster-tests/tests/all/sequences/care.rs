@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cluster_tests::scenario::sequences::{self, Step};
+use cluster_tests::scenario::sequences::{self, Step, Topic};
 
 use super::check;
 
@@ -19,7 +19,7 @@ fn no_list_of_a_former_fault_cuts_off_life_support() {
 
         let steps = Step::parse_all(&fs::read_to_string(&path).unwrap()).unwrap();
 
-        check(&path.display().to_string(), |setup| {
+        check(Topic::Traffic, &path.display().to_string(), |setup| {
             sequences::replay(setup, &steps, &|_| {})
         });
     }
@@ -29,8 +29,8 @@ fn no_list_of_a_former_fault_cuts_off_life_support() {
 #[ignore = "ci: needs root"]
 fn no_fixed_seed_cuts_off_life_support() {
     for seed in [12, 14] {
-        check(&format!("seed {seed}"), |setup| {
-            sequences::generate(setup, seed, 25, &|_| {})
+        check(Topic::Traffic, &format!("seed {seed}"), |setup| {
+            sequences::generate(setup, Topic::Traffic, seed, 25, &|_| {})
         });
     }
 }

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod care;
+mod keys;
 mod plain_text;
 
 use std::collections::BTreeSet;
@@ -10,7 +11,7 @@ use std::fs;
 use std::process::Command;
 
 use cluster_tests::process::keepalived;
-use cluster_tests::scenario::sequences::{Kind, Report, Setup};
+use cluster_tests::scenario::sequences::{Kind, Report, Setup, Topic};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
@@ -44,9 +45,9 @@ fn each_command_is_a_step_or_has_a_reason_why_not() {
 }
 
 /// Runs a sequence, in which all checks must hold. `None` if it is skipped.
-fn check(origin: &str, run: impl FnOnce(&Setup) -> Report) -> Option<Report> {
-    if !Setup::is_possible() {
-        testkit::skip(&format!("generated sequences ({})", Setup::NEEDS));
+fn check(topic: Topic, origin: &str, run: impl FnOnce(&Setup) -> Report) -> Option<Report> {
+    if !Setup::is_possible(topic) {
+        testkit::skip(&format!("generated sequences ({})", Setup::needs(topic)));
         return None;
     }
 

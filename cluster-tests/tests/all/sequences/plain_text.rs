@@ -1,6 +1,6 @@
 //! The checks *plain text* and *care* at a box, on the steps of former faults and on a fixed seed.
 
-use cluster_tests::scenario::sequences::{self, Step};
+use cluster_tests::scenario::sequences::{self, Step, Topic};
 
 use super::check;
 
@@ -10,7 +10,7 @@ const FORMER_LEAKS: &str = include_str!("../../../sequences/inline/leaks.txt");
 #[ignore = "ci: needs root"]
 fn the_steps_of_former_leaks_expose_no_name() {
     let steps = Step::parse_all(FORMER_LEAKS).unwrap();
-    let Some(report) = check("leaks.txt", |setup| {
+    let Some(report) = check(Topic::Traffic, "leaks.txt", |setup| {
         sequences::replay(setup, &steps, &|_| {})
     }) else {
         return;
@@ -28,7 +28,9 @@ fn the_steps_of_former_leaks_expose_no_name() {
 #[test]
 #[ignore = "ci: needs root"]
 fn a_fixed_seed_with_a_box_exposes_no_name() {
-    let Some(report) = check("seed 1", |setup| sequences::generate(setup, 1, 15, &|_| {})) else {
+    let Some(report) = check(Topic::Traffic, "seed 1", |setup| {
+        sequences::generate(setup, Topic::Traffic, 1, 15, &|_| {})
+    }) else {
         return;
     };
 

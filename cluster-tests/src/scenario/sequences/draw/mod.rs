@@ -9,41 +9,40 @@ use fastrand::Rng;
 
 use self::arguments::Arguments;
 use super::inline::Action;
+use super::key_action::{Command, Event, KeyAction, Request};
 use super::model::Model;
-use super::step::{Kind, Step};
+use super::sequence::State;
+use super::step::{Kind, Step, Topic};
 
 pub(super) struct Generator {
     random: Rng,
     /// Each enabled kind, as often as its weight.
     kinds: Vec<Kind>,
-    /// Without traffic nothing can be lost or leak, so a sequence begins with some routes.
+    /// The kinds with which the sequence begins, from the last to the first.
     first_kinds: Vec<Kind>,
 }
 
 impl Generator {
-    pub(super) fn new(seed: u64) -> Self {
+    pub(super) fn new(topic: Topic, seed: u64) -> Self {
         let mut random = Rng::with_seed(seed);
 
         let is_enabled =
             |kind: &Kind| PREREQUISITES.contains(kind) || random.u8(..100) < ENABLED_PERCENT;
-        let possible = Kind::all().filter(|kind| has_box(seed) || !kind.is_inline());
+        let possible = topic
+            .kinds()
+            .filter(|kind| has_box(seed) || !kind.is_inline());
         let enabled = possible.filter(is_enabled);
         let kinds = enabled.flat_map(|kind| vec![kind; weight(kind)]).collect();
-
-        let mut first_kinds = vec![Kind::RouteImport; FIRST_IMPORTS];
-        if has_box(seed) {
-            first_kinds.extend([Kind::Inline(Action::RouteAdd); FIRST_INLINE_ROUTES]);
-        }
 
         Self {
             random,
             kinds,
-            first_kinds,
+            first_kinds: first_kinds(topic, seed),
         }
     }
 
     /// The next step. `suggested` are those that Ward has printed after the last one.
-    pub(super) fn draw(&mut self, model: &Model, suggested: &[Step]) -> Step {
+    pub(super) fn draw(&mut self, model: &impl State, suggested: &[Step]) -> Step {
         // A generator for each step, so that one more suggestion does not change all later steps.
         let mut random = self.random.fork();
 
@@ -53,25 +52,45 @@ impl Generator {
         }
 
         if let Some(kind) = self.first_kinds.pop()
-            && let Some(arguments) = Arguments::new(&mut random, model).draw(kind)
+            && let Some(arguments) = model.draw_arguments(kind, &mut random)
         {
             return Step::new(kind, &arguments);
         }
 
-        // This ends, since each device can either be added or be in a case, and each failure at
-        // the box can be repaired.
+        // This ends, since each device can either be added or be in a case, and each failure
+        // can be repaired.
         loop {
             let kind = self.kinds[random.usize(..self.kinds.len())];
 
-            // A command would wait for a gateway that cannot apply it, and end undecided.
-            if !model.inline.is_intact() && !kind.without_prefix().is_inline() {
-                continue;
-            }
-
-            if let Some(arguments) = Arguments::new(&mut random, model).draw(kind) {
+            if let Some(arguments) = model.draw_arguments(kind, &mut random) {
                 return Step::new(kind, &arguments);
             }
         }
+    }
+}
+
+impl State for Model {
+    fn draw_arguments(&self, kind: Kind, random: &mut Rng) -> Option<String> {
+        // A command would wait for a gateway that cannot apply it, and end undecided.
+        if !self.inline.is_intact() && !kind.without_prefix().is_inline() {
+            return None;
+        }
+
+        Arguments::new(random, self).draw(kind)
+    }
+}
+
+/// Without traffic or data nothing can be lost or leak, so a sequence begins with some.
+fn first_kinds(topic: Topic, seed: u64) -> Vec<Kind> {
+    match topic {
+        Topic::Traffic => {
+            let mut kinds = vec![Kind::RouteImport; FIRST_IMPORTS];
+            if has_box(seed) {
+                kinds.extend([Kind::Inline(Action::RouteAdd); FIRST_INLINE_ROUTES]);
+            }
+            kinds
+        }
+        Topic::Keys => FIRST_DATA.map(Kind::Keys).into(),
     }
 }
 
@@ -94,6 +113,9 @@ fn weight(kind: Kind) -> usize {
         Kind::DeviceAdd | Kind::DeviceRevoke | Kind::DeviceRetire => 1,
         Kind::SegmentRemove | Kind::SegmentAudit => 1,
         Kind::Inline(action) => INLINE_FACTOR * inline_weight(action),
+        Kind::Keys(KeyAction::Command(command)) => command_weight(command),
+        Kind::Keys(KeyAction::Request(request)) => request_weight(request),
+        Kind::Keys(KeyAction::Event(event)) => event_weight(event),
     }
 }
 
@@ -105,7 +127,41 @@ fn inline_weight(action: Action) -> usize {
         Action::RouteAdd | Action::Restart | Action::Addresses | Action::Answers => 3,
         Action::DeleteRoutingRule | Action::LoadFirewall | Action::Upgrade | Action::Prune => 2,
         Action::RouteEdit | Action::RouteRemove | Action::Contain | Action::Audit => 2,
+        Action::LoadSavedTables => 3,
         Action::Unplug | Action::End => 1,
+    }
+}
+
+fn command_weight(command: Command) -> usize {
+    match command {
+        Command::ConfirmTime => 16,
+        Command::KeyRotate | Command::KeyEnable | Command::SecretUndelete => 6,
+        Command::KeyRewrap | Command::KeyDestroy | Command::ArchiveHold => 4,
+        Command::KeyDisable | Command::SecretRotate | Command::SecretRemove => 2,
+        Command::BackupRestore | Command::SecretErase | Command::StoreAccept => 2,
+        Command::KeyAdd | Command::KeyEdit | Command::ArchiveRelease => 1,
+        Command::SecretAdd | Command::SecretConfirm | Command::SecretEdit => 1,
+        Command::BackupSave | Command::BackupRemove => 1,
+    }
+}
+
+fn request_weight(request: Request) -> usize {
+    match request {
+        Request::Rewrap => 8,
+        Request::Put | Request::Undelete => 5,
+        Request::Rotate | Request::Encrypt | Request::Delete => 3,
+        Request::Create | Request::DataKey => 1,
+        Request::Destroy | Request::Configure | Request::Remove => 1,
+    }
+}
+
+fn event_weight(event: Event) -> usize {
+    match event {
+        Event::Send | Event::Start => 10,
+        Event::Unmount | Event::Free => 6,
+        Event::Days | Event::Stop | Event::Mount => 4,
+        Event::Wait => 3,
+        Event::Set | Event::Fill => 2,
     }
 }
 
@@ -113,7 +169,7 @@ fn inline_weight(action: Action) -> usize {
 const INLINE_FACTOR: usize = 4;
 
 /// Always enabled, since most other kinds need what these create or repair.
-const PREREQUISITES: [Kind; 9] = [
+const PREREQUISITES: &[Kind] = &[
     Kind::DeviceAdd,
     Kind::RouteAdd,
     Kind::SegmentAdd,
@@ -123,11 +179,23 @@ const PREREQUISITES: [Kind; 9] = [
     Kind::Inline(Action::Release),
     Kind::Inline(Action::Start),
     Kind::Inline(Action::UnloadFirewall),
+    Kind::Keys(KeyAction::Command(Command::ConfirmTime)),
+    Kind::Keys(KeyAction::Request(Request::Put)),
+    Kind::Keys(KeyAction::Event(Event::Send)),
+    Kind::Keys(KeyAction::Event(Event::Start)),
+    Kind::Keys(KeyAction::Event(Event::Mount)),
+    Kind::Keys(KeyAction::Event(Event::Free)),
 ];
 
 /// More than half, because a fault often needs three or four kinds together.
 const ENABLED_PERCENT: u8 = 65;
 
+const FIRST_DATA: [KeyAction; 4] = [
+    KeyAction::Event(Event::Send),
+    KeyAction::Request(Request::Put),
+    KeyAction::Request(Request::Encrypt),
+    KeyAction::Request(Request::Create),
+];
 const FIRST_IMPORTS: usize = 2;
 const FIRST_INLINE_ROUTES: usize = 4;
 
@@ -142,7 +210,7 @@ mod tests {
 
     /// The steps of a seed if Ward accepts each, and always suggests the same.
     fn sequence(seed: u64, suggested: &[Step]) -> Vec<Step> {
-        let mut generator = Generator::new(seed);
+        let mut generator = Generator::new(Topic::Traffic, seed);
         let mut model = Model::new();
 
         let next = |_| {
@@ -161,11 +229,14 @@ mod tests {
 
     #[test]
     fn each_sequence_disables_some_kinds_and_together_they_draw_all() {
-        let all: BTreeSet<_> = Kind::all().collect();
+        let all: BTreeSet<_> = Topic::Traffic.kinds().collect();
         let mut drawn = BTreeSet::new();
 
         for seed in 0..100 {
-            assert_ne!(BTreeSet::from_iter(Generator::new(seed).kinds), all);
+            assert_ne!(
+                BTreeSet::from_iter(Generator::new(Topic::Traffic, seed).kinds),
+                all
+            );
             drawn.extend(sequence(seed, &[]).iter().map(|step| step.kind));
         }
 

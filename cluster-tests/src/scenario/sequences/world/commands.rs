@@ -28,7 +28,7 @@ impl Outcome {
         text: String::new(),
     };
 
-    pub(super) fn of(output: &Output) -> Self {
+    pub(crate) fn of(output: &Output) -> Self {
         let text = [&output.stdout[..], &output.stderr].concat();
 
         Self {
@@ -158,7 +158,7 @@ impl World {
 }
 
 /// Whether a command has failed although its change may take effect. No model can follow that.
-fn may_be_stored(output: &Output) -> bool {
+pub(crate) fn may_be_stored(output: &Output) -> bool {
     let has_crashed = !matches!(output.status.code(), Some(0..=2));
     let is_temporary = reason(output).is_some_and(Reason::may_pass);
     let is_unfinished = refusal(output).is_some_and(|name| name == "NOT_APPLIED");

@@ -13,10 +13,13 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-pub(super) use self::commands::Outcome;
+pub(super) use self::commands::{Outcome, may_be_stored};
 use self::inline::Bed;
 use self::receivers::Receivers;
 use super::layout::{MEMBERS, Part};
+use super::step::Topic;
+use crate::cluster::clock::Clock;
+use crate::cluster::disk::Disk;
 use crate::network::namespaces::Network;
 use crate::process::service::{Running, Service};
 use crate::process::tool::{Tool, path_text};
@@ -33,12 +36,31 @@ pub struct Setup {
 
 impl Setup {
     /// What [`Self::is_possible`] tests.
-    pub const NEEDS: &str = "root, iproute2, nftables, keepalived, curl and systemctl";
+    pub fn needs(topic: Topic) -> &'static str {
+        match topic {
+            Topic::Traffic => "root, iproute2, nftables, keepalived, curl and systemctl",
+            Topic::Keys => "root, loop devices, e2fsprogs and faketime",
+        }
+    }
 
-    pub fn is_possible() -> bool {
+    pub fn is_possible(topic: Topic) -> bool {
         let has = |program| Command::new(program).arg("--version").output().is_ok();
 
-        has("nft") && has("systemctl") && keepalived::is_installed() && Network::is_possible()
+        match topic {
+            Topic::Traffic => {
+                has("nft")
+                    && has("systemctl")
+                    && keepalived::is_installed()
+                    && Network::is_possible()
+            }
+            Topic::Keys => {
+                let temporary = tempfile::tempdir().expect("a temporary folder");
+                let dir = temporary.path();
+                let disk = Disk::new(dir, "probe", &dir.join("probe"), 8 << 20);
+
+                disk.is_some() && Clock::new(dir, "probe").is_some()
+            }
+        }
     }
 }
 

@@ -69,6 +69,7 @@ impl<'a> Arguments<'a> {
             )),
             Kind::Outage => Some(self.outage()),
             Kind::Inline(action) => self.inline(action),
+            Kind::Keys(_) => None,
         }
     }
 

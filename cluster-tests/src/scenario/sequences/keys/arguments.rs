@@ -1,0 +1,215 @@
+//! Draws the arguments of each kind of step: what might be typed or happen in the present state.
+
+use fastrand::Rng;
+use strum::IntoEnumIterator;
+
+use super::layout::{APPLICATION_KEYS, DEVICES, Process, RETENTION, SECRETS, Volume, key_of};
+use super::model::{Key, Model, Right, Scope, Secret};
+use crate::scenario::sequences::key_action::{Command, Event, KeyAction, Request};
+use crate::scenario::sequences::sequence::State;
+use crate::scenario::sequences::step::{Kind, Step};
+
+impl State for Model {
+    fn draw_arguments(&self, kind: Kind, random: &mut Rng) -> Option<String> {
+        let Kind::Keys(action) = kind else {
+            return None;
+        };
+
+        let mut arguments = Arguments {
+            random,
+            model: self,
+        };
+        let text = match action {
+            KeyAction::Command(command) => arguments.command(command),
+            KeyAction::Request(request) => arguments.request(request),
+            KeyAction::Event(event) => arguments.event(event),
+        };
+
+        text.filter(|text| self.hosts.is_possible(action, &Step::new(kind, text)))
+    }
+
+    /// The restore comes first, so that it meets whatever is broken.
+    fn final_steps(&self) -> Vec<Step> {
+        let steps = [
+            (KeyAction::Command(Command::BackupRestore), ""),
+            (KeyAction::Event(Event::Free), ""),
+            (KeyAction::Event(Event::Mount), "archive"),
+            (KeyAction::Event(Event::Start), "core"),
+        ];
+
+        let if_possible = |(action, text)| {
+            Some(Step::new(Kind::Keys(action), text))
+                .filter(|step| self.hosts.is_possible(action, step))
+        };
+        steps.into_iter().filter_map(if_possible).collect()
+    }
+}
+
+struct Arguments<'a> {
+    random: &'a mut Rng,
+    model: &'a Model,
+}
+
+impl<'a> Arguments<'a> {
+    fn command(&mut self, command: Command) -> Option<String> {
+        let model = self.model;
+
+        match command {
+            Command::KeyAdd => self.application_key(|key| key.is_none()),
+            Command::KeyRotate => Some(self.key(|key| !key.disabled.contains(&None))?.0.clone()),
+            Command::KeyRewrap => Some(self.key(|key| key.versions.len() > 1)?.0.clone()),
+            Command::KeyEdit => {
+                let (name, key) = self.key(|key| key.versions.len() > 1)?;
+                Some(format!(
+                    "{name} --minimum-decrypt {}",
+                    self.one_of(&key.versions)?
+                ))
+            }
+            Command::KeyDisable => self.key_or_version(),
+            Command::KeyEnable => {
+                let (name, key) = self.key(|key| key.disabled.len() > key.destructions.len())?;
+                Some(scoped(name, *self.random.choice(&key.disabled)?))
+            }
+            Command::KeyDestroy => self.key_destroy(),
+
+            Command::SecretAdd => self.one_of(SECRETS),
+            Command::SecretRotate => self.secret(),
+            Command::SecretEdit => self.max_versions(),
+            Command::SecretRemove if self.random.bool() => self.secret(),
+            Command::SecretRemove | Command::SecretConfirm => self.version(Secret::readable),
+            Command::SecretUndelete | Command::SecretErase => {
+                self.version(|secret| secret.recoverable(Right::Operator))
+            }
+
+            Command::ArchiveHold => self.hold(false),
+            Command::ArchiveRelease => self.hold(true),
+            Command::BackupSave | Command::BackupRestore => Some(String::new()),
+            Command::BackupRemove => self.one_of(["oldest", "newest"]),
+            Command::StoreAccept => self.one_of(&model.hosts.unmounted),
+            Command::ConfirmTime => (model.confirmed_day < model.today).then(String::new),
+        }
+    }
+
+    fn request(&mut self, request: Request) -> Option<String> {
+        let model = self.model;
+
+        match request {
+            Request::Create => self.application_key(|key| key.is_none()),
+            Request::Rotate | Request::Encrypt | Request::DataKey => {
+                self.application_key(|key| key.is_some_and(Key::can_encrypt))
+            }
+            Request::Rewrap => {
+                let old = model
+                    .required_rows()
+                    .filter(|row| row.versions.present < model.kms.keys[&row.key].primary());
+                self.one_of(old.map(|row| &row.key))
+            }
+
+            Request::Put => self.one_of(SECRETS),
+            Request::Delete | Request::Destroy => self.version(Secret::readable),
+            Request::Undelete => self.version(|secret| secret.recoverable(Right::Application)),
+            Request::Configure => self.max_versions(),
+            Request::Remove => self.secret(),
+        }
+    }
+
+    fn event(&mut self, event: Event) -> Option<String> {
+        let hosts = &self.model.hosts;
+
+        match event {
+            Event::Send => self.one_of(DEVICES),
+            // While everything works, the other steps let enough time pass.
+            Event::Wait => self.one_of([3, 8]).filter(|_| !hosts.can_archive()),
+            Event::Days => self.one_of([2, 6, 8, 11]),
+            Event::Stop => Some(self.one_of(Process::iter())? + &self.one_of(["", " kill"])?),
+            Event::Start => self.one_of(&hosts.stopped),
+            Event::Set => self.one_of([
+                format!("core {RETENTION} 3"),
+                format!("core {RETENTION} 10"),
+                "node refuse_unsaved_keys true".to_owned(),
+                "node retention_days 3".to_owned(),
+            ]),
+            Event::Unmount => Some(self.one_of(Volume::iter())? + &self.one_of(["", " empty"])?),
+            Event::Mount => self.one_of(&hosts.unmounted),
+            Event::Fill => self.one_of([98, 100]),
+            Event::Free => Some(String::new()),
+        }
+    }
+
+    fn key_destroy(&mut self) -> Option<String> {
+        if self.random.bool()
+            && let Some((name, key)) = self.key(|key| !key.destructions.is_empty())
+        {
+            let scope = self.random.choice(key.destructions.keys())?;
+            return Some(scoped(name, *scope) + " --cancel");
+        }
+
+        let days = self.one_of([7, 7, 14])?;
+        Some(format!("{} --in {days}d --force", self.key_or_version()?))
+    }
+
+    /// The whole key takes the turn of its primary version.
+    fn key_or_version(&mut self) -> Option<String> {
+        let (name, key) = self.key(|key| !key.destructions.contains_key(&None))?;
+        let version = self.random.choice(&key.versions).copied();
+
+        Some(scoped(
+            name,
+            version.filter(|version| *version != key.primary()),
+        ))
+    }
+
+    fn key(&mut self, is_suitable: impl Fn(&Key) -> bool) -> Option<(&'a String, &'a Key)> {
+        let keys = self.model.kms.keys.iter();
+        let suitable: Vec<_> = keys.filter(|(_, key)| is_suitable(key)).collect();
+
+        self.random.choice(suitable)
+    }
+
+    fn application_key(&mut self, is_suitable: impl Fn(Option<&Key>) -> bool) -> Option<String> {
+        let keys = &self.model.kms.keys;
+        let names = APPLICATION_KEYS.into_iter();
+
+        self.one_of(names.filter(|name| is_suitable(keys.get(*name))))
+    }
+
+    fn secret(&mut self) -> Option<String> {
+        let secrets = self.model.kms.secrets.iter();
+        let readable = secrets.filter(|(_, secret)| !secret.readable().is_empty());
+
+        self.one_of(readable.map(|(name, _)| name))
+    }
+
+    fn version(&mut self, candidates: impl Fn(&Secret) -> Vec<u64>) -> Option<String> {
+        let (name, secret) = self.random.choice(&self.model.kms.secrets)?;
+        let version = self.random.choice(candidates(secret))?;
+
+        Some(scoped(name, Some(version)))
+    }
+
+    fn max_versions(&mut self) -> Option<String> {
+        let limit = self.random.u8(1..=3);
+
+        Some(format!("{} --max-versions {limit}", self.secret()?))
+    }
+
+    fn hold(&mut self, is_held: bool) -> Option<String> {
+        let held = &self.model.held;
+        let devices = DEVICES
+            .into_iter()
+            .filter(|device| held.contains(&key_of(device)) == is_held);
+
+        Some(self.one_of(devices)? + " --reason case")
+    }
+
+    fn one_of(&mut self, choices: impl IntoIterator<Item = impl ToString>) -> Option<String> {
+        Some(self.random.choice(Vec::from_iter(choices))?.to_string())
+    }
+}
+
+fn scoped(name: &str, scope: Scope) -> String {
+    match scope {
+        Some(version) => format!("{name} --version {version}"),
+        None => name.to_owned(),
+    }
+}

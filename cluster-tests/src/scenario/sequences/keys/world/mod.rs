@@ -1,0 +1,143 @@
+//! The running hospital of the topic *keys*, on loopback: a node with a share for backups, a core
+//! with a disk for its archive, an edge with two devices, and an application's agent.
+
+mod agent;
+mod commands;
+mod events;
+mod install;
+mod volumes;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tempfile::TempDir;
+
+use self::agent::Agent;
+use self::volumes::Volumes;
+use super::layout::Process;
+use super::model::{Answer, Model};
+use crate::cluster::clock::Clock;
+use crate::peers::hl7::AckServer;
+use crate::process::service::{Running, Service};
+use crate::process::tool::{Tool, path_text};
+use crate::process::wait;
+use crate::scenario::sequences::key_action::KeyAction;
+use crate::scenario::sequences::report::Inconclusive;
+use crate::scenario::sequences::step::Step;
+
+/// Dropping it kills the processes, and then removes the disk and the files.
+pub(super) struct World {
+    /// By the name of their folder.
+    processes: BTreeMap<String, Running>,
+    /// False from a start or a jump of the clocks until agent and core have reached the node.
+    is_connected: bool,
+    pub(super) agent: Agent,
+    server: AckServer,
+    /// Where each device connects.
+    listeners: BTreeMap<&'static str, SocketAddr>,
+    volumes: Volumes,
+    tool: Tool,
+    clock: Clock,
+    clock_offset: Duration,
+    /// How many unique values were made.
+    value_count: usize,
+    /// The file of the last `backup save` since the last restore.
+    saved_file: Option<String>,
+    dir: TempDir,
+}
+
+impl World {
+    pub(super) fn execute(
+        &mut self,
+        action: KeyAction,
+        step: &Step,
+        model: &Model,
+    ) -> Result<Answer, Inconclusive> {
+        if !model.hosts.is_possible(action, step) {
+            return Ok(Answer::default());
+        }
+
+        match action {
+            KeyAction::Command(command) => self.command(command, step, model),
+            KeyAction::Request(request) => {
+                let value = self.unique_value();
+                self.agent.request(request, step, &value, model)
+            }
+            KeyAction::Event(event) => Ok(self.event(event, step, model)),
+        }
+    }
+
+    /// Without this wait, the speed of the machine would decide whether the next step is refused.
+    pub(super) fn wait_until_connected(&mut self) -> Result<(), Inconclusive> {
+        if self.is_connected {
+            return Ok(());
+        }
+
+        let has_reported =
+            |core: &Running| self.core_status()["pid"] == core.pid().as_raw_nonzero().get();
+        let connected = wait::within(wait::DEADLINE, || {
+            let core = self.processes.get("core");
+            (self.agent.is_healthy() && core.is_none_or(has_reported)).then_some(())
+        });
+
+        self.is_connected = connected.is_some();
+        connected.ok_or_else(|| Inconclusive("agent or core does not reach the node".to_owned()))
+    }
+
+    fn start_process(&mut self, process: Process) {
+        let running = self.spawn(&process.to_string(), &self.command_of(process));
+
+        // A core is not ready without the node.
+        if process == Process::Node {
+            running.wait_ready();
+        }
+    }
+
+    /// Returns whether it was running.
+    fn stop_process(&mut self, process: Process) -> bool {
+        let running = self.processes.remove(&process.to_string());
+
+        running.map(|mut running| running.terminate()).is_some()
+    }
+
+    fn spawn(&mut self, name: &str, line: &str) -> &mut Running {
+        let service = Service {
+            name: name.to_owned(),
+            program: self.tool.program.clone(),
+            arguments: line.split_whitespace().map(str::to_owned).collect(),
+            environment: self.clock.environment(),
+            folder: self.dir.path().to_owned(),
+        };
+
+        self.is_connected = false;
+        self.processes
+            .entry(name.to_owned())
+            .or_insert_with(|| service.start())
+    }
+
+    fn command_of(&self, process: Process) -> String {
+        let file = self.settings_file(process);
+
+        match process {
+            Process::Node => format!("node --config {file}"),
+            Process::Core => format!("gateway --config {file}"),
+        }
+    }
+
+    fn settings_file(&self, process: Process) -> String {
+        match process {
+            Process::Node => self.path("node/node.toml"),
+            Process::Core => self.path("core/gateway.toml"),
+        }
+    }
+
+    fn unique_value(&mut self) -> String {
+        self.value_count += 1;
+        format!("V{}", self.value_count)
+    }
+
+    fn path(&self, name: &str) -> String {
+        path_text(&self.dir.path().join(name))
+    }
+}

@@ -1,0 +1,107 @@
+//! The archive's disk and the share for backups. Each is a bind mount, so that it can be taken
+//! away from under a process, and hides what was written to its mount point meanwhile.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use rustix::fs::{FallocateFlags, fallocate, fstatvfs};
+use strum::IntoEnumIterator;
+
+use crate::cluster::disk::Disk;
+use crate::process::files::create_private_folder;
+use crate::scenario::sequences::keys::layout::Volume;
+
+pub(super) struct Volumes {
+    dir: PathBuf,
+    disk: Disk,
+}
+
+impl Volumes {
+    pub(super) fn new(dir: &Path) -> Self {
+        let disk = Disk::new(dir, "archive", &dir.join("media/archive"), DISK_BYTES);
+        let volumes = Self {
+            dir: dir.to_owned(),
+            disk: disk.expect("a loop device"),
+        };
+
+        for volume in Volume::iter() {
+            create_private_folder(&volumes.medium(volume).join(FOLDER));
+            volumes.mount(volume);
+        }
+        volumes
+    }
+
+    /// The folder in Ward's settings.
+    pub(super) fn folder(&self, volume: Volume) -> PathBuf {
+        self.mount_point(volume).join(FOLDER)
+    }
+
+    pub(super) fn mount(&self, volume: Volume) {
+        create_private_folder(&self.mount_point(volume));
+
+        let paths = [self.medium(volume), self.mount_point(volume)];
+        let status = Command::new("mount").arg("--bind").args(paths).status();
+        assert!(status.is_ok_and(|status| status.success()), "{volume}");
+    }
+
+    /// Returns whether it was mounted.
+    pub(super) fn unmount(&self, volume: Volume) -> bool {
+        let output = Command::new("umount")
+            .arg("--lazy")
+            .arg(self.mount_point(volume))
+            .output();
+
+        output.is_ok_and(|output| output.status.success())
+    }
+
+    /// Mounts a new, empty share. The former one must be unmounted, and is lost.
+    pub(super) fn replace_share(&self) {
+        let medium = self.medium(Volume::Backups);
+
+        fs::remove_dir_all(&medium).expect("the former share");
+        create_private_folder(&medium.join(FOLDER));
+        self.mount(Volume::Backups);
+    }
+
+    pub(super) fn fill(&self, percent: u64) {
+        let file = self.truncate_filler();
+        let space = fstatvfs(&file).expect("a mounted disk");
+
+        // Allocating is much faster than writing.
+        let blocks = space.f_bavail - space.f_blocks * (100 - percent) / 100;
+        fallocate(&file, FallocateFlags::empty(), 0, blocks * space.f_frsize).expect("free space");
+
+        if percent == 100 {
+            self.disk.fill();
+        }
+    }
+
+    pub(super) fn free(&self) {
+        self.truncate_filler();
+        self.disk.empty();
+    }
+
+    fn truncate_filler(&self) -> File {
+        File::create(self.medium(Volume::Archive).join("scans")).expect("a file")
+    }
+
+    fn medium(&self, volume: Volume) -> PathBuf {
+        self.dir.join(format!("media/{volume}"))
+    }
+
+    fn mount_point(&self, volume: Volume) -> PathBuf {
+        self.dir.join(format!("mnt/{volume}"))
+    }
+}
+
+impl Drop for Volumes {
+    fn drop(&mut self) {
+        for volume in Volume::iter() {
+            self.unmount(volume);
+        }
+    }
+}
+
+const FOLDER: &str = "ward";
+const DISK_BYTES: u64 = 512 << 20;
