@@ -481,10 +481,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Cluster(verb) => run_cluster(&global, verb),
         Verb::Backup(verb) => run_backup(&global, verb),
         Verb::Seal(arguments) => call_kms(&global, seals::run(&global, arguments)),
-        Verb::Unseal(arguments) => match &arguments.config {
-            Some(config) => seals::unseal::with_share(&global, config, arguments.at),
-            None => call_kms(&global, seals::unseal::by_hand(&global)),
-        },
+        Verb::Unseal(arguments) => run_unseal(&global, &arguments),
         Verb::Ca(verb) => call_kms(&global, authorities::run(&global, verb)),
         Verb::Endpoints(EndpointsVerb::Edit(arguments)) => {
             runtime::block_on(endpoints::set(&global, arguments))
@@ -555,6 +552,13 @@ fn run_backup(global: &GlobalOptions, verb: BackupVerb) -> Result<(), Failure> {
         BackupVerb::Restore(arguments) => {
             runtime::block_on(backups::restore::run(global, arguments))
         }
+    }
+}
+
+fn run_unseal(global: &GlobalOptions, arguments: &UnsealArguments) -> Result<(), Failure> {
+    match &arguments.config {
+        Some(config) => seals::unseal::with_share(global, config, arguments.at),
+        None => call_kms(global, seals::unseal::by_hand(global)),
     }
 }
 

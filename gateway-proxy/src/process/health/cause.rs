@@ -181,16 +181,18 @@ impl Cause {
             Self::NoAddress(_) => {
                 "this host no longer has the address that it listens on for them; see `ip address`"
             }
-            Self::Archive(Lack::Disk, _) => {
-                "the archive's disk is not writable; check the disk, and the log"
-            }
-            Self::Archive(Lack::Space, _) => {
-                "the archive's capacity is used up; raise it, or free space"
-            }
-            Self::Archive(Lack::DataKey, _) => {
-                "the KMS issues no data key for them; check the network to its nodes, and do not \
-                 restart this gateway: it would lose the messages that wait for a key"
-            }
+            Self::Archive(lack, _) => archive_explanation(lack),
+        }
+    }
+}
+
+fn archive_explanation(lack: Lack) -> &'static str {
+    match lack {
+        Lack::Disk => "the archive's disk is not writable; check the disk, and the log",
+        Lack::Space => "the archive's capacity is used up; raise it, or free space",
+        Lack::DataKey => {
+            "the KMS issues no data key for them; check the network to its nodes, and do not \
+             restart this gateway: it would lose the messages that wait for a key"
         }
     }
 }
