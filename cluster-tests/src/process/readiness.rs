@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::Child;
+use std::time::Duration;
 
 use rustix::process::Pid;
 
@@ -46,8 +47,18 @@ impl Ready {
     /// # Panics
     /// When it ends or is too late, with its log.
     pub fn wait(&self, name: &str, service: &mut Child, log: &Path) {
+        self.wait_at_most(wait::DEADLINE, name, service, log);
+    }
+
+    pub(super) fn wait_at_most(
+        &self,
+        limit: Duration,
+        name: &str,
+        service: &mut Child,
+        log: &Path,
+    ) {
         let log_text = || fs::read_to_string(log).expect("a log");
-        let ready = wait::within(wait::DEADLINE, || {
+        let ready = wait::within(limit, || {
             let ended = service.try_wait().expect("our own child");
             assert!(ended.is_none(), "{name} ended: {}", log_text());
             let mut datagram = [0; 64];

@@ -5,6 +5,7 @@ use std::io::Write;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
@@ -83,6 +84,12 @@ impl Running {
     /// When it ends or is too late, with its log.
     pub fn wait_ready(&mut self) {
         self.ready.wait(&self.name, &mut self.child, &self.log);
+    }
+
+    /// The same, for a start that may take longer.
+    pub(crate) fn wait_ready_at_most(&mut self, limit: Duration) {
+        self.ready
+            .wait_at_most(limit, &self.name, &mut self.child, &self.log);
     }
 
     pub fn pid(&self) -> Pid {

@@ -20,6 +20,7 @@ pub mod hospital;
 pub mod http;
 pub mod keys;
 pub mod kills;
+pub mod kms_outage;
 pub mod members;
 pub mod mqtt;
 pub mod operator_week;

@@ -40,6 +40,8 @@ pub struct Site {
     pub gateway_options: &'static [&'static str],
     /// Their program, if it is not the tool under test.
     pub gateway_program: Option<PathBuf>,
+    /// How long their first start may take.
+    start_timeout: Duration,
     root: PathBuf,
     /// The gateways' clock, where the site has clocks of its own, and how far it is ahead.
     clock: Option<(Clock, Duration)>,
@@ -95,6 +97,7 @@ impl Site {
             root: root.to_owned(),
             gateway_options: &[],
             gateway_program: None,
+            start_timeout: wait::DEADLINE,
             clock: None,
         })
     }
@@ -161,8 +164,8 @@ impl Site {
         entries
     }
 
-    /// Starts the gateways `edge` and `core` for many devices that share a listener and are told
-    /// apart by their address, each with its [`source_address`].
+    /// Starts the gateway `core` and edges for many devices. Returns each edge's listener, which
+    /// [`DEVICES_PER_EDGE`] of them share, each with its [`source_address`].
     ///
     /// # Panics
     /// When they do not start.
@@ -172,9 +175,8 @@ impl Site {
         devices: usize,
         upstream: SocketAddr,
         archives: bool,
-    ) -> SocketAddr {
+    ) -> Vec<SocketAddr> {
         let tunnel = free_address();
-        let listen = free_address();
         let ids: Vec<String> = (0..devices)
             .map(|number| format!("device-{number}"))
             .collect();
@@ -185,22 +187,41 @@ impl Site {
             settings::tunnel(tunnel) + &STREAM.service(upstream, &names)
         };
         self.start_gateway("core", "core", &core);
+
+        self.start_timeout += CERTIFICATE_TIME_MAX.mul_f64(devices as f64);
+        let edges = ids.chunks(DEVICES_PER_EDGE).enumerate();
+        edges
+            .map(|(index, ids)| self.start_shared_edge(runtime, index, ids, tunnel))
+            .collect()
+    }
+
+    /// Enrols the devices of one of these edges and starts it; returns its listener.
+    fn start_shared_edge(
+        &mut self,
+        runtime: &Handle,
+        index: usize,
+        ids: &[String],
+        tunnel: SocketAddr,
+    ) -> SocketAddr {
+        let name = format!("edge-{index}");
         let client = Client::open(self.operator()).expect("the operator's identity");
-        let enroll = futures::stream::iter(&ids).for_each_concurrent(32, async |id| {
+        let enroll = futures::stream::iter(ids).for_each_concurrent(32, async |id| {
             let device = NewDevice {
                 id: id.clone(),
-                gateway: Some("edge".to_owned()),
+                gateway: Some(name.clone()),
                 ..NewDevice::default()
             };
             client.enroll_device(&device).await.expect("it is enrolled");
         });
         runtime.block_on(enroll);
+
+        let listen = free_address();
         let mut edge = String::new();
-        for (number, device) in ids.iter().enumerate() {
+        for (number, device) in (index * DEVICES_PER_EDGE..).zip(ids) {
             edge += &STREAM.route(device, listen, (tunnel, "core"));
             edge += &format!("from = [\"{}\"]\n", source_address(number));
         }
-        self.start_gateway("edge", "edge", &edge);
+        self.start_gateway(&name, "edge", &edge);
         listen
     }
 
@@ -400,12 +421,15 @@ impl Site {
             environment,
             folder: self.root.clone(),
         };
-        let mut gateway = Gateway {
+
+        let mut running = service.start();
+        running.wait_ready_at_most(self.start_timeout);
+
+        let gateway = Gateway {
             service,
-            running: None,
+            running: Some(running),
             ops,
         };
-        gateway.start();
         self.gateways.insert(name.to_owned(), gateway);
     }
 }
@@ -431,5 +455,11 @@ const STREAM: settings::Service<'_> = settings::Service {
 
 /// The data threads of each gateway.
 pub const DATA_THREADS: usize = 2;
+
+/// The routes of so many fit into an edge's settings.
+pub const DEVICES_PER_EDGE: usize = 5_000;
+
+/// What each device may add to the first start of its edge.
+const CERTIFICATE_TIME_MAX: Duration = Duration::from_millis(100);
 
 const NODES: usize = 3;

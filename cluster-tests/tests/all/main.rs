@@ -10,6 +10,7 @@ mod edge_group;
 mod histories;
 mod hosts;
 mod inline;
+mod kms_outage;
 mod members;
 mod recovery;
 mod released;

@@ -10,6 +10,7 @@ mod contain;
 mod edge_failover;
 mod fail_modes;
 mod hospital;
+mod kms_outage;
 mod members;
 mod outages;
 mod recovery;
@@ -190,8 +191,10 @@ enum Scenario {
     Soak(soak::Arguments),
     /// Rotates the certificate authority under traffic, with released gateways among the others.
     Authority(authority::Arguments),
-    /// Generated sequences of commands and outages: does life support lose traffic?
+    /// Generated sequences of commands and outages: is traffic, a key or a record lost?
     Sequences(sequences::Arguments),
+    /// Kills the KMS after half of many devices were quiet for hours: is everything archived?
+    KmsOutage(kms_outage::Arguments),
     /// Cuts a device off by one fault after the other: how soon is the cause named?
     Outages {
         /// Only these, such as answer-ar.
@@ -263,6 +266,7 @@ fn main() {
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
         Scenario::Hospital(arguments) => hospital::run(&ward, dir.path(), arguments),
         Scenario::ArchiveSize(arguments) => archive_size::run(&ward, dir.path(), &arguments),
+        Scenario::KmsOutage(arguments) => kms_outage::run(&ward, dir.path(), &arguments),
         Scenario::Outages { faults } => outages::run(&ward, dir.path(), &faults),
         Scenario::Authority(arguments) => authority::run(&ward, dir.path(), &arguments),
         Scenario::Sequences(arguments) => sequences::run(&ward, dir.path(), &arguments),

@@ -415,7 +415,13 @@ impl Bench<'_> {
                 let mut site = Site::start(runtime.handle(), self.ward, &dir);
                 let server = self.upstreams.echo.address;
                 let archives = self.peer.has_archive();
-                let seen = storm(site.many_devices(runtime.handle(), devices, server, archives));
+                let [edge] = site.many_devices(runtime.handle(), devices, server, archives)[..]
+                else {
+                    return Err(io::Error::other(
+                        "these devices do not fit one edge; use 1 to 5000",
+                    ));
+                };
+                let seen = storm(edge);
                 if archives {
                     site.stop_gateways();
                     let folder = path_text(&site.home("core").join("archive"));
