@@ -24,6 +24,15 @@ fn assert_refused<T>(answer: Result<T, Error>) {
     assert_eq!(error.detail(), Some(ErrorDetail::BackupsFailing), "{error}");
 }
 
+/// A follower refuses every rewrap at once, but learns the cause only from the leader's report.
+async fn until_failure_is_named(client: &Client, blob: &[u8]) {
+    eventually("the refusal names the backups", || async {
+        let error = rewrap(client, blob).await.unwrap_err();
+        error.detail() == Some(ErrorDetail::BackupsFailing)
+    })
+    .await;
+}
+
 async fn until_nodes_could_save(client: &Client, expected: [bool; 3]) {
     eventually("each node shows whether it could write backups", || async {
         let health = client.cluster_report().await.unwrap().health;
@@ -33,7 +42,7 @@ async fn until_nodes_could_save(client: &Client, expected: [bool; 3]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "ci: waits for the periodic checks of three nodes"]
+#[ignore = "ci: slow"]
 async fn no_node_rewraps_to_a_version_in_no_backup_whichever_leads() {
     let mut cluster = Cluster::of_three().await;
     let folder = schedule(&mut cluster).await;
@@ -46,7 +55,7 @@ async fn no_node_rewraps_to_a_version_in_no_backup_whichever_leads() {
     client.rotate_key("notes", None).await.unwrap();
     assert!(client.take_backup_warning().is_some());
     for node in 1..=3 {
-        assert_refused(rewrap(&cluster.operator_at(node), &blob).await);
+        until_failure_is_named(&cluster.operator_at(node), &blob).await;
     }
     rewrap(&client, &encrypt(&client, "notes").await)
         .await
@@ -58,7 +67,7 @@ async fn no_node_rewraps_to_a_version_in_no_backup_whichever_leads() {
     third.file.backup = None;
     *third = RunningNode::start(third.file.clone()).await;
     let at_third = cluster.operator_at(3);
-    assert_refused(rewrap(&at_third, &blob).await);
+    until_failure_is_named(&at_third, &blob).await;
 
     std::fs::rename(&away, &folder).unwrap();
     until_nodes_could_save(&client, [true, true, false]).await;
