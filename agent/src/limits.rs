@@ -25,9 +25,6 @@ const _: () = assert!(PLAINTEXT_BYTES_MAX / 3 * 4 + (1 << 20) < BODY_BYTES_MAX);
 /// The input of a signature or an HMAC: the limit of the KMS.
 pub(crate) const SIGNED_BYTES_MAX: usize = 4096;
 
-/// The name of a secret with the prefix of its mount: the limit of the KMS.
-pub(crate) const NAME_BYTES_MAX: usize = 128;
-
 /// The items of a batch, and how many of them are at the KMS at once.
 pub(crate) const BATCH_ITEMS_MAX: usize = 10_000;
 pub(crate) const BATCH_CONCURRENCY: usize = 64;
@@ -56,8 +53,8 @@ pub(crate) const KEY_FACTS_MAX: usize = 10_000;
 pub(crate) const HEALTH_AGE_MAX: Duration = Duration::from_secs(1);
 pub(crate) const HEALTH_CHECK_MAX: Duration = Duration::from_secs(3);
 
-/// How often a merge patch is applied again because another writer was faster.
-pub(crate) const PATCH_ATTEMPTS_MAX: usize = 8;
+/// For how long a write or patch of a secret yields to other writers.
+pub(crate) const WRITE_WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// The objects of one list of the archive.
 pub(crate) const LISTED_OBJECTS_MAX: usize = 50_000;

@@ -30,6 +30,10 @@ pub(crate) async fn respond(client: &Client, token: &str, path: &str, request: &
                 "token_type": "service", "orphan": false, "mfa_requirement": null, "num_uses": 0,
             }))
         }
+        "token/create" => {
+            let remedy = "the agent has one token; in Terraform, set skip_child_token = true";
+            return Err(Refusal::unknown_path(remedy));
+        }
         _ => {
             let remedy = "the agent has no logins and one token, which is in its token file";
             return Err(Refusal::unknown_path(remedy));
