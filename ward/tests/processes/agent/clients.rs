@@ -119,6 +119,16 @@ fn check_kv(agent: &Agent) {
     let expected = json!({"user": "lab", "password": "second"});
     assert_eq!(read["data"]["data"], expected);
     assert_eq!(vault_json(agent, "kv list secret"), json!(["lab/"]));
+
+    vault(
+        agent,
+        "kv metadata put -max-versions=5 -custom-metadata=owner=lab secret/lab/db",
+    );
+    vault(agent, "kv delete secret/lab/db");
+    let deleted = vault_json(agent, "kv get secret/lab/db")["data"].take();
+    assert_eq!(deleted["data"], Value::Null);
+    assert_eq!(deleted["metadata"]["custom_metadata"]["owner"], "lab");
+    vault(agent, "kv undelete -versions=2 secret/lab/db");
 }
 
 /// Runs a command of Vault that must succeed, and whose arguments have no blanks.

@@ -17,6 +17,20 @@ impl Agent {
         self.send("POST", path, &body.to_string())
     }
 
+    pub(super) fn patch(&self, path: &str, body: &Value) -> Answer {
+        let body = body.to_string();
+        let length = format!("Content-Length: {}", body.len());
+        let headers = [
+            length.as_str(),
+            "Content-Type: application/merge-patch+json",
+        ];
+        self.exchange(&(self.head("PATCH", path, &headers) + &body))
+    }
+
+    pub(super) fn delete(&self, path: &str) -> Answer {
+        self.send("DELETE", path, "")
+    }
+
     /// `path` is below `/v1/`.
     pub(super) fn send(&self, method: &str, path: &str, body: &str) -> Answer {
         let length = format!("Content-Length: {}", body.len());
@@ -94,6 +108,12 @@ impl Answer {
     pub(super) fn data(&self) -> Value {
         assert_eq!(self.status, 200, "{}", self.text());
         self.json()["data"].take()
+    }
+
+    /// For a success without a body.
+    #[track_caller]
+    pub(super) fn assert_done(&self) {
+        assert_eq!(self.status, 204, "{}", self.text());
     }
 
     #[track_caller]

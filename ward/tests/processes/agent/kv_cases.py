@@ -15,6 +15,7 @@ from case import (
 )
 
 CAS_MISMATCH = "check-and-set parameter did not match the current version"
+CAS_REQUIRED = "check-and-set parameter required for this call"
 WITHOUT_AUTHORS = Difference(Reason.AUTHORS, 200, "versions", ("*_by", "*_by.*"))
 NO_MESSAGE = '{"errors":[]}'
 # Vault answers these with its envelope and a warning.
@@ -115,12 +116,11 @@ METADATA = [
 
 DESTRUCTION = [
     put("secret/destroy/cas", {"versions": [1]}),
-    read("cas?version=1",
-         differs=Difference(Reason.DESTROYED_VERSION, 404, NO_MESSAGE, ENVELOPE_OR_ERRORS)),
-    get("secret/metadata/cas", differs=Difference(
-        Reason.DESTROYED_VERSION, 200, '"oldest_version":2,',
-        ("data.oldest_version", "data.versions.1", *WITHOUT_AUTHORS.fields),
-    )),
+    read("cas?version=1"),
+    get("secret/metadata/cas", differs=WITHOUT_AUTHORS),
+    post("secret/undelete/cas", {"versions": [1]},
+         differs=Difference(Reason.UNDELETION, 200, "ward secret undelete")),
+    read("cas?version=1"),
     post("secret/destroy/cas", {"versions": ["1", "2", "9"]}),
     read("cas"),
     post("secret/destroy/cas", {}),
@@ -135,15 +135,111 @@ DESTRUCTION = [
           differs=Difference(Reason.VERSION_NUMBERS, 200, "version", ("data.version",))),
 ]
 
+DELETION = [
+    delete("secret/data/text"),
+    read("text"),
+    read("text?version=1"),
+    delete("secret/data/text"),
+    delete("secret/data/missing"),
+    listing("secret/metadata"),
+    get("secret/metadata/text", differs=WITHOUT_AUTHORS),
+    patch("secret/data/text", {"data": {"a": 1}},
+          differs=Difference(Reason.ERROR_LIST, 404, "OBJECT_NOT_FOUND", ENVELOPE_OR_ERRORS)),
+    write("text", {"a": 1}, cas=0, phrase=CAS_MISMATCH),
+    write("text", {"a": 1}, cas=1),
+    delete("secret/data/text"),
+    put("secret/undelete/text", {"versions": ["1"]}),
+    read("text"),
+    read("text?version=1"),
+    post("secret/undelete/text", {"versions": [1, 2, 9]}),
+    read("text"),
+    post("secret/delete/db", {"versions": [1]}),
+    post("secret/delete/db", {"versions": [0, 9]}),
+    read("db?version=1"),
+    read("db"),
+    post("secret/undelete/db", {"versions": [1]}),
+    read("db?version=1"),
+    post("secret/delete/db", {"versions": []}),
+    post("secret/undelete/db", {}),
+    get("secret/delete/db"),
+    post("secret/delete/missing", {"versions": [1]}),
+    post("secret/undelete/missing", {"versions": [1]}),
+    post("secret/destroy/db", {"versions": [2]}),
+    read("db", differs=Difference(
+        Reason.DESTROYED_VERSION, 404, '"destroyed":true', ("data.metadata.deletion_time",),
+    )),
+    write("db", {"password": "third"}, cas=2),
+]
+
+SETTINGS = [
+    post("secret/metadata/db", {"max_versions": 3}),
+    patch("secret/metadata/db", {"custom_metadata": {"owner": "lab"}}),
+    patch("secret/metadata/db", {"custom_metadata": {"floor": "3", "größe": "患者"}}),
+    read("db"),
+    patch("secret/metadata/db", {"custom_metadata": {"floor": None}}),
+    post("secret/metadata/db", {"cas_required": True}),
+    get("secret/metadata/db", differs=WITHOUT_AUTHORS),
+    write("db", {"a": 1}, phrase=CAS_REQUIRED),
+    patch("secret/data/db", {"data": {"a": 1}}, phrase=CAS_REQUIRED),
+    post("secret/metadata/db", {"custom_metadata": {"only": True, "floor": 3}}),
+    write("db", {"a": 1}, cas=3),
+    post("secret/metadata/db", {"custom_metadata": {"empty": ""}}),
+    post("secret/metadata/db", {"custom_metadata": {"long": "x" * 513}}),
+    post("secret/metadata/db", {"custom_metadata": {str(key): "x" for key in range(65)}}),
+    patch("secret/metadata/db", {"custom_metadata": None, "cas_required": None}),
+    write("db", {"a": 2}),
+    post("secret/metadata/missing", {}),
+    patch("secret/metadata/missing", {"max_versions": 1},
+          differs=Difference(Reason.ERROR_LIST, 404, NO_MESSAGE, ("media type",))),
+    get("secret/metadata/missing"),
+    post("secret/metadata/token", {"max_versions": 5, "delete_version_after": "0s"}),
+    *(write("token", {"night": night}) for night in range(1, 21)),
+    get("secret/metadata/token", differs=WITHOUT_AUTHORS),
+    read("token?version=15"),
+    read("token?version=16"),
+    post("secret/undelete/token", {"versions": [15]}),
+    read("token?version=15", differs=Difference(Reason.UNDELETION, 200, "night")),
+]
+
+# Its keyring names a key in base64, and reads every listed key when it starts.
+MASTER_KEY = "db1/NDhfSU5OT0RCS2V5LTAwMDAwMDAwLTAwMDAtMDAwMC0wMDAwLTAwMDAwMDAwMDAwMC0xMF8="
+PERCONA = [
+    get("secret/metadata/db1/?list=true"),
+    write(MASTER_KEY, {"type": "AES", "value": "AAAA"}),
+    read(MASTER_KEY),
+    delete(f"secret/data/{MASTER_KEY}"),
+    get("secret/metadata/db1/?list=true"),
+    read(MASTER_KEY),
+]
+
+EXTERNAL_SECRETS = [
+    put("secret/metadata/pushed/.env", {"custom_metadata": {"managed-by": "external-secrets"}}),
+    read("pushed/.env"),
+    get("secret/metadata/pushed/.env", differs=WITHOUT_AUTHORS),
+    listing("secret/metadata/pushed"),
+    write("pushed/.env", {"a": "b"}, cas=0),
+    delete("secret/data/pushed/.env"),
+    delete("secret/metadata/pushed/.env"),
+    read("pushed/.env"),
+    listing("secret/metadata/pushed"),
+]
+
+TERRAFORM = [
+    put("secret/data/db:5432/ann+ci@lab", {"data": {"a": "b"}, "cas": 0, "options": {}}),
+    put("secret/metadata/db:5432/ann+ci@lab", {"max_versions": 100, "custom_metadata": {"a": "b"}}),
+    read("db%3A5432/ann%2Bci%40lab"),
+    get("secret/metadata/db:5432/ann+ci@lab", differs=WITHOUT_AUTHORS),
+    listing("secret/metadata/db:5432"),
+    delete("secret/data/db:5432/ann+ci@lab"),
+]
+
 # These come last, because they leave Vault with other secrets and settings than Ward.
 REFUSALS = [
-    delete("secret/data/text", differs=refused(Reason.SOFT_DELETION, "delet")),
-    post("secret/delete/db", {"versions": [1]}, differs=refused(Reason.SOFT_DELETION, "delet")),
-    post("secret/undelete/db", {"versions": [1]}, differs=refused(Reason.SOFT_DELETION, "delet")),
-    post("secret/destroy/db", {"versions": [2]}, differs=refused(Reason.SOFT_DELETION, "newest")),
-    post("secret/metadata/db", {"max_versions": 3}, differs=refused(Reason.SETTINGS, "metadata")),
-    patch("secret/metadata/db", {"custom_metadata": {"owner": "lab"}},
-          differs=refused(Reason.SETTINGS, "metadata")),
+    post("secret/metadata/db", {"delete_version_after": "1h"},
+         differs=refused(Reason.SETTINGS, "delete_version_after")),
+    patch("secret/metadata/db", {"custom_metadata": {"floor": 4}},
+          differs=Difference(Reason.CALLER_ERROR, 204, "")),
+    write("*.lab.example", {"a": "b"}, differs=refused(Reason.NAME, "name")),
     get("secret/subkeys/types", differs=refused(Reason.NOT_SERVED, "subkeys")),
     write("null", None, differs=refused(Reason.NULL, "data")),
     write("too-long", {"value": "x" * 50_000}, differs=refused(Reason.LIMIT, "48")),
@@ -154,4 +250,7 @@ REFUSALS = [
     post("secret/config", {"max_versions": 5}, differs=refused(Reason.SETTINGS, "config")),
 ]
 
-CASES = [*DATA, *CHECK_AND_SET, *PATCHES, *METADATA, *DESTRUCTION, *REFUSALS]
+CASES = [
+    *DATA, *CHECK_AND_SET, *PATCHES, *METADATA, *DESTRUCTION, *DELETION, *SETTINGS,
+    *PERCONA, *EXTERNAL_SECRETS, *TERRAFORM, *REFUSALS,
+]

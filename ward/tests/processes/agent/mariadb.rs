@@ -57,6 +57,51 @@ fn a_table_is_encrypted_rotated_and_closed_by_a_revocation() {
     assert!(server.stderr().contains("permission denied"));
 }
 
+#[test]
+#[ignore = "ci: real processes"]
+fn the_server_starts_after_its_key_was_deleted_and_brought_back() {
+    if !has(SERVER, &["--no-defaults", "--version"]) {
+        return skip("MariaDB (unpack it into target/mariadb, as .ci/run does)");
+    }
+    let nodes = Nodes::of(1);
+    let agent = Agent::start(&granted_application(&nodes, "db"));
+    add_key_version(&agent);
+
+    let database = Database::configure(&agent);
+    let mut server = database.start();
+    database.query("CREATE DATABASE lab; CREATE TABLE lab.results (name TEXT) ENCRYPTED=YES");
+    database.write_rows(1);
+    server.stop();
+
+    let assert_does_not_start = || assert!(!database.spawn().ended().success());
+    let assert_has_its_row = || {
+        let mut server = database.start();
+        assert_eq!(database.query("SELECT name FROM lab.results"), PLANTED_NAME);
+        server.stop();
+    };
+
+    // The generated password is no key, and MariaDB must never get it.
+    operate(&nodes, "secret rotate app/db/1");
+    agent.delete("secret/data/1").assert_done();
+    assert_does_not_start();
+    agent
+        .post("secret/undelete/1", &json!({"versions": [1]}))
+        .assert_done();
+    assert_has_its_row();
+
+    agent.delete("secret/metadata/1").assert_done();
+    assert_does_not_start();
+    operate(&nodes, "secret undelete app/db/1");
+    assert_has_its_row();
+
+    // A key that somebody writes meanwhile has another number, and does not prevent the undoing.
+    operate(&nodes, "secret remove app/db/1");
+    add_key_version(&agent);
+    assert_does_not_start();
+    operate(&nodes, "secret undelete app/db/1");
+    assert_has_its_row();
+}
+
 fn add_key_version(agent: &Agent) {
     let key = hex::encode(SecretKey::generate().expose());
     let body = json!({"data": {"data": key}});

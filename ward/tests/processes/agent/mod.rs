@@ -8,6 +8,7 @@ mod http;
 mod mariadb;
 mod outages;
 mod rules;
+mod secrets;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

@@ -133,7 +133,10 @@ fn check_other_application(nodes: &Nodes, agent: &Agent, home: &Path) {
         "secret=app/portal2",
     ]);
     let with_prefix = Agent::run(home, &mut command);
-    let body = json!({"plaintext": "aGk=", "ciphertext": encrypted["ciphertext"], "data": {}});
+    let body = json!({
+        "plaintext": "aGk=", "ciphertext": encrypted["ciphertext"],
+        "data": {}, "versions": [1], "max_versions": 1,
+    });
     for (method, endpoint, name) in [
         ("POST", "transit/encrypt", "notes"),
         ("POST", "transit/decrypt", "notes"),
@@ -143,7 +146,12 @@ fn check_other_application(nodes: &Nodes, agent: &Agent, home: &Path) {
         ("LIST", "transit/keys", ""),
         ("GET", "secret/data", "db"),
         ("POST", "secret/data", "db"),
+        ("DELETE", "secret/data", "db"),
+        ("POST", "secret/delete", "db"),
+        ("POST", "secret/undelete", "db"),
+        ("POST", "secret/destroy", "db"),
         ("GET", "secret/metadata", "db"),
+        ("POST", "secret/metadata", "db"),
         ("DELETE", "secret/metadata", "db"),
         ("LIST", "secret/metadata", ""),
     ] {
