@@ -256,6 +256,11 @@ impl Inner {
                 &reported.remedy,
                 RetryTarget::Leader(address) if *address == target.address
             );
+            // The other nodes would only name the leader again, which would hide its answer.
+            if is_named_leader && failure.error.reason() == Reason::VersionNewer {
+                return Err(failure);
+            }
+
             let failure = if is_named_leader {
                 unresponsive_leader(failure, &target.address)
             } else {

@@ -100,8 +100,8 @@ fn the_removal_of_a_secret_can_be_undone_once_the_last_node_is_upgraded() {
     lead(&nodes, 1);
     assert!(!is_undoable(&nodes, "early"));
     for line in ["add app/db/a= --generate", "edit late --max-versions 1"] {
-        let refused = secret(&nodes, line).stderr;
-        assert!(String::from_utf8_lossy(&refused).contains("VERSION_NEWER"));
+        let refused = String::from_utf8(secret(&nodes, line).stderr).unwrap();
+        assert!(refused.contains("VERSION_NEWER"), "{line}: {refused}");
     }
 
     upgrade(&mut nodes, 2);

@@ -82,6 +82,17 @@ async fn a_refusal_of_one_node_alone_is_retried_at_the_next_without_a_pause() {
 }
 
 #[tokio::test]
+async fn redirections_do_not_hide_that_the_leader_needs_an_upgrade() {
+    let cluster = Cluster::start().await;
+    let leader = cluster.node(1);
+    leader.behave(Behaviour::Refuse(Reason::VersionNewer));
+    cluster.others(1, &Behaviour::PointTo(leader.endpoint().api));
+
+    let refused = cluster.client().create_key("billing").await.unwrap_err();
+    assert_eq!(refused.reason(), Reason::VersionNewer);
+}
+
+#[tokio::test]
 async fn a_timeout_at_the_deadline_does_not_hide_an_earlier_refusal() {
     let cluster = Cluster::start().await;
     cluster.others(0, &Behaviour::RefuseThenHang(Reason::AuditUnavailable));
