@@ -158,11 +158,10 @@ fn refusals_keep_their_bytes() {
         Refusal::SecretVersionInUse,
         Refusal::SecretsFull,
     ];
-    let later = [
-        super::groups::REFUSALS,
-        super::logins::REFUSALS,
-        super::secrets::REFUSALS,
-    ]
-    .concat();
-    check("Refusal", &[&refusals[..], &later[..]].concat());
+    check("Refusal", &[&refusals[..], &later_refusals()[..]].concat());
+}
+
+fn later_refusals() -> Vec<Refusal> {
+    use super::{groups, logins, secrets};
+    [groups::REFUSALS, logins::REFUSALS, secrets::REFUSALS].concat()
 }

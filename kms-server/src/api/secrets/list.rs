@@ -79,10 +79,10 @@ pub(super) fn secret_message(index: &Index, name: &str) -> Option<Secret> {
 fn with_hidden_versions(index: &Index, mut secret: Secret) -> Secret {
     let hidden = index
         .hidden_versions(&secret.name)
-        .map(|it| HiddenSecretVersion {
-            version: Some(version_message(&it.stored)),
-            hidden_ms: it.hidden_ms,
-            cause: it.cause.as_str().to_owned(),
+        .map(|hidden| HiddenSecretVersion {
+            version: Some(version_message(&hidden.stored)),
+            hidden_ms: hidden.hidden_ms,
+            cause: hidden.cause.as_str().to_owned(),
         });
     secret.hidden_versions = hidden.collect();
     secret

@@ -162,8 +162,8 @@ impl SetTimeBack {
 
     /// Versions of secrets that were hidden in the future wait their whole period from now.
     fn move_hidden_versions(&self, context: &mut ApplyContext<'_>) {
-        let writes = secret_expiry::restart_periods(context.index, self.to_ms, |it| {
-            it.hidden_ms > self.to_ms
+        let writes = secret_expiry::restart_periods(context.index, self.to_ms, |hidden| {
+            hidden.hidden_ms > self.to_ms
         });
         context.writes.append_new(writes);
     }
