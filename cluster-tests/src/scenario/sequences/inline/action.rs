@@ -53,4 +53,7 @@ pub enum Action {
     End,
     /// `MESSAGE…`: the further answers that the receivers of routes send from now on.
     Answers,
+    /// `core`: its host loads the tables that it had at the former such step, as from an
+    /// `/etc/nftables.conf` into which somebody has saved them.
+    LoadSavedTables,
 }

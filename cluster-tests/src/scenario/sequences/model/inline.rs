@@ -115,7 +115,9 @@ impl InlineState {
             Action::Audit => self.is_enforced = false,
 
             Action::LoadFirewall => _ = self.firewalls.insert(step.parsed(0), step.parsed(1)),
-            Action::UnloadFirewall | Action::Flush => _ = self.firewalls.remove(&step.parsed(0)),
+            Action::UnloadFirewall | Action::Flush | Action::LoadSavedTables => {
+                self.firewalls.remove(&step.parsed(0));
+            }
             Action::Stop => _ = self.stopped.insert(step.parsed(0)),
             Action::Start | Action::Restart => _ = self.stopped.remove(&step.parsed(0)),
 
@@ -136,6 +138,7 @@ impl InlineState {
 
     fn note_lost_table(&mut self, action: Action, step: &Step) {
         let removes_table = matches!(action, Action::Flush | Action::DeleteTable)
+            || action == Action::LoadSavedTables
             || step.argument(1).parse() == Ok(Firewall::Flushing);
 
         self.lacks_table |= removes_table && step.has_argument(BOX);

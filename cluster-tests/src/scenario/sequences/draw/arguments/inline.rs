@@ -31,6 +31,7 @@ impl Arguments<'_> {
             Action::DeleteTable | Action::DeleteRoutingRule => {
                 format!("{gateway} {}", self.random.usize(..POSITIONS))
             }
+            Action::LoadSavedTables => Unit::Core.to_string(),
             Action::LoadFirewall => format!("{gateway} {}", self.one_of(Firewall::iter())?),
             Action::UnloadFirewall => self.one_of(state.firewalls.keys())?.to_string(),
 

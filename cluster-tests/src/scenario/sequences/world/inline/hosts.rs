@@ -120,6 +120,14 @@ pub(super) fn firewall_command(firewall: Firewall) -> String {
     )
 }
 
+/// The command that loads the tables in `file`, and saves the current ones there for the next time.
+pub(super) fn saved_tables_command(file: &str) -> String {
+    format!(
+        "nft '{NO_FIREWALL}'; touch '{file}'; saved=$(cat '{file}'); nft list ruleset > '{file}'; \
+         printf 'flush ruleset\\n%s\\n' \"$saved\" | nft -f -"
+    )
+}
+
 fn lines(network: &Network, host: &str, script: &str) -> Vec<String> {
     let printed = network.shell(host, script);
 

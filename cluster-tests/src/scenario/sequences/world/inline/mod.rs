@@ -51,6 +51,7 @@ impl World {
             Action::Flush => Some("nft flush ruleset".to_owned()),
             Action::DeleteTable => hosts::table_deletion(network, host(), step.parsed(1)),
             Action::DeleteRoutingRule => hosts::rule_deletion(network, host(), step.parsed(1)),
+            Action::LoadSavedTables => Some(hosts::saved_tables_command(&self.path("saved.nft"))),
             Action::LoadFirewall => Some(hosts::firewall_command(step.parsed(1))),
             Action::UnloadFirewall => Some(format!("nft '{}'", hosts::NO_FIREWALL)),
 
