@@ -208,12 +208,15 @@ pub fn holds(dir: &Path) -> Result<BTreeMap<String, HoldOrder>> {
     Ok(held)
 }
 
-/// How many holds and releases were ordered; `None` if some cannot be read.
-pub(super) fn order_count(dir: &Path) -> Option<u64> {
+/// How many holds and releases were ordered for each device; `None` if some cannot be read.
+pub(super) fn order_counts(dir: &Path) -> Option<BTreeMap<String, u64>> {
     let text = unless_absent(read(&dir.join(HOLDS))).ok()?;
-    let text = text.unwrap_or_default();
-    let mut orders = whole(&text).lines().map(HoldOrder::parse);
-    orders.try_fold(0, |count, order| order.map(|_| count + 1))
+
+    let mut counts = BTreeMap::new();
+    for line in whole(&text.unwrap_or_default()).lines() {
+        *counts.entry(HoldOrder::parse(line)?.device).or_default() += 1;
+    }
+    Some(counts)
 }
 
 fn read(path: &Path) -> io::Result<String> {

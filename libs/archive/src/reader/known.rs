@@ -6,7 +6,7 @@ use std::path::Path;
 
 use common::known_store::{Found, Known, KnownStore, StoreKind};
 
-use super::holds::order_count;
+use super::holds::order_counts;
 use super::ledger::LEDGER;
 use super::location::{has_segment, segments_in};
 
@@ -33,8 +33,14 @@ fn survey(dir: &Path, known: &Known) -> io::Result<Found> {
         ("the ledger".to_owned(), u64::from(has_ledger)),
     ]);
     // Holds that cannot be read prevent every deletion by themselves.
-    if let Some(orders) = order_count(dir) {
-        counts.insert("legal holds".to_owned(), orders);
+    if let Some(orders) = order_counts(dir) {
+        // By device, so that an order for one does not make up for the lost hold of another.
+        for (device, count) in orders {
+            counts.insert(format!("legal holds of {device}"), count);
+        }
+        for name in known.counts.keys() {
+            counts.entry(name.clone()).or_default();
+        }
     }
 
     Ok(Found {

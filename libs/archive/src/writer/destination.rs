@@ -10,6 +10,7 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
@@ -43,6 +44,8 @@ pub(super) struct Destination {
     pub(super) open_from: FirstOpenSegment,
     /// Why the archive is not written, with what to do.
     pub(super) fault: Arc<ArcSwapOption<String>>,
+    /// Whether the archive is back, and only lacks the space for the spool.
+    pub(super) awaits_space: Arc<AtomicBool>,
 }
 
 struct LockedArchive {
@@ -78,6 +81,7 @@ impl Destination {
             on_gap,
             open_from: FirstOpenSegment::default(),
             fault: Arc::default(),
+            awaits_space: Arc::default(),
         }
     }
 
@@ -148,7 +152,11 @@ impl Destination {
 
         let followed = if self.is_spooling {
             self.is_spool_full = self.spool.is_full().unwrap_or(false);
-            self.move_one(writer)
+            let moved = self.move_one(writer);
+            let is_full = matches!(&moved, Err(it) if it.kind() == io::ErrorKind::StorageFull);
+            let awaits_space = is_full && self.release_to_jobs().is_some();
+            self.awaits_space.store(awaits_space, Ordering::Release);
+            moved
         } else {
             self.watch(writer)
         };
@@ -270,6 +278,17 @@ impl Destination {
             self.end_spool(writer, last + 1).map_err(unwritable)?;
         }
         Ok(())
+    }
+
+    /// Lets the jobs that free space work on the archive, except on its last segment, which may
+    /// be copied again.
+    fn release_to_jobs(&mut self) -> Option<()> {
+        let name = &self.archive.as_ref()?.name;
+        let last = segments_in(&self.dir).ok()?.pop()?;
+
+        self.maintained = Some(name.clone());
+        self.open_from.release_before(last);
+        Some(())
     }
 
     /// Prepares the archive for the spool's segments, and returns the number of its last one.

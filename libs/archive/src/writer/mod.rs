@@ -180,6 +180,7 @@ impl ArchiveWriter {
             archived_devices: Arc::default(),
             known: settings.known.clone(),
             fault: destination.fault.clone(),
+            awaits_space: destination.awaits_space.clone(),
             queue: queue.clone(),
             backpressure: backpressure.clone(),
         };

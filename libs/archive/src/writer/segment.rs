@@ -197,7 +197,7 @@ impl SegmentFile {
 /// Fails like a full disk while there is still space for the gateway's state, for the jobs that
 /// upload and delete segments, and for nodes on the same disk. If the disk cannot be measured, the
 /// write itself finds out.
-fn check_headroom(dir: &Path, bytes: usize, new_files: u64) -> io::Result<()> {
+pub(super) fn check_headroom(dir: &Path, bytes: usize, new_files: u64) -> io::Result<()> {
     if Space::of(dir).is_ok_and(|space| !space.fits(bytes as u64, new_files)) {
         let message = "the disk is nearly full, and the archive leaves the rest; free some space";
         return Err(io::Error::new(io::ErrorKind::StorageFull, message));
@@ -206,7 +206,7 @@ fn check_headroom(dir: &Path, bytes: usize, new_files: u64) -> io::Result<()> {
 }
 
 /// A segment and its side-car.
-const NEW_FILES: u64 = 2;
+pub(super) const NEW_FILES: u64 = 2;
 
 impl PendingTruncation {
     /// Cuts the file back to its last commit.

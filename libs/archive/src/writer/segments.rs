@@ -5,7 +5,7 @@
 use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
@@ -53,6 +53,7 @@ pub struct SegmentFolder {
     pub(super) open_from: FirstOpenSegment,
     pub(super) known: Option<KnownStore>,
     pub(super) fault: Arc<ArcSwapOption<String>>,
+    pub(super) awaits_space: Arc<AtomicBool>,
     /// Devices that were found in closed segments, until they are taken.
     pub(super) archived_devices: Arc<Mutex<HashSet<DeviceId>>>,
     pub(super) queue: Arc<QueueSender>,
@@ -75,8 +76,18 @@ impl SegmentFolder {
     /// each step, since the archive's thread may notice a change only a second later.
     #[must_use]
     pub fn is_available(&self) -> bool {
-        let is_known = |known: &KnownStore| known.check().is_ok();
-        self.fault().is_none() && self.known.as_ref().is_none_or(is_known)
+        self.fault().is_none() && self.is_known()
+    }
+
+    /// For the jobs that free space: also true while the spool waits for that.
+    pub(crate) fn is_maintainable(&self) -> bool {
+        let awaits_space = self.awaits_space.load(Ordering::Acquire);
+        (self.fault().is_none() || awaits_space) && self.is_known()
+    }
+
+    fn is_known(&self) -> bool {
+        let known = self.known.as_ref();
+        known.is_none_or(|known| known.check().is_ok())
     }
 
     /// The first number that the archive's thread may still write. Segments below it, and their

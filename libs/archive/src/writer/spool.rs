@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use envelope::segment::{segment_name, side_car_name};
 
-use super::segment::UNFINISHED;
+use super::segment::{NEW_FILES, UNFINISHED, check_headroom};
 use crate::reader::{SegmentReader, segments_in};
 
 /// Where the gateway that has its identity in `identity_dir` writes while its archive is missing.
@@ -63,6 +63,9 @@ impl Spool {
         let last_id = id_of(&archive.join(segment_name(last)));
         let was_copied = last_id.is_some() && last_id == id_of(&segment);
         let number = if was_copied { last } else { last + 1 };
+
+        let bytes = fs::metadata(&segment)?.size() + fs::metadata(&side_car)?.size();
+        check_headroom(archive, bytes as usize, NEW_FILES)?;
 
         // The side-car comes first, as when a segment is begun.
         copy(&side_car, archive, &side_car_name(number))?;

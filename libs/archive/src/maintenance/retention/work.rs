@@ -71,7 +71,7 @@ struct LastReport {
 
 impl Worker for RetentionWorker {
     fn run_once(&mut self) -> Duration {
-        if !self.segments.is_available() {
+        if !self.segments.is_maintainable() {
             // Its open files are of no use once the disk is mounted again.
             self.deletion_log = None;
             self.follower = Follower::default();

@@ -99,7 +99,7 @@ impl UploadWorker {
     /// Does one step at this time; returns how long to pause before the next one.
     pub(super) fn run_at(&mut self, now_ms: u64) -> Duration {
         let open_from = self.segments.open_from();
-        if open_from == 0 || !self.segments.is_available() {
+        if open_from == 0 || !self.segments.is_maintainable() {
             // The archive is not recovered yet, or not there.
             return PAUSE;
         }

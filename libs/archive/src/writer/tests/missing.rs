@@ -147,11 +147,42 @@ fn lost_holds_stop_the_jobs_at_once_and_return_with_the_acceptance() {
     fs::write(&holds, "2026-11-24T12:00:00.000Z hold mon-1 alice case\n").unwrap();
     rig.restart();
 
-    fs::remove_file(holds).unwrap();
+    fs::remove_file(&holds).unwrap();
+    assert!(!rig.running().segments().is_available());
+    fs::write(&holds, "2026-11-25T12:00:00.000Z hold mon-2 alice case\n").unwrap();
     assert!(!rig.running().segments().is_available());
     wait_for_fault(&rig, "lacks legal holds");
 
     accept_archive(rig.settings.known.as_ref().unwrap()).unwrap();
     assert!(rig.reader().holds().unwrap().contains_key("mon-1"));
     wait_for_fault(&rig, "restart the gateway");
+}
+
+#[test]
+fn the_jobs_that_free_space_run_while_the_spool_does_not_fit() {
+    let mut rig = used();
+    rig.stop();
+    unmount(&rig);
+    rig.restart();
+    send(&rig, 1);
+    rig.restart();
+    wait_for_fault(&rig, "is missing");
+    rig.flush();
+    let segments = rig.running().segments();
+    assert!(!segments.is_maintainable());
+
+    // With a hole, it takes no space where it is.
+    let spooled = spool_dir(rig.path().parent().unwrap()).join(segment_name(1));
+    let file = fs::File::options().write(true).open(spooled).unwrap();
+    let length = file.metadata().unwrap().len();
+    let disk = sys::disk::Space::of(&rig.path()).unwrap();
+    file.set_len(disk.total_bytes).unwrap();
+
+    mount(&rig);
+    wait_for_fault(&rig, "nearly full");
+    assert!(segments.is_maintainable());
+    assert_eq!(segments.open_from(), 1);
+
+    file.set_len(length).unwrap();
+    check_messages(&rig, &[0, 1], 0);
 }
