@@ -63,7 +63,14 @@ impl Change {
         Material::of(&effect.answer.ok()?)?;
 
         let is_new = |id: &RecordId| {
-            matches!(id, RecordId::Key(_) | RecordId::Secret(_)) && index.get(id).is_none()
+            // A name has its record also after its removal, and with only settings.
+            if let RecordId::Secret(name) = id {
+                return index
+                    .secret(name)
+                    .ok()
+                    .is_none_or(|it| it.newest_version() == 0);
+            }
+            matches!(id, RecordId::Key(_)) && index.get(id).is_none()
         };
         if effect.writes.into_vec().iter().any(|(id, _)| is_new(id)) {
             return Some(Self::Creation);

@@ -88,12 +88,12 @@ impl ChangeSecret {
         match &self.change {
             SecretChange::Delete(versions) => {
                 index.secret(name)?;
-                pin_current(&mut draft, versions);
+                draft.pin_current(versions);
                 draft.hide(HiddenCause::Deleted, |it| versions.contains(&it));
             }
             SecretChange::Destroy(versions) => {
                 index.secret(name)?;
-                pin_current(&mut draft, versions);
+                draft.pin_current(versions);
                 draft.hide_from_applications(HiddenCause::Destroyed, |it| versions.contains(&it));
             }
             SecretChange::UndeleteAsApplication(versions) => {
@@ -176,14 +176,5 @@ impl SettingsChange {
             return Err(Refusal::SecretMetadataInvalid);
         }
         draft.check_space()
-    }
-}
-
-/// Lets a current version that was never confirmed stay current when it is deleted. Otherwise
-/// applications would get another value instead of an error.
-fn pin_current(draft: &mut SecretDraft<'_>, deleted: &BTreeSet<u32>) {
-    let current = draft.secret.current_version();
-    if deleted.contains(&current) {
-        draft.secret.version_in_use = current;
     }
 }

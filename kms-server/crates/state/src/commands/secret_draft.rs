@@ -7,6 +7,8 @@
 //!             └──── undelete ────┘
 //! ```
 
+use std::collections::BTreeSet;
+
 use common::secret::HiddenCause;
 
 use crate::context::ApplyContext;
@@ -186,6 +188,15 @@ impl<'a> SecretDraft<'a> {
             hidden_count: self.details.hidden_count,
             ..SecretDetails::default()
         };
+    }
+
+    /// Lets a current version that was never confirmed stay current when it is deleted. Otherwise
+    /// applications would get another value instead of an error.
+    pub(super) fn pin_current(&mut self, deleted: &BTreeSet<u32>) {
+        let current = self.secret.current_version();
+        if deleted.contains(&current) && self.index.format_version() >= FORMAT_UNDELETE {
+            self.secret.version_in_use = current;
+        }
     }
 
     fn put_hidden(&mut self, hidden: HiddenVersion) {

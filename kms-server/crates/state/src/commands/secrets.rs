@@ -158,6 +158,7 @@ impl DeleteSecret {
 
         let mut draft = SecretDraft::stored(context.index, &self.name, context.now_ms);
         if let Some(version) = self.version {
+            draft.pin_current(&[version].into());
             draft.hide(HiddenCause::Destroyed, |it| it == version);
         } else {
             draft.hide_from_applications(HiddenCause::Removed, |_| true);

@@ -334,3 +334,14 @@ fn rotate_if_requested(state: &mut State) -> bool {
         .put(RecordId::KeyRing, Some(Record::KeyRing(Box::new(ring))));
     is_requested
 }
+
+#[test]
+fn removing_the_unconfirmed_version_that_is_served_serves_no_other() {
+    let mut state = State::begun();
+    for step in [Step::Generate, Step::Generate, Step::Remove(Some(1))] {
+        run(&mut state, step).unwrap();
+    }
+
+    assert_eq!(readable(&state), [2].into());
+    assert_eq!(current(&state), Some(1));
+}
