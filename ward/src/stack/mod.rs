@@ -28,6 +28,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use self::running::Stack;
+use common::disk::DiskMonitor;
 use kms_client::Client;
 pub(crate) use options::{ArchiveMode, UpArguments};
 use plan::Plan;
@@ -67,6 +68,11 @@ pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
         earlier.remove()?;
     }
     let cluster = create_cluster::load_or_plan(&layout, arguments.nodes)?;
+
+    // Each start of a process writes its settings and its id, also on a full disk.
+    let disks = DiskMonitor::default();
+    disks.watch_state(&[("data", layout.root())], RESERVE_BYTES);
+
     let routes_are_saved = listeners.is_empty() && !arguments.forget_routes;
     let options = UpOptions {
         listeners: if routes_are_saved {
@@ -163,3 +169,6 @@ fn lock(layout: &Layout) -> Result<Lock, Failure> {
 }
 
 const LIST_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
+
+/// For the settings and process ids of some dozen starts.
+const RESERVE_BYTES: u64 = 256 << 10;

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use rustix::process::{Signal, kill_process};
 use serde_json::Value;
 use sys::disk::Space;
 
@@ -238,6 +239,7 @@ fn orders_are_saved_and_audited_while_another_program_takes_every_byte_and_inode
     });
 
     let filler = disk.fill();
+    restart_core(&stack);
     let empty_files = disk.use_all_inodes();
     for (line, action) in [
         ("device contain mon-1 --level isolate --yes", "\"Contain"),
@@ -267,6 +269,18 @@ fn orders_are_saved_and_audited_while_another_program_takes_every_byte_and_inode
         (run(&stack, "audit verify").status.success() && reserve.len() == 2 << 20).then_some(())
     });
     stack.stop();
+}
+
+/// Kills the core, and waits until `ward up` has started one that answers.
+fn restart_core(stack: &Stack) {
+    let former = stack.pid("core").unwrap();
+    kill_process(former, Signal::KILL).unwrap();
+    wait_for("another core", || {
+        stack.pid("core").filter(|pid| *pid != former)
+    });
+
+    let pages = address(stack, "core/gateway.toml", ["ops", "listen"]);
+    until_served(pages, "/live", &["live"]);
 }
 
 fn contains(file: &Path, text: &str) -> bool {
