@@ -65,6 +65,8 @@ impl Store {
             let message = format!("another collector runs on {}: stop it first", dir.display());
             Error::new(Reason::Locked, message)
         })?;
+        retention::free_space_to_open(dir);
+
         // SQLite gives its other files the mode of this one.
         let path = dir.join(STORE_FILE);
         let mut options = OpenOptions::new();

@@ -5,6 +5,7 @@
 //! otherwise they could make the collector delete all it has.
 
 use std::ops::Range;
+use std::path::Path;
 
 use common::confirmed_time::ClockReading;
 use common::error::Error;
@@ -106,7 +107,7 @@ impl Store {
 
     /// After a write has found the disk full: frees the reserve and empties the write-ahead log.
     pub(crate) fn release_reserve(&mut self) {
-        self.reserve().release();
+        reserve_in(&self.dir).release();
         self.checkpoint();
     }
 
@@ -151,7 +152,7 @@ impl Store {
 
     /// Allocates the reserve, also after it was released, once there is space for it.
     pub(crate) fn create_reserve(&self) {
-        let reserve = self.reserve();
+        let reserve = reserve_in(&self.dir);
         if reserve.is_allocated() || self.free_bytes() < 2 * RESERVE_BYTES {
             return;
         }
@@ -160,13 +161,24 @@ impl Store {
         }
     }
 
-    fn reserve(&self) -> Reserve {
-        Reserve::new(self.dir.join(RESERVE_FILE), RESERVE_BYTES)
-    }
-
     fn free_bytes(&self) -> u64 {
         Space::of(&self.dir).map_or(u64::MAX, |space| space.free_bytes)
     }
+}
+
+/// Frees the reserve if the disk is full: SQLite creates two files when it opens the store.
+pub(super) fn free_space_to_open(dir: &Path) {
+    let is_full = |space: Space| {
+        let lacks_inodes = space.total_inodes > 0 && space.free_inodes < 2;
+        lacks_inodes || space.free_bytes < RESERVE_BYTES
+    };
+    if Space::of(dir).is_ok_and(is_full) {
+        reserve_in(dir).release();
+    }
+}
+
+fn reserve_in(dir: &Path) -> Reserve {
+    Reserve::new(dir.join(RESERVE_FILE), RESERVE_BYTES)
 }
 
 fn describe((detail, through_ms): (Detail, u64)) -> String {
