@@ -57,6 +57,8 @@ pub fn join_parts(dir: &Path) -> io::Result<Vec<(String, Vec<u8>)>> {
     for part in Part::among(&names).filter(|part| Some(&part.file) > last_whole) {
         let bytes = fs::read(dir.join(part.to_string()))?;
         match files.last_mut().filter(|(name, _)| *name == part.file) {
+            // The part that has filled a hole also has those that were written after the hole.
+            Some((_, joined)) if part.end <= joined.len() as u64 => {}
             Some((_, joined)) => {
                 // Parts overlap after an upload that failed and still arrived. A missing one
                 // breaks the chain, which the verifier reports.
@@ -75,3 +77,23 @@ pub fn is_whole_file(name: &str) -> bool {
 }
 
 const EXTENSION: &str = ".jsonl";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_within_another_removes_nothing() {
+        let dir = tempfile::tempdir().unwrap();
+        let name = "audit-0000000000000001.jsonl";
+        let whole = b"a\nb\nc\nd\ne\n";
+        for (start, end) in [(0, 2), (2, 8), (4, 6), (8, 10)] {
+            let file = name.to_owned();
+            let path = dir.path().join(Part { file, start, end }.to_string());
+            fs::write(path, &whole[start as usize..end as usize]).unwrap();
+        }
+
+        let joined = join_parts(dir.path()).unwrap();
+        assert_eq!(joined, [(name.to_owned(), whole.to_vec())]);
+    }
+}
