@@ -19,7 +19,13 @@ pub(super) async fn configure(client: &Client, name: &str, request: &Request) ->
     if change != SecretSettingsChange::default() {
         client.configure_secret(name, change).await?;
     }
-    no_content()
+
+    // With a misspelt name, the caller would rely on a setting that is off.
+    let known = "max_versions cas_required custom_metadata delete_version_after";
+    match request.fields.ignored(known) {
+        None => no_content(),
+        warning => Answer::new("kv", &Value::Null).with_warning(warning).ok(),
+    }
 }
 
 /// Percona's keyring recognizes KV version 2 by these three fields.
