@@ -130,7 +130,7 @@ impl Destination {
     pub(super) fn prepare(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
         if self.known.is_some() && !self.is_spooling && self.is_replaced() {
             let cause = self.check().err().map(|error| error.to_string());
-            self.report(cause.as_deref().unwrap_or(MOVING));
+            self.report(cause.as_deref().unwrap_or(COPY));
             self.begin_spool(writer)?;
         }
 
@@ -294,6 +294,11 @@ impl Destination {
     /// Prepares the archive for the spool's segments, and returns the number of its last one.
     fn begin_move(&mut self, id: Option<String>) -> io::Result<u64> {
         let name = self.lock(id).map_err(unwritable)?;
+        if let Some(id) = &name.id
+            && self.spool.follows_original_of(id, &name.text())
+        {
+            return Err(io::Error::other(COPY));
+        }
         if self.maintained.as_ref().is_some_and(|known| *known != name) {
             return Err(io::Error::other(RESTART));
         }
@@ -354,4 +359,6 @@ fn unwritable(error: io::Error) -> io::Error {
 }
 
 const MOVING: &str = "what was spooled is being moved into the archive: wait for that";
+const COPY: &str = "a copy has replaced the archive, and may lack its last messages: mount the \
+    original; if that is lost, run `ward store accept archive --config FILE` on its host";
 const RESTART: &str = "the archive was replaced while the gateway ran: restart the gateway";

@@ -7,6 +7,7 @@ use std::{fs, io};
 use common::known_store::{KnownStore, unless_absent};
 
 use super::segments::LOCK;
+use super::spool::{Spool, spool_dir};
 use crate::reader::{Archive, HoldLock, HoldOrder, holds};
 
 /// Accepts what is in the archive's folder, with the holds that the gateway last saw.
@@ -16,6 +17,9 @@ pub fn accept_archive(store: &KnownStore) -> io::Result<()> {
         store.remove_id()?;
         restore(store)?;
     }
+
+    let dir = spool_dir(&store.home);
+    Spool { dir }.accept_copy()?;
     store.accept()
 }
 

@@ -34,6 +34,22 @@ impl Spool {
         fs::read_to_string(self.dir.join(PREDECESSOR)).is_ok_and(|stored| stored == name)
     }
 
+    /// Whether it continues another folder of the archive with this id. The one with this name is
+    /// then a copy, which may lack the last messages.
+    pub(super) fn follows_original_of(&self, id: &str, name: &str) -> bool {
+        let stored = fs::read_to_string(self.dir.join(PREDECESSOR));
+        let differs = stored.is_ok_and(|stored| stored.starts_with(id) && stored != name);
+        differs && !self.dir.join(ACCEPTED).exists()
+    }
+
+    /// Lets it be moved into such a copy.
+    pub(super) fn accept_copy(&self) -> io::Result<()> {
+        if !self.dir.exists() {
+            return Ok(());
+        }
+        sys::file::write_atomic(&self.dir.join(ACCEPTED), b"", 0o600)
+    }
+
     /// When its oldest segment was begun.
     pub(super) fn since_ms(&self) -> Option<u64> {
         let oldest = *segments_in(&self.dir).ok()?.first()?;
@@ -95,4 +111,5 @@ fn copy(from: &Path, dir: &Path, name: &str) -> io::Result<()> {
     sys::file::rename(&unfinished, &dir.join(name))
 }
 
+const ACCEPTED: &str = "accepted";
 const PREDECESSOR: &str = "predecessor";

@@ -186,3 +186,20 @@ fn the_jobs_that_free_space_run_while_the_spool_does_not_fit() {
     file.set_len(length).unwrap();
     check_messages(&rig, &[0, 1], 0);
 }
+
+#[test]
+fn a_copy_that_has_replaced_the_archive_stays_a_fault_after_a_restart() {
+    let mut rig = used();
+    let copy = rig.path().with_extension("copy");
+    copy_dir(&rig.path(), &copy);
+    send(&rig, 1);
+
+    unmount(&rig);
+    fs::rename(copy, rig.path()).unwrap();
+    send(&rig, 2);
+    rig.restart();
+    wait_for_fault(&rig, "mount the original");
+
+    accept_archive(rig.settings.known.as_ref().unwrap()).unwrap();
+    check_messages(&rig, &[0, 2], 1);
+}
