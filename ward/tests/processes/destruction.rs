@@ -154,6 +154,9 @@ fn the_key_of_a_held_device_is_destroyed_only_after_its_release() {
         (destruction()["stage"] != "scheduled").then_some(())
     });
 
+    let census = stack.ward(&["key", "census", "device/mon-9"]);
+    assert_prints(census, &["destroyed"]);
+
     // The id can be used again, and what it sends is archived under a new key.
     let former = format!("device/mon-9/{}", destruction()["key_id"].as_str().unwrap());
     stack.json(&["device", "retire", "mon-9"]);

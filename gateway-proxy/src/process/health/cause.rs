@@ -24,6 +24,8 @@ pub(super) enum Cause {
     /// Of the archive, and whether the device is blocked for that.
     Archive(Lack, bool),
     ArchiveMissing,
+    /// The archive lacks a closed segment or a side-car.
+    ArchiveDamaged,
     StateMissing,
     StaleAddress,
     /// A floating address cannot move to or from this host.
@@ -31,8 +33,9 @@ pub(super) enum Cause {
 }
 
 impl Cause {
-    pub(super) const ALL: [Self; 29] = [
+    pub(super) const ALL: [Self; 30] = [
         Self::ArchiveMissing,
+        Self::ArchiveDamaged,
         Self::StateMissing,
         Self::NoBackstop,
         Self::NoFailover,
@@ -88,6 +91,7 @@ impl Cause {
             | Self::NoBackstop
             | Self::NoFailover
             | Self::ArchiveMissing
+            | Self::ArchiveDamaged
             | Self::StateMissing
             | Self::StaleAddress => AT_RISK,
         }
@@ -104,6 +108,7 @@ impl Cause {
             Self::Firewall(_) => routes::NO_FIREWALL_RULES,
             Self::NoFailover => "NO_FAILOVER",
             Self::ArchiveMissing => "ARCHIVE_MISSING",
+            Self::ArchiveDamaged => "ARCHIVE_DAMAGED",
             Self::StateMissing => "STATE_MISSING",
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
@@ -177,6 +182,7 @@ impl Cause {
                     `systemctl status keepalived` and the cable"
             }
             Self::ArchiveMissing | Self::StateMissing => "see `ward store list` on its host",
+            Self::ArchiveDamaged => "the archive has lost files; see `ward archive verify`",
             Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
             Self::NoAddress(_) => {
                 "this host no longer has the address that it listens on for them; see `ip address`"

@@ -1,4 +1,4 @@
-//! The faults of an archive or a state folder that is not the one that the gateway used before.
+//! The faults of an archive or a state folder that is not as the gateway left it.
 
 use std::sync::Arc;
 
@@ -14,8 +14,11 @@ impl Health {
         let archive = self.0.archive.load_full().and_then(|it| it.fault());
         let archive = archive.map(|sentence| (Cause::ArchiveMissing, sentence));
 
+        let damage = self.0.archive.load_full().and_then(|it| it.damage());
+        let damage = damage.map(|sentence| (Cause::ArchiveDamaged, sentence));
+
         let state = self.0.state_fault.load_full();
         let state = state.map(|sentence| (Cause::StateMissing, sentence));
-        archive.into_iter().chain(state)
+        archive.into_iter().chain(damage).chain(state)
     }
 }

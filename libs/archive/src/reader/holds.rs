@@ -19,7 +19,7 @@ use common::reason::Reason;
 use sys::file::Lock;
 
 use super::Archive;
-use super::location::unreadable;
+use super::location::{SPOOL, unreadable};
 
 /// One line of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,6 +143,11 @@ impl Archive {
         let failed = |error| unreadable(&path, error);
         // The gateway creates it: otherwise the gateway might not be permitted to read it.
         if !path.try_exists().map_err(failed)? {
+            if dir.canonicalize().is_ok_and(|dir| dir.ends_with(SPOOL)) {
+                let message = "a spool takes no holds, and nothing in it expires: stop the \
+                    gateway, mount or accept its archive, and give the order there";
+                return Err(Error::new(Reason::Storage, message));
+            }
             let message = format!(
                 "{} is not there: the gateway makes it when it starts; start it once",
                 path.display()
@@ -352,6 +357,17 @@ mod tests {
             let refused = archive.order_hold(&order(true, device, reason));
             assert_eq!(refused.unwrap_err().reason(), Reason::InvalidArgument);
         }
+    }
+
+    #[test]
+    fn an_order_in_a_spool_is_referred_to_the_archive() {
+        let home = tempfile::tempdir().unwrap();
+        let dir = home.path().join(SPOOL);
+        fs::create_dir(&dir).unwrap();
+
+        let ordered = Archive::in_dir(&dir).order_hold(&order(true, "mon-1", "case"));
+        let refused = ordered.unwrap_err();
+        assert!(refused.message().contains("mount or accept"), "{refused}");
     }
 
     #[test]

@@ -239,3 +239,6 @@ pub(super) fn malformed(path: &Path, error: FormatError) -> Error {
     let message = format!("cannot read {}: {error}; {remedy}", path.display());
     Error::new(reason, message)
 }
+
+/// The name of the folder that a gateway writes while its archive is missing.
+pub(crate) const SPOOL: &str = "archive-spool";

@@ -58,6 +58,8 @@ pub use keys::DataKeySource;
 pub use known::known_archive;
 pub use ledger::{LEDGER, Ledger};
 pub use list::Objects;
+#[cfg(feature = "writer")]
+pub(crate) use location::SPOOL;
 pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
 pub use object::{Direction, Filter, ObjectInfo};
 pub use opener::ObjectOpener;

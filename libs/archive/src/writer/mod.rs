@@ -177,6 +177,7 @@ impl ArchiveWriter {
         let segments = SegmentFolder {
             dir: settings.dir.clone(),
             open_from: destination.open_from.clone(),
+            damage: Arc::default(),
             archived_devices: Arc::default(),
             known: settings.known.clone(),
             fault: destination.fault.clone(),

@@ -53,6 +53,7 @@ pub struct SegmentFolder {
     pub(super) open_from: FirstOpenSegment,
     pub(super) known: Option<KnownStore>,
     pub(super) fault: Arc<ArcSwapOption<String>>,
+    pub(super) damage: Arc<ArcSwapOption<String>>,
     pub(super) awaits_space: Arc<AtomicBool>,
     /// Devices that were found in closed segments, until they are taken.
     pub(super) archived_devices: Arc<Mutex<HashSet<DeviceId>>>,
@@ -70,6 +71,16 @@ impl SegmentFolder {
     #[must_use]
     pub fn fault(&self) -> Option<Arc<String>> {
         self.fault.load_full()
+    }
+
+    /// Which files the archive has lost, with what to do. It is written all the same.
+    #[must_use]
+    pub fn damage(&self) -> Option<Arc<String>> {
+        self.damage.load_full()
+    }
+
+    pub(crate) fn set_damage(&self, sentence: Option<String>) {
+        self.damage.store(sentence.map(Arc::new));
     }
 
     /// Whether the folder is the gateway's archive, and has all of it. A job checks that before

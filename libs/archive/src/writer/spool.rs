@@ -10,13 +10,13 @@ use std::path::{Path, PathBuf};
 use envelope::segment::{segment_name, side_car_name};
 
 use super::segment::{NEW_FILES, UNFINISHED, check_headroom};
-use crate::reader::{SegmentReader, segments_in};
+use crate::reader::{SPOOL, SegmentReader, segments_in};
 
 /// Where the gateway that has its identity in `identity_dir` writes while its archive is missing.
 /// Its state folder may be on the missing disk too.
 #[must_use]
 pub fn spool_dir(identity_dir: &Path) -> PathBuf {
-    identity_dir.join("archive-spool")
+    identity_dir.join(SPOOL)
 }
 
 pub(super) struct Spool {

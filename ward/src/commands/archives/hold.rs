@@ -50,7 +50,12 @@ pub(crate) fn run(
     archive.order_hold(&order)?;
     if held {
         known_devices::check(std::slice::from_ref(&archive), &order.device);
-    } else if !was_held {
+    } else if was_held {
+        print_note(
+            "what has expired during the hold is deleted within seconds, and a key that is due is \
+             destroyed",
+        );
+    } else {
         print_note(format_args!("warning: {} was not held", order.device));
     }
     if !archive.is_written() {

@@ -20,7 +20,7 @@ use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
-use crate::output::Output;
+use crate::output::{Output, print_note};
 
 /// Checks everything; what is found is shown, and a finding is a failure.
 pub(crate) async fn run(
@@ -63,7 +63,30 @@ pub(crate) async fn run(
     let status = found.status(&archive, &faults)?;
     found.intact = status.is_good();
     each::print(global, &found)?;
+    if let (Some(client), Some(gateway)) = (reachable, &arguments.gateway) {
+        warn_of_spool(client, gateway).await;
+    }
     faults.and(Failure::unless_good(Reason::CHECK_FAILED, &status))
+}
+
+/// The checked folder may be whole although its gateway writes elsewhere.
+async fn warn_of_spool(client: &Client, gateway: &str) {
+    let Ok((_, gateways)) = client.cluster_and_gateways().await else {
+        return;
+    };
+
+    let health = gateways.into_iter().find(|it| it.gateway_id == gateway);
+    let condition = health.and_then(|it| it.condition).unwrap_or_default();
+    if condition
+        .faults
+        .iter()
+        .any(|it| it.reason == "ARCHIVE_MISSING")
+    {
+        print_note(format_args!(
+            "warning: {gateway} reports ARCHIVE_MISSING: its newest messages are in its spool, \
+             not in its archive; see `ward store list` on its host"
+        ));
+    }
 }
 
 /// Fails with the worst thing that was found, or with what was not checked.

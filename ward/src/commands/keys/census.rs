@@ -1,8 +1,12 @@
 //! `ward key census`: what archives hold under which version of a key, and how well that is known.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use common::text::counted;
 use kms_client::Client;
-use kms_client::model::{Census, KeySelector, KnownArchive, LostVersion};
+use kms_client::model::{
+    Census, DestructionStage, KeySelector, KeyState, KnownArchive, LostVersion,
+};
 use serde::Serialize;
 
 use super::rewrap::{self, CensusArguments};
@@ -22,10 +26,41 @@ pub(super) async fn run(
     print(
         format,
         &CensusView {
+            destroyed_versions: destroyed_versions(client, &census).await,
             census,
             lost_versions,
         },
     )
+}
+
+/// Numbers of versions, by the name of their key.
+type Versions = BTreeMap<String, BTreeSet<u32>>;
+
+/// The census has a destroyed version as disabled. It stays so for whoever may not read
+/// destructions.
+async fn destroyed_versions(client: &Client, census: &Census) -> Versions {
+    let mut destroyed = Versions::new();
+    for key in &census.keys {
+        let mut states = key.versions.iter().map(|it| it.state).chain([key.state]);
+        if states.all(|state| state == KeyState::Enabled) {
+            continue;
+        }
+        let Ok(mut destructions) = client.describe_destructions(key.name.as_str()).await else {
+            break;
+        };
+        destructions.retain(|it| it.key_id == key.key_id && it.stage > DestructionStage::Scheduled);
+
+        for version in key.versions.iter().map(|it| it.version) {
+            let mut subjects = destructions.iter().map(|it| it.version);
+            if subjects.any(|subject| subject.is_none_or(|it| it == version)) {
+                destroyed
+                    .entry(key.name.clone())
+                    .or_default()
+                    .insert(version.0);
+            }
+        }
+    }
+    destroyed
 }
 
 #[derive(Serialize)]
@@ -33,11 +68,12 @@ struct CensusView {
     #[serde(flatten)]
     census: Census,
     lost_versions: Vec<LostVersion>,
+    destroyed_versions: Versions,
 }
 
 impl Output for CensusView {
     fn text(&self) -> String {
-        let mut text = self.census.text();
+        let mut text = self.census_text();
         for lost in &self.lost_versions {
             let name = &lost.name;
             let version = lost.version;
@@ -68,16 +104,19 @@ fn archive_text(archive: &KnownArchive, now_ms: u64) -> String {
     if archive.damaged > 0 {
         let damaged = archive.damaged;
         text.push_str(&format!(
-            "; {damaged} of its side-cars cannot be read: data keys in them are not counted"
+            "; {damaged} of its side-cars or segments are missing or unreadable: data keys in \
+             them are not counted"
         ));
     }
     format!("archive of {}: {text}\n", archive.gateway_id)
 }
 
-impl Output for Census {
-    fn text(&self) -> String {
+impl CensusView {
+    fn census_text(&self) -> String {
+        let census = &self.census;
         let mut table = Table::new(&["KEY", "VERSION", "STATE", "TERM", "DATA KEYS", "WHERE"]);
-        for key in &self.keys {
+        for key in &census.keys {
+            let destroyed = self.destroyed_versions.get(&key.name);
             for version in &key.versions {
                 let primary = version.version == key.primary_version;
                 let gateways = version.gateways.iter();
@@ -89,7 +128,11 @@ impl Output for Census {
                         version.version.0,
                         if primary { " primary" } else { "" }
                     ),
-                    version.state.as_str().to_owned(),
+                    if destroyed.is_some_and(|it| it.contains(&version.version.0)) {
+                        "destroyed".to_owned()
+                    } else {
+                        version.state.as_str().to_owned()
+                    },
                     version.term.to_string(),
                     if version.at_most {
                         format!("at most {}", version.data_keys)
@@ -101,17 +144,17 @@ impl Output for Census {
             }
         }
         let mut text = table.text();
-        for key in &self.keys {
+        for key in &census.keys {
             if let Some(rewrap) = &key.rewrap {
-                let unreached = Unreached::all(self, key, rewrap);
+                let unreached = Unreached::all(census, key, rewrap);
                 text.push_str(&rewrap::summary(rewrap, &key.name, &unreached));
             }
         }
-        if self.archives.is_empty() {
+        if census.archives.is_empty() {
             text.push_str("no gateway has an archive\n");
         }
-        for archive in &self.archives {
-            text.push_str(&archive_text(archive, self.now_ms));
+        for archive in &census.archives {
+            text.push_str(&archive_text(archive, census.now_ms));
         }
         text.push_str(NOT_COUNTED);
         text

@@ -206,8 +206,14 @@ impl Output for JobView {
         for gateway in &self.rewrap.gateways {
             let id = &gateway.gateway_id;
             let done = gateway.done;
+            let mut unreached = self.not_reached.iter().filter_map(Unreached::gateway);
+            let otherwise = if unreached.any(|it| it == id) {
+                "not all reached"
+            } else {
+                "nothing left"
+            };
             let remaining = remaining(gateway);
-            let remaining = remaining.as_deref().unwrap_or("nothing left");
+            let remaining = remaining.as_deref().unwrap_or(otherwise);
             text.push_str(&format!("gateway {id}: {done} moved, {remaining}\n"));
         }
         text

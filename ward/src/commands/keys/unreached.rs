@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kms_client::model::{Census, KeyCensus, KnownArchive, Rewrap};
+use kms_client::model::{Census, KeyCensus, KnownArchive, Rewrap, RewrapState};
 use serde::Serialize;
 
 /// Where data may still be under an older version after the job has ended.
@@ -15,6 +15,10 @@ pub(super) enum Unreached {
         gateway: String,
     },
     DamagedSidecars {
+        gateway: String,
+    },
+    /// They have appeared since the job ended, as in files that were restored.
+    OlderDataKeys {
         gateway: String,
     },
     /// The census cannot be read.
@@ -31,18 +35,30 @@ impl Unreached {
             let older = key.versions.iter().filter(|it| it.version < job.target);
             let mut counts = older.flat_map(|version| &version.gateways);
             let has_older = counts.any(|(id, count)| *id == archive.gateway_id && *count > 0);
-            Self::of_archive(archive, has_older)
+            Self::of_archive(archive, has_older, job.state)
         };
         census.archives.iter().filter_map(of_archive).collect()
     }
 
-    fn of_archive(archive: &KnownArchive, has_older: bool) -> Option<Self> {
+    pub(super) fn gateway(&self) -> Option<&str> {
+        match self {
+            Self::FormerGateway { gateway }
+            | Self::DamagedSidecars { gateway }
+            | Self::OlderDataKeys { gateway } => Some(gateway),
+            Self::Applications | Self::Unknown => None,
+        }
+    }
+
+    fn of_archive(archive: &KnownArchive, has_older: bool, job: RewrapState) -> Option<Self> {
         let gateway = archive.gateway_id.clone();
         let may_have_older = has_older || !archive.whole;
         if !archive.serves && may_have_older {
             return Some(Self::FormerGateway { gateway });
         }
-        (archive.damaged > 0).then_some(Self::DamagedSidecars { gateway })
+        if archive.damaged > 0 {
+            return Some(Self::DamagedSidecars { gateway });
+        }
+        (has_older && job == RewrapState::Complete).then_some(Self::OlderDataKeys { gateway })
     }
 }
 
@@ -60,8 +76,15 @@ impl fmt::Display for Unreached {
                 )
             }
             Self::DamagedSidecars { gateway } => {
-                write!(out, "data keys in the unreadable side-cars of {gateway}")
+                write!(
+                    out,
+                    "data keys in the unreadable side-cars or missing segments of {gateway}"
+                )
             }
+            Self::OlderDataKeys { gateway } => write!(
+                out,
+                "data keys that {gateway} has under older versions by now; rewrap again"
+            ),
             Self::Unknown => out.write_str("unknown, since `ward key census` fails"),
         }
     }
@@ -70,6 +93,22 @@ impl fmt::Display for Unreached {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn older_data_keys_are_named_after_a_complete_job() {
+        let archive = KnownArchive {
+            gateway_id: "core".to_owned(),
+            serves: true,
+            reported_ms: Some(1),
+            whole: true,
+            damaged: 0,
+        };
+        let found = |has_older| Unreached::of_archive(&archive, has_older, RewrapState::Complete);
+
+        let gateway = "core".to_owned();
+        assert_eq!(found(true), Some(Unreached::OlderDataKeys { gateway }));
+        assert_eq!(found(false), None);
+    }
 
     #[test]
     fn an_archive_is_named_if_it_may_have_older_data_keys_that_nobody_moves() {
@@ -87,7 +126,8 @@ mod tests {
                 whole,
                 damaged,
             };
-            let found = serde_json::json!(Unreached::of_archive(&archive, has_older));
+            let found = Unreached::of_archive(&archive, has_older, RewrapState::Running);
+            let found = serde_json::json!(found);
             assert_eq!(found["kind"].as_str(), expected, "{archive:?}");
         }
     }

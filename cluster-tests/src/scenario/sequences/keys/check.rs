@@ -274,7 +274,11 @@ fn incomplete_rewraps(world: &World, model: &mut Model) -> Vec<String> {
     for (name, _) in model.kms.keys.iter().filter(|(_, key)| key.has_rewrap_job) {
         let job = world.read_json(&format!("key rewrap {name} --status"));
 
-        if job["state"] == "complete" && elements(&job["not_reached"]).is_empty() {
+        // That kind is derived from the census, so it excuses nothing in it.
+        let has_reached_all = elements(&job["not_reached"])
+            .iter()
+            .all(|it| it["kind"] == "older_data_keys");
+        if job["state"] == "complete" && has_reached_all {
             targets.insert(
                 name.clone(),
                 job["target_version"].as_u64().expect("a version"),

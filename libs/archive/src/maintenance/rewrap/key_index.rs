@@ -11,6 +11,7 @@ use envelope::segment::{SideCar, side_car_name};
 
 use super::counts::{self, Counts};
 use super::limits::{RANGES_MAX, RECOUNT};
+use super::losses::{self, FileNames};
 use crate::kms::CensusRange;
 use crate::reader::read_side_car;
 use crate::writer::SegmentFolder;
@@ -29,6 +30,11 @@ pub(super) struct WrappedKeyIndex {
     in_open: Counts,
     /// Those that could not be read, and when to try again.
     damaged: BTreeMap<u64, Instant>,
+    /// What the last comparison with the ledger found, and when it is repeated at the latest.
+    missing: FileNames,
+    next_comparison: Option<Instant>,
+    /// The missing and damaged files that nobody has given up.
+    lost: FileNames,
     /// Whether everything was counted.
     whole: bool,
     /// Since when the counts have what lay in side-cars that are gone.
@@ -55,6 +61,9 @@ impl WrappedKeyIndex {
             in_closed: Counts::new(),
             in_open: Counts::new(),
             damaged: BTreeMap::new(),
+            missing: FileNames::new(),
+            next_comparison: None,
+            lost: FileNames::new(),
             stale_since: None,
         }
     }
@@ -68,8 +77,9 @@ impl WrappedKeyIndex {
         self.whole
     }
 
+    /// A missing segment counts like a missing side-car: its data keys are unknown.
     pub(super) fn damaged(&self) -> u32 {
-        u32::try_from(self.damaged.len()).unwrap_or(u32::MAX)
+        u32::try_from(self.lost.len()).unwrap_or(u32::MAX)
     }
 
     /// The closed side-cars from this one on.
@@ -99,7 +109,14 @@ impl WrappedKeyIndex {
         if open_from == 0 || !segments.is_available() {
             return Ok(());
         }
+
+        let before = self.listed.clone();
         let there = self.list(&segments)?;
+        if there != before || self.next_comparison.is_none_or(|next| next <= now) {
+            self.missing = losses::missing_segments(segments.dir(), &there, open_from);
+            self.next_comparison = Some(again);
+        }
+
         if !self.closed.is_subset(&there) {
             self.closed.retain(|sequence| there.contains(sequence));
             self.stale_since.get_or_insert(now);
@@ -124,7 +141,20 @@ impl WrappedKeyIndex {
         }
         // The disk may have gone during the count.
         self.whole = segments.is_available();
+        if self.whole {
+            self.publish_losses(&segments);
+        } else {
+            self.next_comparison = None;
+        }
         Ok(())
+    }
+
+    fn publish_losses(&mut self, segments: &SegmentFolder) {
+        let mut lost = self.missing.clone();
+        lost.extend(self.damaged.keys().copied().map(side_car_name));
+
+        self.lost = losses::unaccepted(segments.dir(), &lost);
+        segments.set_damage(losses::sentence(segments.dir(), &self.lost));
     }
 
     /// Lists the segments, unless that was done since the folder has changed.
@@ -178,6 +208,11 @@ impl WrappedKeyIndex {
         }
         if self.damaged.insert(sequence, again).is_none() {
             tracing::error!(sequence, "a side-car is missing or damaged: restore it");
+        }
+
+        // Its former content is in the counts, and cannot be subtracted any more.
+        if self.closed.remove(&sequence) {
+            self.stale_since.get_or_insert(again);
         }
     }
 

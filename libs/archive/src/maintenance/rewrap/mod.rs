@@ -7,14 +7,15 @@
 //!       └── replace: write, sync, open once, rename ◀── work: a pass over the side-cars
 //! ```
 //!
-//! It writes only side-cars of closed segments; data keys in the open segment wait until that is
-//! closed. No state is stored: data keys under the job's version are skipped, so a job resumes by
-//! itself after a restart.
+//! It replaces only side-cars of closed segments; data keys in the open segment wait until that is
+//! closed. No position is stored: data keys under the job's version are skipped, so a job resumes
+//! by itself after a restart.
 
 pub(crate) mod counts;
 mod job;
 mod key_index;
 mod limits;
+mod losses;
 mod metrics;
 mod replace;
 mod report;
@@ -25,6 +26,7 @@ mod work;
 
 use std::io;
 
+pub use losses::accept_losses;
 use tokio::sync::watch;
 use work::RewrapWorker;
 

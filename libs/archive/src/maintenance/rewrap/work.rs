@@ -31,6 +31,8 @@ pub(super) struct RewrapWorker<K> {
     pub(super) jobs: BTreeMap<KeyId, Job>,
     pub(super) delays: RetryDelays,
     reporter: CensusReporter,
+    /// Whether a job has begun whose data keys were not reported yet.
+    has_new_job: bool,
     /// The cluster's generation, which the reports and the jobs are of.
     generation: Generation,
     /// The segment that comes next in the pass over the side-cars; none between two passes.
@@ -72,6 +74,7 @@ impl<K: Kms> RewrapWorker<K> {
             jobs: BTreeMap::new(),
             delays: RetryDelays::default(),
             reporter: CensusReporter::new(),
+            has_new_job: false,
             generation: Generation::FIRST,
             cursor: None,
             next_pass: None,
@@ -87,6 +90,19 @@ impl<K: Kms> RewrapWorker<K> {
     /// Counts, reports, and moves data keys for a while.
     fn step(&mut self) {
         let now = sys::clock::monotonic();
+        self.count_and_report(now);
+        // The KMS derives what was moved from the most that was ever reported as left.
+        if std::mem::take(&mut self.has_new_job) {
+            self.count_and_report(sys::clock::monotonic());
+        }
+
+        if self.key_index.is_whole() {
+            self.end_open(now);
+            self.run_pass(now + self.delays.stretch);
+        }
+    }
+
+    fn count_and_report(&mut self, now: Instant) {
         for job in self.jobs.values_mut() {
             let RunningRewrap { key_id, target, .. } = job.request;
             let holds_older = self.kms.holds_older(key_id, target);
@@ -108,10 +124,6 @@ impl<K: Kms> RewrapWorker<K> {
         }
         metrics::damaged(self.key_index.damaged());
         self.report_census(now);
-        if self.key_index.is_whole() {
-            self.end_open(now);
-            self.run_pass(now + self.delays.stretch);
-        }
     }
 
     /// Sends what has changed, if anything has; gets the jobs that run.
@@ -214,6 +226,7 @@ impl<K: Kms> RewrapWorker<K> {
                 // What was refused in another job may be permitted in this one.
                 self.refused.retain(|_, key_id| *key_id != request.key_id);
                 self.next_pass = None;
+                self.has_new_job = true;
             }
             let mut job = same.unwrap_or_else(|| Job::new(request));
             job.request = request;

@@ -131,8 +131,8 @@ fn a_move_is_reported_only_once_the_side_cars_name_is_durable() {
     for _ in 0..4 {
         work.run_once();
     }
-    let of_jobs = |script: &Script| script.reports.iter().all(|it| it.rewraps.is_empty());
-    assert!(of_jobs(&kms.script()), "nothing is known of what was moved");
+    assert_eq!(last_progress(&kms).left, 3, "no move is reported");
+    assert_eq!(census(&kms), [(1, 3), (2, 1)]);
     syncs.mend();
     work.reached = Box::new(|_| Ok(()));
     for job in work.jobs.values_mut() {

@@ -1,6 +1,7 @@
 //! Rewrapping with a scripted KMS, in the folder of a real archive. This file has both.
 
 mod crashes;
+mod lost_files;
 mod moving;
 mod refusals;
 mod reporting;

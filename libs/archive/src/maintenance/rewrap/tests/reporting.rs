@@ -100,6 +100,20 @@ fn deleted_data_keys_leave_the_census_at_once_only_while_a_job_runs() {
 }
 
 #[test]
+fn the_first_report_of_a_job_has_all_that_it_will_move() {
+    let (rig, _flow, _sent) = archived();
+    let kms = kms(&rig);
+    kms.script().jobs = vec![job(2, 1_000)];
+    let mut work = work(rig.running().segments(), &kms);
+    work.run_once();
+    work.run_once();
+
+    let script = kms.script();
+    let reported = script.reports.iter().flat_map(|report| &report.rewraps);
+    assert_eq!(reported.map(|it| it.left).collect::<Vec<_>>(), [3, 0]);
+}
+
+#[test]
 fn a_gateway_without_an_archive_reports_that_it_has_no_data_keys() {
     let rig = TestArchive::start();
     let kms = kms(&rig);
