@@ -4,13 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use common::known_store::{Found, Known, StoreKind, judge};
-use envelope::id::ClusterId;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::sleep;
 use ward_proto::peer::v1::BackupReport;
 
-use crate::backup::{Continuity, Target, TargetSettings, full_name};
+use crate::backup::{Continuity, KnownTarget, Target, TargetSettings, full_name};
 use crate::config::BackupSchedule;
 use crate::raft::Replica;
 use crate::state::{BackupRecord, NodeId};
@@ -20,7 +18,7 @@ pub(crate) struct NodeBackups {
     pub(crate) schedule: Option<BackupSchedule>,
     /// Backups that are being sent to operators; each pins the state in memory.
     pub(crate) streams: Arc<Semaphore>,
-    cluster_id: ClusterId,
+    known_target: KnownTarget,
     replica: Replica,
     failure: Mutex<String>,
     continuity: Mutex<Continuity>,
@@ -39,12 +37,12 @@ pub(crate) struct NodeBackups {
 impl NodeBackups {
     pub(crate) fn new(
         schedule: Option<BackupSchedule>,
-        cluster_id: ClusterId,
+        known_target: KnownTarget,
         replica: Replica,
     ) -> Self {
         Self {
             schedule,
-            cluster_id,
+            known_target,
             replica,
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
             failure: Mutex::default(),
@@ -99,30 +97,21 @@ impl NodeBackups {
 
     /// Opens the target, unless it is another one than that of the listed backups. Blocking.
     pub(crate) fn open_target(&self) -> std::io::Result<Target> {
+        self.open_with_epoch().map(|(target, _)| target)
+    }
+
+    /// As [`open_target`](Self::open_target), with the epoch of its mark if it has one.
+    pub(crate) fn open_with_epoch(&self) -> std::io::Result<(Target, Option<u64>)> {
         let schedule = self.schedule.as_ref();
         let target = Target::open(&schedule.ok_or(std::io::ErrorKind::NotFound)?.target)?;
 
-        // The cluster's list is the record, so a node that has just joined has it too. It is read
-        // first, since the leader marks a target before it lists a backup there.
+        // The list is read first, since the leader marks a target before it lists a backup there.
         let listed: Vec<String> = self.replica.read(|index| {
             let names = index.backups().filter_map(|it| self.name_in_target(it));
-            names.map(full_name).collect()
+            names.map(str::to_owned).collect()
         });
-        let known = Known {
-            was_used: !listed.is_empty(),
-            ..Known::default()
-        };
-
-        let mut found = Found::default();
-        if target.is_marked(self.cluster_id)? {
-            found.ids.push(self.cluster_id.to_string());
-        } else {
-            found.has_data = target.names()?.iter().any(|name| listed.contains(name));
-        }
-
-        let refusal = |fault| std::io::Error::other(StoreKind::Backups.sentence(&target, &fault));
-        judge(&known, &found).map_err(refusal)?;
-        Ok(target)
+        let epoch = self.known_target.update(&target, &listed)?;
+        Ok((target, epoch))
     }
 
     pub(crate) fn has_store(&self) -> bool {

@@ -31,6 +31,8 @@ pub(crate) struct AuditCopier {
     node: NodeId,
     audit_dir: PathBuf,
     anchors_file: PathBuf,
+    /// That of the target which the following fields describe.
+    epoch: u64,
     /// None when the copy has to be listed.
     progress: Option<Progress>,
     last_expiry: Option<Instant>,
@@ -46,6 +48,16 @@ struct Progress {
     /// The sequence that follows the last part that this process wrote.
     end: Option<u64>,
     is_anchored: bool,
+    last_part: Option<String>,
+}
+
+impl Progress {
+    /// The copy may have been removed, or replaced by an older one.
+    fn is_in(&self, copy: &Target) -> bool {
+        self.last_part
+            .as_ref()
+            .is_some_and(|name| copy.read(name).is_ok())
+    }
 }
 
 impl AuditCopier {
@@ -54,10 +66,26 @@ impl AuditCopier {
             node,
             audit_dir,
             anchors_file,
+            epoch: 0,
             progress: None,
             last_expiry: None,
             oldest_ms: None,
             removals: BTreeMap::new(),
+        }
+    }
+
+    /// Forgets what the target had, so that the next round lists it.
+    pub(crate) fn reset(&mut self) {
+        self.progress = None;
+        self.last_expiry = None;
+        self.removals.clear();
+    }
+
+    /// Begins again if another target was accepted.
+    pub(crate) fn set_epoch(&mut self, epoch: u64) {
+        if self.epoch != epoch {
+            self.epoch = epoch;
+            self.reset();
         }
     }
 
@@ -123,7 +151,10 @@ impl AuditCopier {
         open: &AuditFile,
         is_expired: &dyn Fn(u64) -> bool,
     ) -> io::Result<()> {
-        let is_current = |it: &Progress| it.file.name == open.name && it.file.bytes > 0;
+        let is_current = |it: &Progress| {
+            let is_idle = it.file.bytes == open.bytes;
+            it.file.name == open.name && it.file.bytes > 0 && (is_idle || it.is_in(own))
+        };
         let mut progress = match self.progress.take().filter(is_current) {
             Some(progress) => progress,
             None => self.copy_closed(own, &open.name, is_expired)?,
@@ -134,7 +165,9 @@ impl AuditCopier {
             let mut lines = vec![0; usize::try_from(end - start).map_err(io::Error::other)?];
             File::open(self.audit_dir.join(&open.name))?.read_exact_at(&mut lines, start)?;
             let file = open.name.clone();
-            write(own, &Part { file, start, end }.to_string(), &lines)?;
+            let part = Part { file, start, end }.to_string();
+            write(own, &part, &lines)?;
+            progress.last_part = Some(part);
             progress.file.bytes = end;
             if !progress.is_anchored {
                 progress.end = LineStamp::last(&lines[..])?.map(|line| line.sequence + 1);
@@ -168,11 +201,13 @@ impl AuditCopier {
                 end
             }
         });
+        let last_part = Part::among(&names).find(|part| part.file == open && part.end == bytes);
         let name = open.to_owned();
         Ok(Progress {
             file: AuditFile { name, bytes },
             end: None,
             is_anchored,
+            last_part: last_part.as_ref().map(Part::to_string),
         })
     }
 }

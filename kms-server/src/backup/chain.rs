@@ -336,10 +336,20 @@ pub(crate) fn remove(target: &Target, name: &str) -> io::Result<()> {
     target.remove_hidden(&prefix, is_increment)
 }
 
-/// `ward-20261224T031500Z-ID`.
-pub(crate) fn scheduled_name(id: &BackupId, now_ms: u64) -> String {
+/// `ward-20261224T031500Z-ID`; in an accepted target `ward-20261224T031500Z-tEPOCH-ID`.
+pub(crate) fn scheduled_name(id: &BackupId, now_ms: u64, epoch: u64) -> String {
     let time = common::time::in_utc(now_ms, "%Y%m%dT%H%M%SZ");
-    format!("ward-{time}-{}", hex::encode(id))
+    let id = hex::encode(id);
+    match epoch {
+        0 => format!("ward-{time}-{id}"),
+        _ => format!("ward-{time}-t{epoch}-{id}"),
+    }
+}
+
+/// The epoch of the target to which a scheduled backup was written.
+pub(crate) fn epoch_in_name(name: &str) -> u64 {
+    let epoch = |part: &str| part.strip_prefix('t')?.parse().ok();
+    name.split('-').find_map(epoch).unwrap_or(0)
 }
 
 pub(crate) fn full_name(name: &str) -> String {

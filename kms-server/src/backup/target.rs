@@ -374,7 +374,10 @@ fn require_folder(dir: &Path) -> io::Result<()> {
         Err(error) => error.to_string(),
     };
     let dir = dir.display();
-    let message = format!("cannot use the backup folder {dir} ({why}): mount or create it");
+    let message = format!(
+        "cannot use the backup folder {dir} ({why}): mount its disk or share; create the folder \
+         only on a new one that is mounted"
+    );
     Err(io::Error::other(message))
 }
 

@@ -22,6 +22,7 @@ use crate::api::retention::NodeRetention;
 use crate::api::secret_locks::SecretLocks;
 use crate::api::write_tasks::WriteTasks;
 use crate::audit::{Audit, AuditConfig, BoundKey, LogName};
+use crate::backup::KnownTarget;
 use crate::backup::TargetSettings;
 use crate::config::Config;
 use crate::containment::{Leases, PendingContainments};
@@ -90,7 +91,7 @@ pub(super) async fn assemble(
         identity,
         addresses: listeners.advertised(config),
         retention: NodeRetention::open(layout.root(), &replica),
-        backups: NodeBackups::new(config.backup.clone(), file.cluster_id, replica.clone()),
+        backups: node_backups(config, file, &replica),
         replica,
         crypto: CryptoEngine::sealed(),
         keys: NodeKeys::new(config.seals.clone(), EraseKeys::new(layout.root())),
@@ -124,6 +125,11 @@ pub(super) async fn assemble(
         configs,
         known,
     })
+}
+
+fn node_backups(config: &Config, file: &IdentityFile, replica: &Replica) -> NodeBackups {
+    let known_target = KnownTarget::new(&config.data_dir, file.cluster_id);
+    NodeBackups::new(config.backup.clone(), known_target, replica.clone())
 }
 
 fn watch_disks(config: &Config, layout: &Layout) -> DiskMonitor {

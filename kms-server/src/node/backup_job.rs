@@ -18,8 +18,8 @@ use crate::api::retention::Job;
 use crate::api::unseal;
 use crate::api::write_tasks::blocking;
 use crate::backup::{
-    BackupError, Prepared, Source, Target, audit_files, full_name, increment_name, scheduled_name,
-    verify_written,
+    BackupError, Prepared, Source, Target, audit_files, epoch_in_name, full_name, increment_name,
+    scheduled_name, verify_written,
 };
 use crate::config::BackupSchedule;
 use crate::crypto::CryptoError;
@@ -95,9 +95,12 @@ fn must_pause(backups: &[BackupRecord]) -> bool {
 
 /// Writes what is due. An increment comes first, since it may fit where a full backup does not.
 async fn save_due(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), ApiError> {
-    mark_missing(node).await?;
+    let own = Arc::clone(node);
+    let (target, epoch) = blocking(move || open_marked(&own)).await?;
+    mark_missing(node, target).await?;
+
     let changes = node.replica.read(Index::changes);
-    match base(node) {
+    match base(node, epoch) {
         Some(base) if base.through.changes >= changes => {}
         base => save(node, base).await?,
     }
@@ -105,29 +108,42 @@ async fn save_due(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<
         let age_ms = sys::clock::wall_ms().abs_diff(base.snapshot.time_ms);
         Duration::from_millis(age_ms) >= schedule.every
     };
-    if base(node).is_some_and(is_old) {
+    if base(node, epoch).is_some_and(is_old) {
         save(node, None).await
     } else {
         Ok(())
     }
 }
 
-/// Withdraws the verification of backups whose files the target lacks; increments are checked only
-/// for the newest. They stay listed: the files may be elsewhere, and destructions wait for them.
-async fn mark_missing(node: &Arc<NodeContext>) -> Result<(), ApiError> {
+/// The target with its epoch. Each round begins here, so the mark precedes the first backup.
+/// Blocking.
+fn open_marked(node: &NodeContext) -> Result<(Target, u64), BackupError> {
+    let (target, epoch) = node.backups.open_with_epoch()?;
+    if epoch.is_none() {
+        target.mark(node.cluster_id, 0)?;
+    }
+    Ok((target, epoch.unwrap_or(0)))
+}
+
+/// Withdraws the verification of backups whose files the target lacks. They stay listed: the files
+/// may be elsewhere, and destructions wait for them.
+async fn mark_missing(node: &Arc<NodeContext>, target: Target) -> Result<(), ApiError> {
     let own = Arc::clone(node);
     let missing = blocking(move || -> Result<Vec<BackupId>, BackupError> {
         let mut listed = in_target(&own);
         listed.retain(BackupRecord::is_usable);
-        let target = own.backups.open_target()?;
-        // Each round begins here, so the mark precedes the first backup.
-        target.mark(own.cluster_id)?;
         let names = target.names()?;
-        let newest = listed.pop();
+
+        // The newest that remains decides what counts as saved, so it needs all its increments.
+        let mut continuity = own.backups.continuity();
+        let whole = listed
+            .iter()
+            .rposition(|it| continuity.is_whole(&target, &names, it));
+        let broken = listed.split_off(whole.map_or(0, |at| at + 1));
+
         listed
             .retain(|older| !names.contains(&full_name(older.name.as_deref().unwrap_or_default())));
-        let mut continuity = own.backups.continuity();
-        listed.extend(newest.filter(|newest| !continuity.is_whole(&target, &names, newest)));
+        listed.extend(broken);
         Ok(listed.iter().map(|backup| backup.backup_id).collect())
     });
     for backup_id in missing.await? {
@@ -150,12 +166,14 @@ async fn mark_missing(node: &Arc<NodeContext>) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// The newest backup in the target, if increments can follow it.
-fn base(node: &NodeContext) -> Option<BackupRecord> {
+/// The newest backup in the target, if increments can follow it. A new epoch needs a full backup,
+/// from whose name all nodes learn it.
+fn base(node: &NodeContext, epoch: u64) -> Option<BackupRecord> {
     let revision = node.replica.read(Index::key_ring_revision);
     let newest = in_target(node).into_iter().rfind(|backup| backup.bytes > 0);
     newest.filter(|base| {
         base.is_usable()
+            && base.name.as_deref().map(epoch_in_name) == Some(epoch)
             && base.key_ring_revision == revision
             && Generation::of_index(base.snapshot.index) == node.generation()
     })
@@ -228,7 +246,7 @@ fn prepare(
     ring: &KeyRing,
     base: Option<&BackupRecord>,
 ) -> Result<(Target, Prepared), BackupError> {
-    let target = node.backups.open_target()?;
+    let (target, epoch) = open_marked(node)?;
     let names = target.names()?;
     let replica = &node.replica;
     let erase_keys = &node.keys.erase_keys;
@@ -247,7 +265,7 @@ fn prepare(
     }
     target.remove_leftovers()?;
     let full = source.full(|id| {
-        let name = scheduled_name(id, sys::clock::wall_ms());
+        let name = scheduled_name(id, sys::clock::wall_ms(), epoch);
         (node.backups.location(&name), Some(name))
     });
     Ok((target, full?))
@@ -294,6 +312,7 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
         let retention = schedule.audit_retention;
         // Another log has the same file names, and would replace the only copy of the lost one.
         if node.checks.audit_log_fault().is_some() {
+            copier.reset();
             metrics::counter!("ward_backup_audit_failures_total").increment(1);
             continue;
         }
@@ -305,9 +324,12 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
                 is_postponed.set(is_postponed.get() || evidence.is_postponed(date_ms, retention));
                 evidence.has_passed(date_ms, retention)
             };
-            let target = own.backups.open_target();
+            let target = own.backups.open_with_epoch();
             let open = own.audit.open_file();
-            let copied = target.and_then(|it| copier.upload(&it, &open, &is_expired));
+            let copied = target.and_then(|(target, epoch)| {
+                copier.set_epoch(epoch.unwrap_or(0));
+                copier.upload(&target, &open, &is_expired)
+            });
             let sentence = || format!("the expiry of copies of audit files: {UNCONFIRMED}");
             let retained = |why: &str| format!("the removal of expired audit files: {why}");
             let unconfirmed = is_postponed.get().then(sentence);

@@ -6,11 +6,10 @@ use std::path::Path;
 
 use common::known_store::{Found, Known, KnownStore, StoreKind, unless_absent};
 use common::status::Status;
-use envelope::id::ClusterId;
 
 use crate::api::context::NodeContext;
 use crate::audit::{LineStamp, first_sequence};
-use crate::backup::{Target, TargetSettings};
+use crate::backup::{KnownTarget, Target, TargetSettings};
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 
@@ -27,13 +26,17 @@ pub fn audit_log(data_dir: &Path) -> KnownStore {
 }
 
 /// Whether the cluster of the node in `data_dir` has marked this target as its own.
+///
+/// # Errors
+/// The node knows another target at this location, or this one cannot be read.
 pub fn is_known_target(data_dir: &Path, target: &TargetSettings) -> io::Result<bool> {
-    Target::open(target)?.is_marked(cluster_of(data_dir)?)
+    let epoch = known_target(data_dir)?.check(&Target::open(target)?)?;
+    Ok(epoch.is_some())
 }
 
-/// Lets that cluster use this target, although it lacks the listed backups.
+/// Lets that cluster use this target, although it lacks the listed backups, and no former one.
 pub fn accept_target(data_dir: &Path, target: &TargetSettings) -> io::Result<()> {
-    Target::open(target)?.mark(cluster_of(data_dir)?)
+    known_target(data_dir)?.accept(&Target::open(target)?, sys::clock::wall_ms())
 }
 
 /// Puts into the node's status whether its audit log is the known one. Blocking.
@@ -79,8 +82,9 @@ fn survey(dir: &Path, known: &Known) -> io::Result<Found> {
     Ok(found)
 }
 
-fn cluster_of(data_dir: &Path) -> io::Result<ClusterId> {
+fn known_target(data_dir: &Path) -> io::Result<KnownTarget> {
     let file = IdentityFile::load(data_dir).map_err(io::Error::other)?;
     let missing = || io::Error::other(format!("{} has no node", data_dir.display()));
-    Ok(file.ok_or_else(missing)?.cluster_id)
+    let cluster = file.ok_or_else(missing)?.cluster_id;
+    Ok(KnownTarget::new(data_dir, cluster))
 }

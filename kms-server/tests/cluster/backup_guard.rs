@@ -4,6 +4,8 @@ use common::error_detail::ErrorDetail;
 use common::reason::Reason;
 use kms_client::health::Subject;
 use kms_client::{BackupWarning, Batch, Client, EncryptionContext, Error};
+use kms_server::backup::TargetSettings;
+use kms_server::node::stores::accept_target;
 
 use crate::applications::granted;
 use crate::harness::{Cluster, RunningNode, eventually};
@@ -144,5 +146,36 @@ async fn the_setting_refuses_new_keys_and_secrets_but_no_rotation_by_an_operator
 
     std::fs::rename(&away, &folder).unwrap();
     admin.create_key("new").await.unwrap();
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_target_takes_no_backup_after_another_was_accepted() {
+    let (mut cluster, admin, _) = granted().await;
+    let folder = schedule(&mut cluster).await;
+    let blob = secret_under(&admin, "notes").await;
+    saved(&admin).await;
+
+    let data_dir = cluster.nodes[0].file.data_dir.clone();
+    let target = TargetSettings::Folder(folder.clone());
+    let swap = |from: &str, to: &str| {
+        std::fs::rename(&folder, folder.with_extension(from)).unwrap();
+        std::fs::rename(folder.with_extension(to), &folder).unwrap();
+    };
+    std::fs::create_dir(folder.with_extension("local")).unwrap();
+    swap("share", "local");
+
+    for (accepted, former) in [("local", "share"), ("share", "local")] {
+        accept_target(&data_dir, &target).unwrap();
+        admin.rotate_key("notes", None).await.unwrap();
+        eventually("the accepted target has the version", || async {
+            rewrap(&admin, &blob).await.is_ok()
+        })
+        .await;
+
+        swap(accepted, former);
+        admin.rotate_key("notes", None).await.unwrap();
+        until_failure_is_named(&admin, &blob).await;
+    }
     cluster.stop().await;
 }

@@ -50,6 +50,15 @@ fn all_nodes(nodes: &[NodeStatus], leader: Option<ClusterHealth>) -> Verdict {
         });
     }
 
+    // The leader does not count this: such a node still serves and votes.
+    let without_log = nodes.iter().filter(|node| node.audit_log_fault.is_some());
+    let addresses: Vec<_> = without_log.map(|node| node.api_address.as_str()).collect();
+    if !addresses.is_empty() {
+        let addresses = addresses.join(", ");
+        let cause = format!("the audit log is missing or another one at {addresses}");
+        return Status::bad(cause, "run `ward store list` there").into();
+    }
+
     let tolerance = match failure_tolerance {
         0 => "stops if one node fails".to_owned(),
         spare => format!("tolerates the failure of {}", counted(spare.into(), "node")),

@@ -113,6 +113,17 @@ fn a_leader_without_a_quorum_or_an_unsealed_node_serves_nothing() {
 }
 
 #[test]
+fn a_lost_audit_log_is_a_fault_of_the_nodes_as_a_whole() {
+    let mut status = cluster(None);
+    status.nodes[1].api_address = "second:7400".to_owned();
+    status.nodes[1].audit_log_fault = Some(Status::bad("it is missing", "mount it").into());
+
+    let found = problem(&status, &Subject::Nodes).unwrap();
+    assert_eq!(found.severity(), Severity::Fault);
+    assert!(found.to_string().contains("second:7400"), "{found}");
+}
+
+#[test]
 fn a_fault_that_only_a_newer_node_knows_is_a_fault() {
     let mut status = cluster(None);
     status.nodes[1].ailments.push(999);

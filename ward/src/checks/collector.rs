@@ -8,6 +8,7 @@ use common::known_store::StoreFault;
 use common::text::size;
 use net::identity::{IdentityDir, Role};
 
+use super::stores;
 use crate::host::checks::{self, Process};
 use crate::report::Report;
 
@@ -75,6 +76,7 @@ fn store(report: &mut Report, config: &Config) {
         let cause = known.kind.cause(dir.display(), &fault);
         return report.fail("store", cause, known.kind.remedy());
     }
+    stores::report(report, &known);
     match check_store(dir) {
         Ok(Some(bytes)) => {
             let used = size(bytes);

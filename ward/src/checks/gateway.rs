@@ -9,7 +9,7 @@ use gateway_proxy::config::{AddressKind, Config, ConfigDiff, LoadedConfig, Saved
 use gateway_proxy::socket::{self, SocketKind, udp};
 use net::identity::{IdentityDir, Role as SpiffeRole};
 
-use super::tls;
+use super::{stores, tls};
 use crate::gateway_socket::Running;
 use crate::host::checks::{self, Process};
 use crate::report::Report;
@@ -37,6 +37,10 @@ pub(crate) fn report(path: &Path) -> Report {
     }
     tls::report(&mut report, &written);
     if let Ok(config) = Config::load(path) {
+        stores::report(&mut report, &gateway_proxy::stores::state(&config));
+        if let Some(archive) = gateway_proxy::stores::archive(&config) {
+            stores::report(&mut report, &archive);
+        }
         cluster_routes(&mut report, &config);
         udp_ports(&mut report, &config, process(path, &written));
         for (entry, problem) in config.unmatchable_sources() {

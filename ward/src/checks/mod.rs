@@ -6,4 +6,5 @@ pub(crate) mod exposure;
 pub(crate) mod gateway;
 pub(crate) mod node;
 pub(crate) mod running;
+mod stores;
 mod tls;

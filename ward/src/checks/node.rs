@@ -6,9 +6,12 @@ use std::path::Path;
 
 use archive::reader::{S3Store, StoreSettings};
 use kms_server::Config;
+use kms_server::backup::TargetSettings;
 use kms_server::config::{ConfigFile, SealSection};
+use kms_server::node::stores::{audit_log, is_known_target};
 use kms_server::seal::{FileSeal, TokenSettings};
 
+use super::stores;
 use crate::host::checks::{self, Process};
 use crate::report::Report;
 
@@ -30,9 +33,11 @@ pub(crate) fn report(path: &Path) -> Report {
         report.error("settings", problem);
     }
     data(&mut report, &file.data_dir);
+    stores::report(&mut report, &audit_log(&file.data_dir));
     seals(&mut report, &file.seal);
     if let Some(folder) = file.backup.as_ref().and_then(|it| it.folder.as_ref()) {
         backup_folder(&mut report, folder);
+        known_folder(&mut report, &file.data_dir, folder);
     }
     if let Some(store) = file.backup.as_ref().and_then(|it| it.store.as_ref()) {
         backup_store(&mut report, store);
@@ -50,6 +55,19 @@ pub(crate) fn report(path: &Path) -> Report {
         });
     }
     report
+}
+
+fn known_folder(report: &mut Report, data_dir: &Path, folder: &Path) {
+    // Other checks report a missing folder or membership.
+    let is_member = matches!(kms_server::node::given(data_dir), Ok(Some(_)));
+    if !is_member || !folder.is_dir() {
+        return;
+    }
+
+    if let Err(error) = is_known_target(data_dir, &TargetSettings::Folder(folder.to_owned())) {
+        let remedy = "correct that: until then this node writes no backup";
+        report.warn("backups", error.to_string(), remedy);
+    }
 }
 
 /// Only warns about the store's answer: a node must start while its store is down.

@@ -214,6 +214,7 @@ fn an_archive_that_was_removed_as_a_whole_is_missed() {
     let former = stack.json(&["archive", "verify"])["ledger"]["archive_id"].clone();
     let former = former.as_str().unwrap().to_owned();
     stack.stop();
+    let saved = copy(&stack, "saved");
     let dir = stack.dir().join("core/archive");
     std::fs::remove_dir_all(&dir).unwrap();
 
@@ -223,6 +224,13 @@ fn an_archive_that_was_removed_as_a_whole_is_missed() {
     wait_for("the gateway's fault", || {
         let status = stack.json(&["gateway", "status", "--config", config]);
         status.to_string().contains("ARCHIVE_MISSING").then_some(())
+    });
+    wait_for("the warning of a verification", || {
+        let folder = ["--archive-dir", saved.to_str().unwrap()];
+        let verify = ["archive", "verify", "--gateway", "core"];
+        let output = stack.ward(&[&folder[..], &verify].concat());
+        let messages = String::from_utf8_lossy(&output.stderr);
+        messages.contains("ARCHIVE_MISSING").then_some(())
     });
     assert!(!stack.ward(&["archive", "list"]).status.success());
     assert!(
@@ -234,7 +242,11 @@ fn an_archive_that_was_removed_as_a_whole_is_missed() {
     stack.stop();
     assert!(!dir.exists());
 
-    stack.json(&["store", "accept", "archive", "--config", config]);
+    let checked = stack.ward(&["gateway", "--config", config, "--check"]);
+    assert!(String::from_utf8_lossy(&checked.stdout).contains("ward store accept archive"));
+
+    let accepted = stack.json(&["store", "accept", "archive", "--config", config]);
+    assert_eq!(accepted["store"]["empty"], true);
     for _ in 0..2 {
         stack.start();
         wait_for("a new ledger", || dir.join(LEDGER).exists().then_some(()));

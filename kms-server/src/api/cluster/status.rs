@@ -6,6 +6,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use bytes::Bytes;
+use common::status::Status;
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
@@ -60,7 +61,10 @@ pub(crate) async fn status(
             node.seal_trials.clear();
             node.generation_status = None;
             node.data_folder = None;
-            node.audit_log_fault = None;
+            if let Some(fault) = &mut node.audit_log_fault {
+                let remedy = "run `ward store list` on its host";
+                *fault = Status::bad("its audit log has a fault", remedy).into();
+            }
             node.backup_status = None;
         }
     } else if request.with_security && knows_policies {

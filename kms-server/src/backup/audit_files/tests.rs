@@ -323,3 +323,26 @@ async fn hidden_parts_are_removed_and_a_locked_file_is_no_failure() {
         assert_eq!(copier.refusal().is_some(), is_retained);
     }
 }
+
+#[tokio::test]
+async fn an_accepted_or_emptied_target_gets_the_whole_log() {
+    let node = Node::new(1);
+    node.close_files(2).await;
+    let mut copier = node.copier();
+
+    for (epoch, has_new_line) in [(0, true), (7, false), (7, true)] {
+        if has_new_line {
+            let record = AuditRecord::new(sys::clock::wall_ms(), "me", "Decrypt", "key");
+            node.audit.record(record).await.unwrap();
+        }
+
+        let (_dir, target) = folder();
+        copier.set_epoch(epoch);
+        copier
+            .upload(&target, &node.audit.open_file(), &|_| false)
+            .unwrap();
+
+        let (files, problems) = node.verify(&target);
+        assert!(files >= 2 && problems.is_empty(), "{files} {problems:?}");
+    }
+}

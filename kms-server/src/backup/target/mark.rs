@@ -1,5 +1,6 @@
 //! The file by which a cluster recognises its target (ADR 0090). Listings do not show it.
 
+use std::fs;
 use std::io::{self, Write};
 
 use common::known_store::unless_absent;
@@ -8,25 +9,23 @@ use envelope::id::ClusterId;
 use super::{Location, Target};
 
 impl Target {
-    pub(crate) fn is_marked(&self, cluster: ClusterId) -> io::Result<bool> {
+    /// The epoch in the mark, if there is one. A damaged mark has the lowest.
+    pub(crate) fn epoch(&self, cluster: ClusterId) -> io::Result<Option<u64>> {
         let name = mark_name(cluster);
-        match &self.0 {
-            Location::Folder(dir) => dir.join(name).try_exists(),
-            Location::Store(store, path) => {
-                let read = store.read_range(&format!("{path}{name}"), 0..1);
-                Ok(unless_absent(read)?.is_some())
-            }
-        }
+        let read = match &self.0 {
+            Location::Folder(dir) => fs::read(dir.join(name)),
+            Location::Store(store, path) => store
+                .read_range(&format!("{path}{name}"), 0..MARK_BYTES_MAX)
+                .map(|(bytes, _)| bytes),
+        };
+
+        let parse = |bytes: &[u8]| str::from_utf8(bytes).ok()?.lines().nth(1)?.parse().ok();
+        Ok(unless_absent(read)?.map(|bytes| parse(&bytes).unwrap_or(0)))
     }
 
-    /// Makes this the cluster's target, for all its nodes.
-    pub(crate) fn mark(&self, cluster: ClusterId) -> io::Result<()> {
-        if self.is_marked(cluster)? {
-            return Ok(());
-        }
-
+    pub(crate) fn mark(&self, cluster: ClusterId, epoch: u64) -> io::Result<()> {
         let mut upload = self.begin_upload(&mark_name(cluster))?;
-        writeln!(upload, "{cluster}")?;
+        writeln!(upload, "{cluster}\n{epoch}")?;
         upload.finish()
     }
 }
@@ -34,3 +33,5 @@ impl Target {
 fn mark_name(cluster: ClusterId) -> String {
     format!(".backups-{cluster}.id")
 }
+
+const MARK_BYTES_MAX: u64 = 128;

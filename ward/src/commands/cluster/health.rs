@@ -49,6 +49,9 @@ pub(super) fn summary(
         Verdict::Problem(Problem::NodesFailing { failing, .. }) => {
             format!("not healthy: {}; {may_fail}\n", listed(failing))
         }
+        Verdict::Problem(Problem::CheckFailed { cause, .. }) => {
+            format!("not healthy: {cause}; {may_fail}\n")
+        }
         Verdict::Problem(problem) => format!("{problem}; {may_fail}\n"),
     }
 }
@@ -104,5 +107,9 @@ mod tests {
             "not healthy: node-2 does not answer; no voter may fail\n"
         );
         assert!(text(no_leader.into(), 0).contains("no leader answers"));
+        assert_eq!(
+            text(Status::bad("a log is lost", "mount it").into(), 1),
+            "not healthy: a log is lost; 1 voter may fail\n"
+        );
     }
 }

@@ -1,20 +1,23 @@
 //! `ward store list` and `accept`: the stores that a process on this host has used. Needs no KMS.
 
+mod accepted;
+
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use archive::maintenance::rewrap::accept_losses;
 use archive::writer::{accept_archive, spool_dir};
 use clap::{Args, Subcommand, ValueEnum};
 use common::known_store::{KnownStore, StoreKind, StoreRecord};
 use gateway_proxy::config::RoleConfig;
-use kms_server::backup::TargetSettings;
+use kms_server::backup::{Target, TargetSettings};
 use kms_server::node::stores::{accept_target, audit_log, is_known_target};
-use serde::Serialize;
 
+use self::accepted::{AcceptedView, StoreView};
 use crate::error::{Failure, Reason};
 use crate::host::settings_kind::{is_collector, is_gateway};
-use crate::output::{Format, Output, print};
+use crate::output::{Format, print, print_note};
 use crate::report::Report;
 
 /// What to do about the stores of a process.
@@ -71,10 +74,12 @@ pub(crate) fn run(verb: &StoreVerb, format: Format) -> Result<(), Failure> {
         StoreVerb::List(process) => Stores::load(&process.config)?.report().finish(format),
         StoreVerb::Accept { store, process } => {
             let stores = Stores::load(&process.config)?;
+            let before = stores.view(store.kind());
             stores.accept(store.kind())?;
 
             let view = AcceptedView {
                 accepted: store.kind().to_string(),
+                store: before,
                 next: store.next_step(),
             };
             print(format, &view)
@@ -131,6 +136,23 @@ impl Stores {
         report
     }
 
+    fn view(&self, kind: StoreKind) -> Option<StoreView> {
+        match (kind, &self.backups) {
+            (StoreKind::Archive, _) if self.is_archiving_off => None,
+            (StoreKind::Backups, Some(TargetSettings::Folder(dir))) => {
+                Some(StoreView::of_folder(dir))
+            }
+            (StoreKind::Backups, Some(target @ TargetSettings::Store(store))) => {
+                let names = Target::open(target).and_then(|it| it.names()).ok()?;
+                Some(StoreView::of_url(&store.url, names.is_empty()))
+            }
+            (_, _) => {
+                let store = self.folders.iter().find(|store| store.kind == kind)?;
+                Some(StoreView::of_folder(&store.dir))
+            }
+        }
+    }
+
     fn accept(&self, kind: StoreKind) -> Result<(), Failure> {
         self.require_owner()?;
 
@@ -138,7 +160,7 @@ impl Stores {
         let accepted = match (kind, folder, &self.backups) {
             (StoreKind::Archive, _, _) if self.is_archiving_off => self.accept_no_archive(),
             (StoreKind::Backups, _, Some(target)) => accept_target(&self.home, target),
-            (StoreKind::Archive, Some(store), _) => accept_archive(store),
+            (StoreKind::Archive, Some(store), _) => accept_with_losses(store),
             (_, Some(store), _) => store.accept(),
             (_, None, _) => {
                 let sentence =
@@ -187,23 +209,25 @@ impl StoreName {
             Self::Archive => "Check the holds in `ward archive stats`, and restart the gateway.",
             Self::State => "The gateway's fault ends within seconds.",
             Self::Audit => "`ward audit verify` still reports the lost records.",
-            Self::Backups => "Check that `ward cluster status` shows a new backup.",
+            Self::Backups => {
+                "Every former target is a fault from now on. If each node has its own folder, copy \
+                 the file .backups-*.id to the others.\n\
+                 Check that `ward cluster status` shows a new backup."
+            }
             Self::Collector => "Restart the collector.",
         }
     }
 }
 
-#[derive(Serialize)]
-struct AcceptedView {
-    accepted: String,
-    #[serde(skip)]
-    next: &'static str,
-}
+fn accept_with_losses(store: &KnownStore) -> io::Result<()> {
+    accept_archive(store)?;
 
-impl Output for AcceptedView {
-    fn text(&self) -> String {
-        format!("The store `{}` is accepted. {}\n", self.accepted, self.next)
+    for name in accept_losses(&store.dir)? {
+        print_note(format_args!(
+            "warning: {name} is given up: rewraps ignore its data keys"
+        ));
     }
+    Ok(())
 }
 
 fn invalid(error: impl std::error::Error + 'static) -> Failure {
