@@ -37,10 +37,10 @@ fn a_short_soak_loses_nothing_and_reports_growth_as_unknown() {
 
 #[test]
 #[ignore = "ci: real processes"]
-fn a_steady_soak_samples_every_kind_of_process() {
+fn a_constant_soak_samples_every_kind_of_process() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let out = dir.path().join("out");
-    let report = soak::run(WARD.as_ref(), dir.path(), Workload::Steady, TIME, &out);
+    let report = soak::run(WARD.as_ref(), dir.path(), Workload::Constant, TIME, &out);
     assert!(report.problems.is_empty(), "{report}");
 
     let samples = fs::read_to_string(out.join("samples.csv")).expect("it was written");

@@ -151,9 +151,10 @@ impl AuditCopier {
         open: &AuditFile,
         is_expired: &dyn Fn(u64) -> bool,
     ) -> io::Result<()> {
-        let is_current = |it: &Progress| {
-            let is_idle = it.file.bytes == open.bytes;
-            it.file.name == open.name && it.file.bytes > 0 && (is_idle || it.is_in(own))
+        let is_current = |progress: &Progress| {
+            let file = &progress.file;
+            let is_idle = file.bytes == open.bytes;
+            file.name == open.name && file.bytes > 0 && (is_idle || progress.is_in(own))
         };
         let mut progress = match self.progress.take().filter(is_current) {
             Some(progress) => progress,

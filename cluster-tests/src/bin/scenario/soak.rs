@@ -12,7 +12,7 @@ pub(super) struct Arguments {
     seconds: u64,
     /// A light load without rotations, and a tight bound for the anonymous memory of each process.
     #[arg(long)]
-    steady: bool,
+    constant: bool,
     /// The folder for samples.csv and the plots.
     #[arg(long, default_value = "target/soak")]
     out: PathBuf,
@@ -20,8 +20,8 @@ pub(super) struct Arguments {
 
 pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
     let Arguments { seconds, out, .. } = arguments;
-    let workload = if arguments.steady {
-        Workload::Steady
+    let workload = if arguments.constant {
+        Workload::Constant
     } else {
         Workload::Mixed
     };

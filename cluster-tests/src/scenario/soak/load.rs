@@ -63,12 +63,12 @@ pub(super) fn mixed<'a>(
 }
 
 /// Messages, an application's calls and an open console. Nothing here causes a snapshot.
-pub(super) fn steady<'a>(
+pub(super) fn constant<'a>(
     clients: &'a Clients,
     ports: [SocketAddr; 4],
     traffic: &'a Traffic,
 ) -> Vec<Load<'a>> {
-    let encryption = Load::new("agent-encrypt", STEADY_PERIOD, move |_| {
+    let encryption = Load::new("agent-encrypt", CONSTANT_PERIOD, move |_| {
         let response = clients.agent.encrypt();
         if !response.starts_with("HTTP/1.1 200") {
             return Err(response.into());
@@ -84,7 +84,7 @@ pub(super) fn steady<'a>(
         Ok(())
     });
 
-    let mut loads = messages(ports, traffic, STEADY_PERIOD);
+    let mut loads = messages(ports, traffic, CONSTANT_PERIOD);
     loads.extend([encryption, overview]);
     loads
 }
@@ -189,7 +189,7 @@ fn command(stack: &Stack, arguments: &[&str]) -> CallResult {
 pub(super) const DEVICES: [&str; 4] = ["mon-1", "mon-2", "lab-1", "lab-2"];
 const KEY: &str = "soak";
 const CALL_PERIOD: Duration = Duration::from_millis(200);
-const STEADY_PERIOD: Duration = Duration::from_secs(1);
+const CONSTANT_PERIOD: Duration = Duration::from_secs(1);
 const QUERY_PERIOD: Duration = Duration::from_secs(15);
 const KEY_PERIOD: Duration = Duration::from_mins(1);
 const ROOT_KEY_PERIOD: Duration = Duration::from_mins(10);

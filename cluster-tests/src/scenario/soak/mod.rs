@@ -31,7 +31,7 @@ pub enum Workload {
     Mixed,
     /// One message and call a second, with an agent and a console. It has no rotations, because
     /// their snapshots free memory and so hide its growth.
-    Steady,
+    Constant,
 }
 
 pub struct Report {
@@ -60,13 +60,13 @@ pub fn run(ward: &Path, dir: &Path, workload: Workload, time: Duration, out: &Pa
             let interval = (time / SAMPLES).max(INTERVAL_MIN);
             apply(loads, time, interval, &mut sampler)
         }
-        Workload::Steady => {
+        Workload::Constant => {
             let clients = Clients::start(ward, &stack, dir);
             sampler.include(clients.processes());
             sampler.include([("up".to_owned(), stack.supervisor_pid())]);
 
-            let loads = load::steady(&clients, ports, &traffic);
-            apply(loads, time, STEADY_INTERVAL, &mut sampler)
+            let loads = load::constant(&clients, ports, &traffic);
+            apply(loads, time, CONSTANT_INTERVAL, &mut sampler)
         }
     };
     let series = sampler.into_series();
@@ -91,7 +91,7 @@ impl Workload {
     fn memory(self) -> Memory {
         match self {
             Self::Mixed => Memory::Resident,
-            Self::Steady => Memory::Anonymous,
+            Self::Constant => Memory::Anonymous,
         }
     }
 }
@@ -202,5 +202,5 @@ fn unexpected_output(
 /// Of a run of any length: a slope takes time by the square of their number.
 const SAMPLES: u32 = 720;
 const INTERVAL_MIN: Duration = Duration::from_millis(500);
-const STEADY_INTERVAL: Duration = Duration::from_mins(1);
+const CONSTANT_INTERVAL: Duration = Duration::from_mins(1);
 const FAILURES_MAX: usize = 20;
