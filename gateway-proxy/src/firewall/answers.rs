@@ -161,12 +161,17 @@ impl AnswerRules {
             }
         }
 
+        let permitted: RuleSet = service.devices.iter().flat_map(rules_of).collect();
+        let current = used.iter().flat_map(|it| rules_for(it.address.into()));
+        let former = used
+            .iter()
+            .flat_map(|source| &source.former_addresses)
+            .flat_map(|address| rules_for((*address).into()))
+            .filter(|rule| permitted.covers(rule));
+
         Self {
-            permitted: service.devices.iter().flat_map(rules_of).collect(),
-            used: used
-                .iter()
-                .flat_map(|it| rules_for(it.address.into()))
-                .collect(),
+            used: current.chain(former).collect(),
+            permitted,
             declared: declared.flat_map(rules_of).filter(is_single).collect(),
             udp_ports: BTreeSet::from_iter(is_udp.then_some(port)),
             device_ports,
@@ -209,8 +214,10 @@ mod tests {
     fn rules(upstream: &str, from: &str, listen: &str) -> [String; 3] {
         let dir = tempfile::tempdir().unwrap();
         let used = r#"{"lab/mon-1": {"upstream": "lab.test:4100", "address": "10.1.0.2",
+            "former_addresses": ["10.1.1.8", "10.1.1.20"],
             "servers": ["10.3.0.7", "fd00::7"], "ports": [4100]}}"#;
         std::fs::write(used_sources::path(dir.path()), used).unwrap();
+        used_sources::forget(dir.path(), &[[10, 1, 1, 20].into()]).unwrap();
 
         let settings = format!(
             "id = 'core'\nrole = 'core'\nidentity_dir = 'i'\nstate_dir = {:?}\n\
@@ -249,6 +256,13 @@ mod tests {
 
         pruned.retain_addresses(&former, &[[10, 1, 0, 3].into()]);
         assert_eq!(pruned.used, set(&["10.1.0.2/32"]));
+    }
+
+    #[test]
+    fn a_former_address_that_only_the_gateway_has_seen_counts_until_it_is_freed() {
+        let [_, used, _] = rules("lab.test:4100", "10.1.0.0/23", "10.3.0.7:4100");
+        assert!(used.contains("10.1.1.8/32"), "{used}");
+        assert!(!used.contains("10.1.1.20/32"), "{used}");
     }
 
     #[test]

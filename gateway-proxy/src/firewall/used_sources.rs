@@ -26,11 +26,27 @@ pub(crate) struct UsedSource {
     /// As the service named it.
     upstream: String,
     pub(crate) address: IpAddr,
+    /// Servers may still send to these, and the process for the rules may not have seen them. The
+    /// newest last.
+    #[serde(default)]
+    pub(crate) former_addresses: Vec<IpAddr>,
     /// The newest last.
     pub(crate) servers: Vec<IpAddr>,
     /// UDP ports of the device that may be fixed: those of its first sessions, and those at which
     /// it only receives.
     pub(crate) ports: BTreeSet<u16>,
+}
+
+impl UsedSource {
+    fn inherit_addresses(&mut self, former: &Self) {
+        let inherited = former.former_addresses.iter().chain([&former.address]);
+        for address in inherited.rev() {
+            let is_known = *address == self.address || self.former_addresses.contains(address);
+            if !is_known && self.former_addresses.len() < FORMER_ADDRESSES_MAX {
+                self.former_addresses.insert(0, *address);
+            }
+        }
+    }
 }
 
 impl UsedSources {
@@ -58,6 +74,7 @@ pub(crate) fn add(device: &DeviceId, service: &Service, source: SocketAddr, serv
     let new = UsedSource {
         upstream: service.upstream.to_string(),
         address: source.ip(),
+        former_addresses: Vec::new(),
         servers: Vec::new(),
         ports: BTreeSet::new(),
     };
@@ -70,7 +87,8 @@ pub(crate) fn add(device: &DeviceId, service: &Service, source: SocketAddr, serv
         .entry(key(device, &service.name))
         .or_insert_with(|| new.clone());
     if (&used.upstream, used.address) != (&new.upstream, new.address) {
-        *used = new;
+        let former = std::mem::replace(used, new);
+        used.inherit_addresses(&former);
     }
 
     // The sessions of the answer ports may come before the device's own.
@@ -111,8 +129,11 @@ pub(crate) fn save(state_dir: &Path) -> io::Result<()> {
         all.0.pop_first();
     }
 
-    let of_process = of_process().clone();
-    for (key, mut used) in of_process {
+    for (key, mut used) in take_for_file() {
+        if let Some(former) = all.0.get(&key) {
+            used.inherit_addresses(former);
+        }
+
         // After a restart, servers still send to the ports of the former sessions.
         if let Some(former) = all.0.get(&key).filter(|it| it.address == used.address) {
             let free = PORTS_MAX.saturating_sub(used.ports.len());
@@ -122,9 +143,35 @@ pub(crate) fn save(state_dir: &Path) -> io::Result<()> {
         all.0.insert(key, used);
     }
 
-    // Whoever may read the settings may print the rules.
-    let written = sys::file::write_atomic(&path(state_dir), &serde_json::to_vec(&all)?, 0o644);
-    written.inspect_err(|_| CHANGED.notify_one())
+    write(state_dir, &all).inspect_err(|_| CHANGED.notify_one())
+}
+
+/// Former addresses then stay only in the file, where [`forget`] can remove them.
+fn take_for_file() -> BTreeMap<String, UsedSource> {
+    let mut all = of_process();
+    let taken = all.clone();
+    for used in all.values_mut() {
+        used.former_addresses.clear();
+    }
+    taken
+}
+
+/// Removes former addresses of devices from the file.
+pub fn forget(state_dir: &Path, freed: &[IpAddr]) -> io::Result<()> {
+    let mut all = UsedSources::load(state_dir);
+    if freed.is_empty() || all.0.is_empty() {
+        return Ok(());
+    }
+
+    for used in all.0.values_mut() {
+        used.former_addresses.retain(|it| !freed.contains(it));
+    }
+    write(state_dir, &all)
+}
+
+/// Whoever may read the settings may print the rules.
+fn write(state_dir: &Path, all: &UsedSources) -> io::Result<()> {
+    sys::file::write_atomic(&path(state_dir), &serde_json::to_vec(all)?, 0o644)
 }
 
 fn key(device: &DeviceId, service: &ServiceName) -> String {
@@ -139,4 +186,5 @@ fn of_process() -> MutexGuard<'static, BTreeMap<String, UsedSource>> {
 static CHANGED: Notify = Notify::const_new();
 
 const SOURCES_MAX: usize = 2 * ROUTES_MAX;
+const FORMER_ADDRESSES_MAX: usize = 8;
 const PORTS_MAX: usize = 2 * ANSWER_PORTS_MAX;

@@ -22,7 +22,7 @@ use super::{known_sources, now_ms, poll_batch};
 use crate::drain::Drain;
 use crate::limits::{
     ANSWER_PORT_TIMEOUT, DATAGRAM_BYTES_MAX, POLL_STEPS_MAX, REFUSAL_LINES_MAX,
-    UDP_REOPEN_PAUSE_MS, UDP_TICK,
+    UDP_IDLE_TIMEOUT_MS, UDP_REOPEN_PAUSE_MS, UDP_TICK,
 };
 
 /// Its sessions end when it is dropped.
@@ -246,8 +246,13 @@ impl Port {
                 continue;
             };
 
-            let known = latest.get(&route.device).map(|it| it.source.ip());
-            let has_session = known == Some(ip) || sessions.contains_key(&source);
+            // A source that the device has used lately is more certain than any file.
+            let is_current = |session: &LatestSession| {
+                let entry = sessions.get(&session.source);
+                session.source.ip() == ip || entry.is_some_and(Entry::is_active)
+            };
+            let has_session =
+                latest.get(&route.device).is_some_and(is_current) || sessions.contains_key(&source);
             if !has_session && !router.may_be_reassigned(ip) {
                 latest.insert(route.device, LatestSession::new(source, None, true));
             }
@@ -385,6 +390,10 @@ impl SessionRoute {
 }
 
 impl Entry {
+    fn is_active(&self) -> bool {
+        self.received_ms != 0 && now_ms() < self.received_ms + UDP_IDLE_TIMEOUT_MS
+    }
+
     /// A source whose flows are refused gets one attempt a second, and not one for each datagram.
     fn may_reopen(&self, now_ms: u64) -> bool {
         now_ms >= self.opened_ms + UDP_REOPEN_PAUSE_MS
@@ -413,7 +422,6 @@ mod tests {
     use std::cell::{Cell, RefCell};
 
     use super::*;
-    use crate::limits::UDP_IDLE_TIMEOUT_MS;
 
     #[derive(Default)]
     struct OneRoute {
@@ -523,6 +531,10 @@ mod tests {
             port.renew_persistent(&router, later_ms);
             later_ms
         };
+
+        // From before the device has moved.
+        known_sources::offer(port.address(), ([192, 0, 2, 65], 6_000).into());
+        port.exchange_sources(&router);
 
         router.answer(true);
         let at_ms = pause();

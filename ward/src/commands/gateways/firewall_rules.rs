@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::Args;
-use gateway_proxy::firewall::Rule;
+use gateway_proxy::firewall::{Rule, used_sources};
 use serde::Serialize;
 
 use crate::error::Failure;
@@ -58,6 +58,9 @@ pub(crate) fn run(arguments: &RulesArguments, format: Format) -> Result<(), Fail
         let mut loader = Loader::new(&file, arguments.out.clone());
         let _lock = loader.lock();
         let rules = required_rules(&file, arguments.closed)?;
+        used_sources::forget(&file.state_dir, &arguments.free)
+            .map_err(|error| Failure::io("cannot rewrite used-sources.json", &error))?;
+
         let removed = loader.prune(&rules, required_answers(&file), &arguments.free)?;
         return print(format, &PrunedView { removed });
     }
