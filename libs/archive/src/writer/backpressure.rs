@@ -231,7 +231,7 @@ impl Backpressure {
     }
 
     /// Whether the archive's thread was not seen for so long that there is nothing to wait for.
-    pub(super) fn is_stalled(&self) -> bool {
+    pub(crate) fn is_stalled(&self) -> bool {
         self.unseen_for() >= PACE_TIMEOUT
     }
 

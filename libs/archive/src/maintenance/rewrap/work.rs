@@ -103,9 +103,13 @@ impl<K: Kms> RewrapWorker<K> {
     }
 
     fn count_and_report(&mut self, now: Instant) {
+        // What waits for the disk is sealed already, and its data keys are in no side-car yet.
+        let segments = self.key_index.segments();
+        let is_stalled = segments.is_some_and(|it| it.backpressure().is_stalled());
+
         for job in self.jobs.values_mut() {
             let RunningRewrap { key_id, target, .. } = job.request;
-            let holds_older = self.kms.holds_older(key_id, target);
+            let holds_older = is_stalled || self.kms.holds_older(key_id, target);
             job.note_leases(holds_older, now, self.delays.settle);
         }
         let kms = &self.kms;
