@@ -32,6 +32,7 @@ impl Buffer {
     }
 
     /// Gives the buffer's memory back to the thread, if it is empty.
+    #[inline]
     pub fn release_if_empty(&mut self) {
         if self.is_empty() && !self.bytes.is_empty() {
             let mut buffer = std::mem::take(self);
@@ -44,6 +45,7 @@ impl Buffer {
         }
     }
 
+    #[inline]
     pub fn filled(&self) -> &[u8] {
         &self.bytes[self.start..self.end]
     }
@@ -82,6 +84,7 @@ impl Buffer {
     }
 
     /// Counts bytes that were written into [`spare_capacity`](Self::spare_capacity).
+    #[inline]
     pub fn advance(&mut self, count: usize) {
         assert!(
             count <= self.bytes.len() - self.end,
@@ -95,6 +98,7 @@ impl Buffer {
         self.advance(bytes.len());
     }
 
+    #[inline]
     pub fn consume(&mut self, count: usize) {
         assert!(count <= self.len(), "more than there is");
         self.start += count;

@@ -59,6 +59,7 @@ impl Budget {
         }
     }
 
+    #[inline]
     fn left(&self) -> usize {
         let limit = self.limit.load(Ordering::Relaxed);
         limit.saturating_sub(self.taken.bytes())
@@ -75,6 +76,7 @@ impl Budget {
 }
 
 impl MemoryUsage {
+    #[inline]
     pub(crate) fn bytes(&self) -> usize {
         self.0.load(Ordering::Relaxed)
     }
@@ -94,6 +96,7 @@ impl MemoryReservation {
     }
 
     /// How much more it may take.
+    #[inline]
     pub(crate) fn available(&self) -> usize {
         // Other threads take at the same moment: by a read of each it may be too much.
         let left = self.budget.left();
@@ -115,6 +118,7 @@ impl MemoryReservation {
         is_there
     }
 
+    #[inline]
     pub(crate) fn resize(&mut self, bytes: usize) {
         if bytes != self.bytes {
             self.device.change(self.bytes, bytes);

@@ -163,6 +163,7 @@ impl Flow<'_> {
     }
 
     /// Counts the memory of this direction. Returns how much waits for the local connection.
+    #[inline]
     pub(super) fn hold_inbound(&mut self) -> usize {
         let flow = self.tunnel.inbox.flow();
         let waiting = flow.map_or(0, |flow| flow.data.len());

@@ -295,7 +295,9 @@ impl Tap for CountingTap {
             live.log_opened();
         }
         let counter = self.counters.of(self.direction);
-        counter.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        // Only this tap writes it, so it needs no atomic addition.
+        let total = counter.load(Ordering::Relaxed) + bytes.len() as u64;
+        counter.store(total, Ordering::Relaxed);
         self.tap.record(bytes);
         self.sampler
             .take_if(|sampler| !sampler.read(&self.counters, self.direction, bytes));

@@ -216,6 +216,7 @@ impl Flow<'_> {
     }
 
     /// Counts the memory of this direction.
+    #[inline]
     pub(super) fn hold_outbound(&mut self) {
         let held = self.outbound.replay.held() + self.tunnel.unsent();
         self.outbound.memory.resize(held);
@@ -308,6 +309,14 @@ fn poll_receive_blocks(
     most: usize,
     mode: ReadMode,
 ) -> Poll<io::Result<usize>> {
+    // Most polls are for a message, or find nothing: they need no list of blocks.
+    if buffer.len() <= RECORD_PLAINTEXT_BYTES && most > 0 {
+        let payload = &mut buffer[FRAME_HEADER_BYTES..];
+        let capacity = most.min(payload.len());
+        let only = IoSliceMut::new(&mut payload[..capacity]);
+        return local.poll_receive_vectored(context, &mut [only], mode);
+    }
+
     let mut left = most;
     let mut slices: [IoSliceMut<'_>; BLOCKS_MAX] =
         std::array::from_fn(|_| IoSliceMut::new(&mut []));
@@ -376,9 +385,9 @@ mod tests {
         while unread(&mut local).await < sent.len() {
             tokio::task::yield_now().await;
         }
-        let mut buffer = vec![0; READ_SIZES[2]];
         let mut read = Vec::new();
-        for most in [5, 17_000, usize::MAX] {
+        for (size, most) in [(0, 5), (2, 5), (2, 17_000), (2, usize::MAX)] {
+            let mut buffer = vec![0; READ_SIZES[size]];
             let count = std::future::poll_fn(|context| {
                 poll_receive_blocks(&mut local, context, &mut buffer, most, ReadMode::WhenReady)
             });

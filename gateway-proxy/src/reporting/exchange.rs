@@ -20,8 +20,7 @@ static EXCESS_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 pub(super) struct ExchangeTap {
     reader: ExchangeReader,
-    /// The hashes of the kinds that were reported.
-    kinds: Vec<u64>,
+    kinds: ReportedKinds,
     /// What the reader holds beyond a usual header.
     excess_bytes: usize,
 }
@@ -30,7 +29,7 @@ impl ExchangeTap {
     pub(super) fn new(reader: ExchangeReader) -> Self {
         Self {
             reader,
-            kinds: Vec::new(),
+            kinds: ReportedKinds::default(),
             excess_bytes: 0,
         }
     }
@@ -42,7 +41,7 @@ impl ExchangeTap {
         let mut was_answered = [false; 2];
         let mut found = |event: ExchangeEvent<'_>| {
             let purpose = match event {
-                ExchangeEvent::Kind(kind) => return report_kind(&mut self.kinds, flow, kind),
+                ExchangeEvent::Kind(kind) => return self.kinds.report(flow, kind),
                 ExchangeEvent::Accepted(purpose) => {
                     flow.acceptances[purpose as usize].fetch_add(1, Ordering::Relaxed);
                     purpose
@@ -88,11 +87,25 @@ impl Drop for ExchangeTap {
     }
 }
 
-fn report_kind(reported: &mut Vec<u64>, flow: &Arc<FlowCounters>, kind: &str) {
-    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(kind);
-    let is_new = reported.len() < MESSAGE_KINDS_MAX && !reported.contains(&hash);
-    if is_new && push(Observation::Kind(Arc::clone(flow), kind.into())) {
-        reported.push(hash);
+#[derive(Default)]
+struct ReportedKinds {
+    hashes: Vec<u64>,
+    /// The last one that came again. Most flows repeat one kind, which then needs no hash.
+    repeated: Option<String>,
+}
+
+impl ReportedKinds {
+    fn report(&mut self, flow: &Arc<FlowCounters>, kind: &str) {
+        if self.repeated.as_deref() == Some(kind) || self.hashes.len() >= MESSAGE_KINDS_MAX {
+            return;
+        }
+
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(kind);
+        if self.hashes.contains(&hash) {
+            kind.clone_into(self.repeated.get_or_insert_default());
+        } else if push(Observation::Kind(Arc::clone(flow), kind.into())) {
+            self.hashes.push(hash);
+        }
     }
 }
 
