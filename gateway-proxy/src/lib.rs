@@ -41,6 +41,7 @@
 //! * Which core gateway is used: `edge/core_selector.rs`; their priorities: `config/cores.rs`
 //! * Whether a core gateway answers, and its rank for the next flow: `edge/core_health.rs`
 //! * Which services a core gateway has: `core/services.rs`
+//! * When a flow moves to another thread: `flow/migration.rs`; to which one: `threads.rs`
 //! * Idle tunnels: `edge/pool.rs`
 //! * The tunnel's frames, which `../TUNNEL.md` specifies: `tunnel/frame.rs`
 //! * The certificates of devices in the tunnel: `edge/device_certificates.rs`
@@ -99,6 +100,7 @@ pub mod socket;
 mod state_file;
 pub mod stores;
 mod telemetry;
+mod threads;
 pub mod timeouts;
 pub mod tunnel;
 pub mod undone;

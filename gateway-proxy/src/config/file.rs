@@ -72,7 +72,7 @@ pub struct ConfigFile {
     pub archive: Option<Archive>,
     /// Where the gateway reports what it observes. Without this table it observes nothing.
     pub collector: Option<Collector>,
-    /// Threads that forward data; by default one for each CPU core.
+    /// Threads for messages, and as many for large transfers; by default one for each CPU core.
     pub threads: Option<usize>,
     /// How long connections may go on when the gateway stops, 0 to 86400; default 5.
     pub drain_seconds: Option<u64>,

@@ -138,7 +138,7 @@ pub async fn serve(shared: CoreContext, listener: Listener, drain: Drain) {
         let established = Box::pin(established);
         // The task's owner is the runtime: it ends with its tunnel, or when the runtime is dropped
         // at the end of a drain.
-        sys::task::spawn_connection("tunnel", async move {
+        sys::task::spawn_movable("tunnel", async move {
             let Some((tunnel, certificate)) = established.await else {
                 return;
             };

@@ -13,6 +13,7 @@ use super::forward::ForwardToCore;
 use super::{EdgeContext, report};
 use crate::config::Route;
 use crate::drain::Drain;
+use crate::flow::rare_event;
 use crate::socket::listener::{self, IncomingConnection, Listener};
 use crate::socket::tls::device::DeviceTlsAcceptor;
 
@@ -81,15 +82,15 @@ fn dispatcher(
         // The task's owner is the runtime: it ends with its flow, or when the runtime is dropped
         // at the end of a drain, which resets the connection.
         if let Some(tracked) = tracked {
-            sys::task::spawn_connection("flow", async move {
+            sys::task::spawn_movable("flow", async move {
                 tokio::select! {
                     () = forward.serve(connection) => {}
-                    () = tracked.expire_after_move() => {}
+                    () = rare_event(tracked.expire_after_move()) => {}
                 }
                 drop(task);
             });
         } else {
-            sys::task::spawn_connection("flow", async move {
+            sys::task::spawn_movable("flow", async move {
                 forward.serve(connection).await;
                 drop(task);
             });

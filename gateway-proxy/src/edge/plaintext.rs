@@ -12,6 +12,7 @@ use std::io::{self, IoSliceMut};
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::pin::pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use archive::tap::{FlowTaps, Tap};
@@ -148,9 +149,11 @@ async fn pump(
 ) -> FlowEnd {
     let mut device = device.stream();
     let mut server = server.stream();
+    let device_tcp = Arc::clone(device.tcp());
+    let server_tcp = Arc::clone(server.tcp());
     // Resets must be seen also while a lane does not read, because its other side is stalled.
-    let mut device_fails = pin!(socket::failed(device.tcp()));
-    let mut server_fails = pin!(socket::failed(server.tcp()));
+    let mut device_fails = pin!(socket::failed(&device_tcp));
+    let mut server_fails = pin!(socket::failed(&server_tcp));
     let forwarding = poll_fn(|context| {
         let [to_service, to_device] = &mut *directions;
         let sent = match to_service.poll(&mut device, &mut server, guard, context) {
@@ -245,16 +248,16 @@ impl CopyDirection {
     ) -> Option<DenyReason> {
         let mut from = from.stream();
         let mut to = to.stream();
-        let tcp = to.tcp();
+        let tcp = Arc::clone(to.tcp());
         let passed = async {
             poll_fn(|context| self.poll_rest(&mut from, &mut to, guard, context)).await;
-            acknowledged(tcp).await;
+            acknowledged(&tcp).await;
         };
         tokio::select! {
             biased;
             denied = guard.stopped() => return Some(denied),
             () = passed => {}
-            () = stalled(tcp, stall_limit) => {}
+            () = stalled(&tcp, stall_limit) => {}
         }
         None
     }

@@ -85,7 +85,7 @@ pub(super) async fn offer(
                     works: false,
                 };
                 // Owned by the runtime; ends with its tunnel, and a pause when that has failed.
-                sys::task::spawn_connection("offered tunnel", offered.run(tunnel, slot));
+                sys::task::spawn_movable("offered tunnel", offered.run(tunnel, slot));
             }
             Err(error) => {
                 // The slot stays in use meanwhile: no other thread tries any sooner.

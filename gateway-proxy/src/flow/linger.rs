@@ -161,15 +161,15 @@ impl Flow<'_> {
 
     /// Writes what came out of the tunnel, and waits until the local peer has it.
     async fn write_rest(&mut self, ending: FlowEnd) -> FlowEnd {
-        let tcp = self.local.tcp();
+        let tcp = Arc::clone(self.local.tcp());
         let stall_limit = ending.stall_limit();
         let delivered = self.deliver_received(ending.reads_on(), stall_limit).await;
         if let Ok(Delivery::Stalled) = delivered {
             return ending;
         }
         tokio::select! {
-            () = acknowledged(tcp) => {}
-            () = stalled(tcp, stall_limit) => {}
+            () = acknowledged(&tcp) => {}
+            () = stalled(&tcp, stall_limit) => {}
         }
         match delivered {
             Ok(Delivery::Aborted(reason)) => FlowEnd::Aborted(reason),
@@ -184,12 +184,12 @@ impl Flow<'_> {
         reads_on: bool,
         stall_limit: StallLimit,
     ) -> Result<Delivery, FlowEnd> {
-        let tcp = self.local.tcp();
+        let tcp = Arc::clone(self.local.tcp());
         loop {
             tokio::select! {
                 biased;
                 () = poll_fn(|context| self.poll_capacity(context)) => {}
-                error = socket::failed(tcp) => return Err(FlowEnd::LocalLost(error)),
+                error = socket::failed(&tcp) => return Err(FlowEnd::LocalLost(error)),
             }
             let written = poll_fn(|context| match self.write_waiting(context) {
                 Ok(written) => written.map(Ok),
@@ -198,7 +198,7 @@ impl Flow<'_> {
             tokio::select! {
                 biased;
                 written = written => written?,
-                () = stalled(tcp, stall_limit) => return Ok(Delivery::Stalled),
+                () = stalled(&tcp, stall_limit) => return Ok(Delivery::Stalled),
             }
             if let Err(FlowEnd::Aborted(reason)) = self.check_abort() {
                 return Ok(Delivery::Aborted(reason));

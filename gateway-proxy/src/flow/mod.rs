@@ -22,6 +22,7 @@ mod ending;
 mod linger;
 mod liveness;
 pub(crate) mod loops;
+mod migration;
 mod rare_events;
 mod receive;
 pub(crate) mod registry;
@@ -43,12 +44,14 @@ use archive::tap::FlowTaps;
 pub use ending::{FlowEnd, FlowResult};
 pub(crate) use ending::{LocalSide, TunnelReuse};
 use futures::future::Either;
+pub(crate) use rare_events::rare_event;
 use replay::ReplayBuffer;
 pub(crate) use resume::{NextTunnel, ResumedTunnel, TunnelSource};
 use sys::tcp::Progress;
 
 use self::datagrams::DatagramFlow;
 use self::liveness::Heartbeat;
+use self::migration::{Classifier, Migration};
 use self::rare_events::{PendingSince, RareEvents, Timer};
 use self::receive::ReceiveHalf;
 use self::send::SendHalf;
@@ -60,6 +63,7 @@ use crate::memory::MemoryReservation;
 use crate::socket::linger::StallLimit;
 use crate::socket::{self, LocalConnection, LocalStream, ReadMode};
 use crate::telemetry;
+use crate::threads::ThreadKind;
 use crate::tunnel::frame::FlowNumber;
 use crate::tunnel::receive::{OpenResponse, ProtocolViolation};
 use crate::tunnel::{Tunnel, TunnelError};
@@ -102,6 +106,8 @@ struct Flow<'a> {
     inbound: ReceiveHalf,
     /// Everything but bytes is polled through this.
     events: RareEvents,
+    classifier: Classifier,
+    migration: Option<Migration>,
     /// Both sides keep what they send until it is delivered.
     replays: bool,
     /// It is not on the tunnel any more that it began on.
@@ -168,18 +174,19 @@ pub(crate) fn run_answered(
 
 async fn run(mut flow: Box<Flow<'_>>, next_tunnel: &mut dyn TunnelSource) -> FlowResult {
     let ending = loop {
-        let ending = flow.pump(next_tunnel).await;
-        let FlowEnd::TunnelLost(lost) = ending else {
-            break ending;
-        };
+        let interruption = flow.pump(next_tunnel).await;
+        // The usual end needs no allocation.
+        if let Err(FlowEnd::Finished) = interruption {
+            break FlowEnd::Finished;
+        }
         // Boxed: a flow's task would otherwise reserve memory for it as long as the flow lasts.
-        if let Err(ending) = Box::pin(flow.rejoin(next_tunnel, lost)).await {
+        if let Err(ending) = Box::pin(flow.continue_after(next_tunnel, interruption)).await {
             break ending;
         }
     };
-    let ending = if ending.may_linger() {
+    let ending = if ending.may_linger() || flow.migration.is_some() {
         // Boxed, as above.
-        Box::pin(flow.linger(ending)).await
+        Box::pin(flow.finish(ending)).await
     } else {
         ending
     };
@@ -210,6 +217,8 @@ impl<'a> Flow<'a> {
             outbound: SendHalf::new(outbound, ReplayBuffer::new(replay_bytes), sending),
             inbound: ReceiveHalf::new(inbound, replay_bytes, waiting),
             events: RareEvents::default(),
+            classifier: Classifier::default(),
+            migration: None,
             replays: replay_bytes > 0,
             moved: false,
             unanswered: None,
@@ -238,35 +247,38 @@ impl<'a> Flow<'a> {
 }
 
 impl Flow<'_> {
-    /// Moves bytes until the flow ends, or its tunnel does.
-    async fn pump(&mut self, next_tunnel: &mut dyn TunnelSource) -> FlowEnd {
-        let local_tcp = self.local.tcp();
+    /// Moves bytes until the flow ends, or its tunnel does, or it needs another thread.
+    async fn pump(&mut self, next_tunnel: &mut dyn TunnelSource) -> Result<ThreadKind, FlowEnd> {
+        let local_tcp = Arc::clone(self.local.tcp());
         let tunnel_tcp = Arc::clone(self.tunnel.tcp());
         // Resets must be noticed also while a direction does not read, because its other side is
         // stalled.
-        let mut local_fails = pin!(socket::failed(local_tcp));
+        let mut local_fails = pin!(socket::failed(&local_tcp));
         let mut tunnel_fails = pin!(socket::failed(&tunnel_tcp));
         let [mut order, mut call, mut local, mut tunnel] = <[PendingSince; 4]>::default();
-        std::future::poll_fn(|context| {
+        std::future::poll_fn(move |context| {
             // Before anything is forwarded: an order does not wait for a flow that is busy.
             let stopped = |context: &mut Context<'_>| self.guard.poll_stopped(context);
             if let Poll::Ready(denied) = self.events.poll(context, &mut order, stopped) {
-                return Poll::Ready(FlowEnd::Revoked(denied));
+                return Poll::Ready(Err(FlowEnd::Revoked(denied)));
             }
             let called = self.events.poll(context, &mut call, |context| {
                 next_tunnel.poll_called(context, &self.outbound.replay.resumable())
             });
             if called.is_ready() {
-                return Poll::Ready(self.tunnel_lost(context, TunnelError::Ended));
+                return Poll::Ready(Err(self.tunnel_lost(context, TunnelError::Ended)));
             }
-            match self.poll(context) {
-                Ok(CopyState::Waits) => self.poll_memory(context),
-                Ok(CopyState::Again) => {
-                    sys::task::wake_after_others(context);
-                    return Poll::Pending;
-                }
-                Err(ending) => return Poll::Ready(ending),
+
+            let state = self.poll(context)?;
+            if let Some(kind) = self.classify(context) {
+                return Poll::Ready(Ok(kind));
             }
+            if state == CopyState::Again {
+                sys::task::wake_after_others(context);
+                return Poll::Pending;
+            }
+            self.poll_memory(context);
+
             // What could be moved was moved above, so that bytes sent just before a reset still
             // arrive, as they would on a direct connection.
             let failed = |context: &mut Context<'_>| local_fails.as_mut().poll(context);
@@ -274,19 +286,42 @@ impl Flow<'_> {
                 && !self.has_unread_before_answer()
                 && let Poll::Ready(error) = self.events.poll(context, &mut local, failed)
             {
-                return Poll::Ready(FlowEnd::LocalLost(error));
+                return Poll::Ready(Err(FlowEnd::LocalLost(error)));
             }
             let failed = |context: &mut Context<'_>| tunnel_fails.as_mut().poll(context);
             if let Poll::Ready(error) = self.events.poll(context, &mut tunnel, failed) {
                 let lost = TunnelError::Connection(error);
-                return Poll::Ready(self.tunnel_lost(context, lost));
+                return Poll::Ready(Err(self.tunnel_lost(context, lost)));
             }
             if let Poll::Ready(ending) = self.poll_liveness(context) {
-                return Poll::Ready(ending);
+                return Poll::Ready(Err(ending));
             }
-            self.poll_answer_timeout(context)
+            self.poll_answer_timeout(context).map(Err)
         })
         .await
+    }
+
+    /// Continues on another thread or tunnel, unless the flow has ended.
+    async fn continue_after(
+        &mut self,
+        next_tunnel: &mut dyn TunnelSource,
+        interruption: Result<ThreadKind, FlowEnd>,
+    ) -> Result<(), FlowEnd> {
+        match interruption {
+            Ok(kind) => self.migrate(kind).await,
+            Err(FlowEnd::TunnelLost(lost)) => self.rejoin(next_tunnel, lost).await?,
+            Err(ending) => return Err(ending),
+        }
+        Ok(())
+    }
+
+    /// Delivers what is left, and returns to the thread that the flow began on.
+    async fn finish(&mut self, mut ending: FlowEnd) -> FlowEnd {
+        if ending.may_linger() {
+            ending = self.linger(ending).await;
+        }
+        self.return_to_origin().await;
+        ending
     }
 
     /// Moves what can be moved. An ending is an `Err`, so that `?` ends the flow.

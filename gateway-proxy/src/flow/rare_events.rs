@@ -33,6 +33,7 @@ pub(super) struct Timer {
 
 impl RareEvents {
     /// Polls a source, unless it was pending and no rare event has woken the task since.
+    #[inline]
     pub(super) fn poll<T>(
         &mut self,
         context: &Context<'_>,
@@ -94,10 +95,21 @@ impl Timer {
         self.pending = PendingSince::default();
     }
 
+    #[inline]
     pub(super) fn poll(&mut self, events: &mut RareEvents, context: &Context<'_>) -> Poll<()> {
         let Self { sleep, pending } = self;
         events.poll(context, pending, |context| sleep.as_mut().poll(context))
     }
+}
+
+/// Wraps a future that shares a task with a flow, so that it is not polled for every message.
+pub(crate) fn rare_event<T>(event: impl Future<Output = T>) -> impl Future<Output = T> {
+    let mut event = Box::pin(event);
+    let mut events = RareEvents::default();
+    let mut pending = PendingSince::default();
+    std::future::poll_fn(move |context| {
+        events.poll(context, &mut pending, |it| event.as_mut().poll(it))
+    })
 }
 
 #[cfg(test)]

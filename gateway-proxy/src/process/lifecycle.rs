@@ -80,7 +80,7 @@ impl GatewayProcess {
         }
         let mut gateway = control_plane::prepare(&config).await?;
         let drain = Drain::default();
-        let watchdog = Watchdog::new(sys::notify::watchdog(), config.threads);
+        let watchdog = Watchdog::new(sys::notify::watchdog(), Workers::total(config.threads));
         let threads = Workers::start(config.threads, &drain, &watchdog)
             .map_err(|error| internal("a data thread cannot be started", error))?;
         let watchdog_task = sys::task::spawn("watchdog", async move {

@@ -1,6 +1,5 @@
-//! The data threads: one current-thread runtime each, all accepting from the same listeners.
-//! A flow lives and dies on one of them; only a server's connection towards a device is handed
-//! over, to the thread that has the tunnel, before anything of it is read.
+//! The data threads: one current-thread runtime each. Those for messages all accept from the same
+//! listeners; those for bulk only run the flows that move to them (ADR 0100).
 //!
 //! What they accept for can be replaced. That goes in two steps: first everything that may fail,
 //! and then each thread goes over between two of its turns.
@@ -9,6 +8,7 @@ use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
+use std::sync::{Arc, RwLock};
 use std::thread::JoinHandle;
 
 use futures::future::join_all;
@@ -26,16 +26,30 @@ use crate::limits::WORKER_UPDATE_TIMEOUT;
 use crate::socket::listener::Listener;
 use crate::socket::udp::PortReader;
 use crate::socket::{BoundListener, Ports};
+use crate::threads::{self, DataThread, ThreadKind};
 
 pub(super) struct Workers {
     stop: watch::Sender<bool>,
+    /// Those that accept.
     threads: Vec<Worker>,
+    /// Of both kinds.
+    handles: Vec<JoinHandle<()>>,
 }
 
 struct Worker {
     runtime: Handle,
     updates: mpsc::Sender<WorkerUpdate>,
-    thread: JoinHandle<()>,
+}
+
+/// What the threads share.
+#[derive(Clone)]
+struct ThreadContext {
+    /// Set once, when all have started.
+    all: watch::Receiver<Vec<Arc<DataThread>>>,
+    stopped: watch::Receiver<bool>,
+    watchdog: Watchdog,
+    /// Each holds it for reading while it runs tasks. Unlike a barrier, a panic releases it.
+    running: Arc<RwLock<()>>,
 }
 
 /// What a thread accepts for from now on.
@@ -59,42 +73,50 @@ struct ThreadListeners {
 }
 
 impl Workers {
-    /// Starts as many threads; nothing is accepted yet.
+    /// How many threads [`start`](Self::start) starts.
+    pub(super) fn total(count: NonZeroUsize) -> NonZeroUsize {
+        count.saturating_add(count.get())
+    }
+
+    /// Starts as many threads of each kind; nothing is accepted yet.
     pub(super) fn start(
         count: NonZeroUsize,
         drain: &Drain,
         watchdog: &Watchdog,
     ) -> io::Result<Self> {
         let (stop, stopped) = watch::channel(false);
-        let mut threads = Vec::with_capacity(count.get());
+        let (started, all) = watch::channel(Vec::new());
+        let context = ThreadContext {
+            all,
+            stopped,
+            watchdog: watchdog.clone(),
+            running: Arc::default(),
+        };
+
+        let mut threads = Vec::new();
+        let mut handles = Vec::new();
+        let mut all = Vec::new();
         for number in 0..count.get() {
-            let runtime = tokio::runtime::Builder::new_current_thread()
-                .enable_all()
-                .build()?;
-            let handle = runtime.handle().clone();
             let (updates, updates_received) = mpsc::channel(1);
             let drain = drain.clone();
-            let mut stopped = stopped.clone();
-            let watchdog = watchdog.clone();
-            let thread = std::thread::Builder::new().name(format!("data-{number}"));
-            let thread = thread.spawn(move || {
-                runtime.block_on(async {
-                    tokio::select! {
-                        () = serve(updates_received, drain) => {}
-                        () = watchdog.count(number) => {}
-                        _ = stopped.wait_for(|&stopped| stopped) => {}
-                    }
-                });
-                // Dropping the runtime drops the flows that are left, which resets their local
-                // connections.
-            })?;
-            threads.push(Worker {
-                runtime: handle,
-                updates,
-                thread,
-            });
+            let work = async move || serve(updates_received, drain).await;
+            let (runtime, handle) = context.spawn(format!("data-{number}"), all.len(), work)?;
+            all.push(DataThread::new(ThreadKind::Messages, runtime.clone()));
+            handles.push(handle);
+            threads.push(Worker { runtime, updates });
+
+            let name = format!("bulk-{number}");
+            let (runtime, handle) = context.spawn(name, all.len(), serve_bulk)?;
+            all.push(DataThread::new(ThreadKind::Bulk, runtime));
+            handles.push(handle);
         }
-        Ok(Self { stop, threads })
+        started.send_replace(all);
+
+        Ok(Self {
+            stop,
+            threads,
+            handles,
+        })
     }
 
     /// Gives each thread descriptors of its own for the listeners, which are in the role's order.
@@ -152,15 +174,66 @@ impl Workers {
     /// Ends the threads and whatever still runs on them.
     pub(super) fn stop(self) {
         self.stop.send_replace(true);
-        for thread in self.threads {
-            if thread.thread.join().is_err() {
+        for handle in self.handles {
+            if handle.join().is_err() {
                 tracing::error!("a data thread panicked");
             }
         }
     }
 }
 
-/// One thread: accepts for a post until the next one comes.
+impl ThreadContext {
+    /// Starts the thread that has this index among all.
+    fn spawn(
+        &self,
+        name: String,
+        index: usize,
+        work: impl AsyncFnOnce() + Send + 'static,
+    ) -> io::Result<(Handle, JoinHandle<()>)> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let handle = runtime.handle().clone();
+        let mut context = self.clone();
+        let running = Arc::clone(&self.running);
+
+        let thread = std::thread::Builder::new().name(name).spawn(move || {
+            let own_share = running.read();
+            runtime.block_on(context.run(index, work()));
+            drop(own_share);
+
+            // Waits for the other threads: their flows may still poll timers of this runtime.
+            drop(running.write());
+            // This drops the flows that are left, which resets their local connections.
+            drop(runtime);
+        })?;
+        Ok((handle, thread))
+    }
+
+    async fn run(&mut self, index: usize, work: impl Future<Output = ()>) {
+        if self.all.changed().await.is_err() {
+            // Another thread could not be started.
+            return;
+        }
+        threads::register(self.all.borrow().clone(), index);
+
+        tokio::select! {
+            () = work => {}
+            () = self.watchdog.count(index) => {}
+            _ = self.stopped.wait_for(|&stopped| stopped) => {}
+        }
+    }
+}
+
+/// A thread for bulk: it has no work but the flows that move to it.
+async fn serve_bulk() {
+    if let Err(error) = sys::scheduling::set_batch() {
+        tracing::debug!(%error, "a thread for large transfers has the default scheduling policy");
+    }
+    std::future::pending().await
+}
+
+/// A thread for messages: accepts for one configuration until the next one comes.
 async fn serve(mut updates: mpsc::Receiver<WorkerUpdate>, drain: Drain) {
     let mut worker = None;
     let mut accepting: Vec<AbortOnDrop<()>> = Vec::new();

@@ -3,6 +3,7 @@
 use std::future::poll_fn;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
@@ -39,7 +40,8 @@ pub struct LocalConnection {
 
 #[derive(Debug)]
 enum Transport {
-    Tcp(TcpStream),
+    /// Shared with the flow's watch for errors.
+    Tcp(Arc<TcpStream>),
     Udp(Box<Session>),
 }
 
@@ -79,7 +81,7 @@ impl Default for LocalOptions {
 impl LocalConnection {
     /// Takes a connection of a listener for local connections, which gave it every option.
     pub fn accepted(tcp: TcpStream) -> Self {
-        Self::over(Transport::Tcp(tcp))
+        Self::over(Transport::Tcp(Arc::new(tcp)))
     }
 
     pub(crate) fn udp(session: Session) -> Self {
@@ -137,8 +139,11 @@ impl LocalConnection {
 
     /// Its bytes, whether they are in TLS or not.
     pub fn stream(&mut self) -> LocalStream<'_> {
+        let Transport::Tcp(tcp) = &mut self.transport else {
+            unreachable!("{ONLY_TCP}");
+        };
         LocalStream::new(
-            self.transport.tcp().expect(ONLY_TCP),
+            tcp,
             self.tls.as_deref_mut(),
             self.filter.as_deref_mut(),
             self.options,
@@ -234,7 +239,10 @@ impl LocalConnection {
     /// The runtime does not take it; it is reset then.
     pub fn move_to_current_runtime(self) -> io::Result<Self> {
         let transport = match self.transport {
-            Transport::Tcp(tcp) => Transport::Tcp(TcpStream::from_std(tcp.into_std()?)?),
+            Transport::Tcp(tcp) => {
+                let tcp = Arc::into_inner(tcp).expect("only a flow that borrows it shares it");
+                Transport::Tcp(Arc::new(TcpStream::from_std(tcp.into_std()?)?))
+            }
             // A session at a port belongs to no runtime.
             session @ Transport::Udp(_) => session,
         };
@@ -247,7 +255,7 @@ impl LocalConnection {
     /// # Errors
     /// There are no more descriptors, or the runtime does not take it.
     pub fn reregister(&mut self) -> io::Result<()> {
-        self.transport = Transport::Tcp(rehomed(self.tcp())?);
+        self.transport = Transport::Tcp(Arc::new(rehomed(self.tcp())?));
         Ok(())
     }
 
@@ -334,7 +342,7 @@ pub(super) fn has_unread(
 
 #[derive(Debug)]
 pub struct LocalStream<'a> {
-    tcp: &'a TcpStream,
+    tcp: &'a mut Arc<TcpStream>,
     tls: Option<&'a mut TlsStream>,
     filter: Option<&'a mut FilteredReader>,
     options: LocalOptions,
@@ -344,7 +352,7 @@ pub struct LocalStream<'a> {
 
 impl<'a> LocalStream<'a> {
     pub(super) fn new(
-        tcp: &'a TcpStream,
+        tcp: &'a mut Arc<TcpStream>,
         tls: Option<&'a mut TlsStream>,
         filter: Option<&'a mut FilteredReader>,
         options: LocalOptions,
@@ -364,8 +372,17 @@ impl<'a> LocalStream<'a> {
     }
 
     /// The connection, to watch it for errors.
-    pub fn tcp(&self) -> &'a TcpStream {
+    pub fn tcp(&self) -> &Arc<TcpStream> {
         self.tcp
+    }
+
+    /// Moves the connection to the runtime of the thread that calls.
+    ///
+    /// # Errors
+    /// There are no more descriptors, or the runtime does not take it. Nothing has changed.
+    pub fn move_to_current_runtime(&mut self) -> io::Result<()> {
+        *self.tcp = Arc::new(rehomed(self.tcp)?);
+        Ok(())
     }
 
     /// Whether an error of the connection loses nothing any more. Without TLS only a clean end
@@ -491,7 +508,7 @@ impl<'a> LocalStream<'a> {
     pub fn poll_end(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut self.tls {
             None => {
-                Poll::Ready(rustix::net::shutdown(self.tcp, Shutdown::Write).map_err(Into::into))
+                Poll::Ready(rustix::net::shutdown(self.tcp(), Shutdown::Write).map_err(Into::into))
             }
             Some(tls) => tls.poll_end(self.tcp, context),
         }

@@ -37,6 +37,7 @@ mod reuse;
 mod reverse;
 mod shared;
 mod site;
+mod threads;
 mod udp;
 mod upgrade;
 mod urgent;

@@ -1,8 +1,9 @@
 //! Named tasks. Every task of Ward starts here and has an owner that holds its handle.
 
-use std::future::Future;
+use std::cell::Cell;
+use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
-use std::task::Context;
+use std::task::{Context, Poll};
 
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
@@ -41,6 +42,63 @@ where
     F::Output: Send + 'static,
 {
     tokio::spawn(future.instrument(tracing::debug_span!("task", name)))
+}
+
+/// As [`spawn_connection`], for a task that may call [`move_to`]. Its owner is the runtime that it
+/// is on: it ends at the latest when that is dropped.
+///
+/// # Panics
+///
+/// Outside a tokio runtime.
+#[track_caller]
+pub fn spawn_movable(name: &'static str, future: impl Future<Output = ()> + Send + 'static) {
+    let future = future.instrument(tracing::debug_span!("task", name));
+    Handle::current().spawn(Movable(Some(Box::pin(future))));
+}
+
+/// Continues the current task on another runtime, if [`spawn_movable`] has started it. Any other
+/// task stays where it is.
+///
+/// Its sockets and timers stay with the runtime that made them, and work as long as that runs.
+pub async fn move_to(runtime: Handle) {
+    let mut destination = Some(runtime);
+    poll_fn(|context| {
+        if destination.is_none() {
+            return Poll::Ready(());
+        }
+        DESTINATION.set(destination.take());
+        context.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
+}
+
+thread_local! {
+    /// Where the task that is being polled is to continue.
+    static DESTINATION: Cell<Option<Handle>> = const { Cell::new(None) };
+}
+
+/// Polls a future until it ends, or is handed to a task of another runtime.
+struct Movable(Option<Pin<Box<dyn Future<Output = ()> + Send>>>);
+
+impl Future for Movable {
+    type Output = ();
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
+        let future = self.0.as_mut().expect("a task is not polled after its end");
+
+        // A task that cannot move may have left one.
+        DESTINATION.set(None);
+        if future.as_mut().poll(context).is_ready() {
+            return Poll::Ready(());
+        }
+
+        let Some(runtime) = DESTINATION.take() else {
+            return Poll::Pending;
+        };
+        runtime.spawn(Self(self.0.take()));
+        Poll::Ready(())
+    }
 }
 
 /// Has the current task polled again, after the runtime has looked for sockets that are ready and
@@ -111,6 +169,33 @@ mod tests {
         assert_eq!(answer.await.unwrap(), 7);
     }
 
+    #[test]
+    fn only_a_movable_task_moves_and_its_new_runtime_owns_it() {
+        let build = || tokio::runtime::Builder::new_current_thread().build();
+        let first = build().unwrap();
+        let second = build().unwrap();
+        let destination = second.handle().clone();
+        let (report, mut runtimes) = tokio::sync::mpsc::unbounded_channel();
+
+        first.block_on(async {
+            move_to(destination.clone()).await;
+            spawn_movable("movable", async move {
+                tokio::task::yield_now().await;
+                report.send(Handle::current().id()).unwrap();
+                move_to(destination).await;
+                report.send(Handle::current().id()).unwrap();
+                std::future::pending::<()>().await;
+            });
+            assert_eq!(runtimes.recv().await, Some(first.handle().id()));
+        });
+        drop(first);
+        assert_eq!(second.block_on(runtimes.recv()), Some(second.handle().id()));
+
+        assert!(!runtimes.is_closed());
+        drop(second);
+        assert!(runtimes.is_closed());
+    }
+
     // Mutation: the busy task wakes itself.
     #[tokio::test]
     async fn a_socket_that_is_ready_is_served_before_a_busy_task_continues() {
@@ -118,16 +203,16 @@ mod tests {
         writer.writable().await.unwrap();
         let small = spawn("small", async move { reader.recv(&mut [0]).await });
         let mut turns = 0;
-        let busy = std::future::poll_fn(move |context| {
+        let busy = poll_fn(move |context| {
             if small.is_finished() {
-                return std::task::Poll::Ready(turns);
+                return Poll::Ready(turns);
             }
             if turns == 0 {
                 writer.try_send(b"x").unwrap();
             }
             turns += 1;
             wake_after_others(context);
-            std::task::Poll::Pending
+            Poll::Pending
         });
         assert_eq!(spawn("busy", busy).await.unwrap(), 1);
     }
