@@ -224,7 +224,10 @@ fn leadership_is_transferred_and_the_status_has_the_failure_tolerance() {
         printed,
         format!("node-{leader} leads already; nothing was changed\n")
     );
-    assert_eq!(stack.json(&["cluster", "status"])["leader"], leader);
+    let shown = wait_for("the leader's answer", || {
+        stack.json(&["cluster", "status"])["leader"].as_u64()
+    });
+    assert_eq!(back["leader"], shown);
     let unknown = ["cluster", "transfer", "--to", "9"];
     assert_eq!(stack.reason(&unknown), "INVALID_ARGUMENT");
 

@@ -6,10 +6,10 @@ use common::disk::DiskReport;
 use common::status::Status;
 use kms_client::health::{DiskOwner, Health, Subject, Verdict};
 use kms_client::model::{
-    BackupStatus, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal, NodeStatus,
-    SecurityWarning,
+    BackupStatus, ClusterHealth, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal,
+    NodeStatus, SecurityWarning,
 };
-use net::identity::Role;
+use net::identity::{NodeId, Role};
 use serde::Serialize;
 
 use super::groups::{self, GroupView};
@@ -28,7 +28,8 @@ use crate::time::shown;
 pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
     let client = client(global)?;
     let (report, review) = client.cluster_report_with_security().await?;
-    let can_read_routes = client.id().role() == Role::Operator && report.status.leader.is_some();
+    let has_leader = answering_leader(report.status.leader, report.status.health).is_some();
+    let can_read_routes = client.id().role() == Role::Operator && has_leader;
     let names = NodeNames::load(&global.data_dir)?;
     let mut view = StatusView::new(report, review.warnings, &names);
     // Otherwise the line of the gateways has no good news to correct.
@@ -38,10 +39,16 @@ pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
     print(global.format(), &view)
 }
 
+/// A node remembers its last leader until another is elected, which needs a quorum. Older nodes
+/// report no health, and so not whether that one has answered.
+fn answering_leader(remembered: Option<NodeId>, health: Option<ClusterHealth>) -> Option<NodeId> {
+    health.map_or(remembered, |health| health.told_by)
+}
+
 #[derive(Serialize)]
 struct StatusView {
     cluster_id: String,
-    /// The N of `node-N`.
+    /// The N of `node-N`; null unless it has answered as the leader.
     leader: Option<u64>,
     served_by: Option<u64>,
     /// How far the node that answered has applied the log.
@@ -160,6 +167,7 @@ impl StatusView {
     fn new(report: ClusterReport, warnings: Vec<SecurityWarning>, names: &NodeNames) -> Self {
         let status = &report.status;
         let health = &report.health;
+        let leader = answering_leader(status.leader, status.health);
         let status_of = |subject| health.verdict(&subject).map(Verdict::status);
 
         let failure_tolerance = status.health.map(|reported| reported.failure_tolerance);
@@ -174,7 +182,7 @@ impl StatusView {
 
         Self {
             cluster_id: status.cluster_id.to_string(),
-            leader: status.leader.and_then(|leader| names.number_of(leader.0)),
+            leader: leader.and_then(|leader| names.number_of(leader.0)),
             served_by: names.number_of(status.served_by.0),
             applied_index: status.applied_index,
             healthy: status.health.and(health.is_healthy(&Subject::Nodes)),
@@ -409,6 +417,24 @@ impl Output for StatusView {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_leader_that_does_not_answer_is_not_named() {
+        let remembered = Some(NodeId(2));
+        let health = |told_by| ClusterHealth {
+            healthy: false,
+            failure_tolerance: 0,
+            steady_needed: std::time::Duration::ZERO,
+            told_by,
+        };
+
+        assert_eq!(answering_leader(remembered, Some(health(None))), None);
+        assert_eq!(
+            answering_leader(remembered, Some(health(remembered))),
+            remembered
+        );
+        assert_eq!(answering_leader(remembered, None), remembered);
+    }
 
     #[test]
     fn a_screen_shows_no_values_of_a_node_that_does_not_answer() {
