@@ -5,6 +5,7 @@
 //! it. Only the public key of the request is used: a caller cannot choose a name.
 
 pub use authority::{Authority, Issued, Marks};
+pub use chain::is_issued_by;
 pub use error::CaError;
 pub use request::CertificateRequest;
 pub use server_names::ServerNames;

@@ -40,6 +40,15 @@ pub(crate) async fn start(stack: &mut Stack) {
     if let Err(failure) = enrolled.unwrap_or_else(late) {
         return operator::print_skipped("the collector is not started", &failure);
     }
+
+    // It would report that it is ready, and serve nobody. Other failures may pass while it runs.
+    let checked = timeout(ENROLL_TIMEOUT, Box::pin(join::check_identity(&plan, NAME))).await;
+    if let Ok(Err(failure)) = checked
+        && operator::is_refused(&failure)
+    {
+        return join::print_refused(&plan, NAME, &failure);
+    }
+
     let endpoint = CollectorEndpoint {
         id: NAME.to_string(),
         address: local(ports.api).to_string(),
@@ -58,7 +67,7 @@ pub(crate) async fn start(stack: &mut Stack) {
     drop(timeout(WAIT_MAX, status.settled(NAME)).await);
 }
 
-/// Gives it an identity unless it has one. It renews its certificate itself.
+/// Gives it an identity unless it has one.
 async fn enroll(plan: &Plan, status: &StartupStatus) -> Result<(), Failure> {
     let layout = plan.layout();
     if IdentityDir::new(layout.identity(NAME)).has_certificate() {
@@ -129,6 +138,6 @@ async fn repeat<F: Future<Output = Result<(), Failure>>>(
 }
 
 const NAME: ProcessName = ProcessName::Collector;
-/// Only at the first start.
+/// For getting an identity, and for checking it.
 const ENROLL_TIMEOUT: Duration = Duration::from_secs(15);
 const WAIT_MAX: Duration = Duration::from_secs(3);

@@ -9,6 +9,7 @@ use common::error_detail::ErrorDetail;
 use common::reason::Reason as KmsReason;
 use kms_client::model::{DeviceState, Inventory, NewDevice};
 use kms_client::{Client, JoinToken, join};
+use kms_server::ca::is_issued_by;
 use net::identity::{IdentityDir, NodeId, Role};
 use zeroize::Zeroizing;
 
@@ -81,34 +82,61 @@ async fn former(plan: &Plan, client: &Client, number: u64) -> Result<Option<Node
     Ok(ids.find(|member| member.0 == own))
 }
 
-/// Checks that the cluster accepts a gateway, and renews its certificate when that is due.
-pub(crate) async fn check_gateway(plan: &Plan, name: ProcessName) -> Result<(), Failure> {
-    let identity = IdentityDir::new(plan.layout().identity(name));
+/// Checks that the cluster accepts a gateway or the collector, and renews its certificate when that
+/// is due.
+pub(crate) async fn check_identity(plan: &Plan, name: ProcessName) -> Result<(), Failure> {
+    let own = Client::open(plan.layout().identity(name))?;
+
     // A running process renews its certificate; after days of downtime that would be too late.
-    let own = Client::open(identity.path())?;
-    let accepted = async {
-        if own.is_renewal_due() {
-            renewal::renew(&own).await?;
+    if own.is_renewal_due()
+        && let Err(error) = renewal::renew(&own).await
+    {
+        // The start would wait for an expiry to pass, but this certificate is never renewed.
+        let is_expired = error.reason() == KmsReason::CertificateExpired;
+        if is_expired && is_foreign(plan, own.identity().certificate()) {
+            let sentence = "its certificate is of a retired authority, or of another cluster";
+            return Err(Failure::new(Reason::CERTIFICATE_FOREIGN, sentence));
         }
-        match own.cluster_status().await {
-            // A policy refuses only identities that the cluster has accepted.
-            Err(error) if is_refused_by_policy(&error) => Ok(()),
-            requested => requested.map(drop).map_err(Failure::from),
-        }
-    };
-    match accepted.await {
-        Err(failure) if failure.detail() == Some(ErrorDetail::IdentityEnded) => {
-            let sentence = format!("{name} was revoked, or has joined elsewhere since");
-            Err(with_remedy(
-                Failure::new(Reason::DENIED, sentence),
-                &identity,
-            ))
-        }
-        Err(failure) if *failure.reason() == Reason::CERTIFICATE_FOREIGN => {
-            Err(with_remedy(failure.of(name), &identity))
-        }
-        settled => settled,
+        return Err(error.into());
     }
+
+    match own.cluster_status().await {
+        // A policy refuses only identities that the cluster has accepted.
+        Err(error) if is_refused_by_policy(&error) => Ok(()),
+        requested => requested.map(drop).map_err(Failure::from),
+    }
+}
+
+/// Whether none of the authorities in the nodes' folders has issued this certificate.
+fn is_foreign(plan: &Plan, certificate: &[u8]) -> bool {
+    let cluster = plan.cluster();
+    let mut authorities = Vec::new();
+    for name in cluster.node_names() {
+        if let Ok(node) = IdentityDir::new(plan.layout().home(name).join("tls")).load() {
+            authorities.extend_from_slice(node.ca());
+        }
+    }
+
+    !authorities.is_empty() && !authorities.iter().any(|it| is_issued_by(certificate, it))
+}
+
+/// Names a process that the cluster refuses. It joins again only if a person wants that, since it
+/// may have been revoked on purpose.
+pub(crate) fn print_refused(plan: &Plan, name: ProcessName, failure: &Failure) {
+    print_note(format_args!("Skipped: the {name} is refused: {failure}"));
+
+    let has_ended = failure.detail() == Some(ErrorDetail::IdentityEnded);
+    if *failure.reason() == Reason::DENIED && !has_ended {
+        print_note("  Let the policies permit its renewal. Then stop, and repeat this command.");
+        return;
+    }
+
+    // The rest of the folder says which stores it has used, and may have archived messages.
+    print_note(format_args!(
+        "  To enrol it again, stop, delete only cert.pem and key.pem in {}, and repeat this \
+         command. That needs an administrator: the first operator, or --operator DIR.",
+        plan.layout().identity(name).display()
+    ));
 }
 
 /// Gives a gateway or the collector its identity, unless it has one.
@@ -136,21 +164,6 @@ fn is_refused_by_policy(error: &common::error::Error) -> bool {
     let has_ended = error.detail() == Some(ErrorDetail::IdentityEnded);
     let is_denied = error.reason() == KmsReason::Denied && !has_ended;
     is_denied || error.reason() == KmsReason::ApprovalRequired
-}
-
-/// A refused gateway joins again only if its operator wants that.
-fn with_remedy(failure: Failure, identity: &IdentityDir) -> Failure {
-    let folder = identity.path().display();
-    let failure = failure.and(format_args!(
-        "to enrol it again, delete the folder {folder} and start again"
-    ));
-
-    let spool = archive::writer::spool_dir(identity.path());
-    if spool.exists() {
-        let spool = spool.display();
-        return failure.and(format!("but keep {spool}, which has archived messages"));
-    }
-    failure
 }
 
 /// Enrols those devices of the routes that the edge does not find enrolled.

@@ -6,13 +6,15 @@ use kms_client::model::RouteList;
 
 use super::plan::Plan;
 use super::route_listeners::RouteDirection;
+use super::running::Stack;
 use crate::layout::ProcessName;
 use crate::output::print_note;
 use crate::ports::local;
 use crate::stack::ArchiveMode;
 
 /// Prints that everything is up. `listed` are the cluster's routes, if it has said.
-pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: bool, took: Duration) {
+pub(crate) fn running(stack: &Stack, listed: Option<RouteList>, took: Duration) {
+    let plan = stack.plan();
     let cluster = plan.cluster();
     let dir = plan.layout().root().display();
     print_note(format_args!(
@@ -34,7 +36,7 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: boo
     ));
     let ops = local(cluster.edge.ops);
     print_note(format_args!("  edge     metrics http://{ops}/metrics"));
-    print_collector(plan, has_collector);
+    print_collector(stack);
     match plan.archive() {
         ArchiveMode::On => print_note("Archive: on"),
         ArchiveMode::Off => print_note("Archive: off, payloads are not stored"),
@@ -60,7 +62,7 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: boo
     for command in ["ward cluster status", "ward key list", "ward archive list"] {
         print_note(format_args!("  {command}"));
     }
-    if plan.collector().is_some() {
+    if stack.has_collector() {
         print_note("  ward console");
         print_note(
             "To match devices with CISA's advisories, if this machine reaches the internet:",
@@ -72,13 +74,19 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: boo
     print_note("Ctrl-C stops everything; the same command brings it back.");
 }
 
-fn print_collector(plan: &Plan, is_ready: bool) {
+fn print_collector(stack: &Stack) {
+    let plan = stack.plan();
+    let is_ready = stack.status().missing(&[ProcessName::Collector]).is_empty();
+
     match plan.collector() {
         Some(ports) if is_ready => print_note(format_args!(
             "  collector        {}, metrics http://{}/metrics",
             local(ports.api),
             local(ports.ops)
         )),
+        Some(_) if !stack.has_collector() => {
+            print_note("  collector skipped, see above; the gateways log their reports for it");
+        }
         Some(_) => print_note(format_args!(
             "  collector not running yet; the gateways log their reports for it. See {}",
             plan.layout().log(ProcessName::Collector).display()

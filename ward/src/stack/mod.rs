@@ -142,7 +142,7 @@ async fn bring_up(
     }
     let took = begun.elapsed();
 
-    // The nodes continue, since the approval of the enrolment needs them.
+    // The nodes continue, since an enrolment and its approval need them.
     let gateways = [ProcessName::Core, ProcessName::Edge];
     if !stack.status().missing(&gateways).is_empty() {
         print_note("The nodes run, but no device is served until both gateways are enrolled.");
@@ -151,9 +151,8 @@ async fn bring_up(
 
     // They are listed for people only, so a policy or a slow node does not stop the start.
     let listed = tokio::time::timeout(LIST_TIMEOUT, collector::list_routes(plan)).await;
-    let has_collector = stack.status().missing(&[ProcessName::Collector]).is_empty();
-    messages::running(plan, listed.ok().flatten(), has_collector, took);
-    ready_file.map_or(Ok(()), |file| file.write(plan))
+    messages::running(stack, listed.ok().flatten(), took);
+    ready_file.map_or(Ok(()), |file| file.write(stack))
 }
 
 fn lock(layout: &Layout) -> Result<Lock, Failure> {

@@ -41,7 +41,7 @@ pub(super) async fn client(plan: &Plan) -> Result<Client, Failure> {
     })
 }
 
-/// Whether a step has failed for lack of an operator who may do it now.
+/// Whether a step has failed because its identity is not accepted, or may not do it now.
 pub(super) fn is_refused(failure: &Failure) -> bool {
     let reasons = [
         KmsReason::Denied,
@@ -61,7 +61,7 @@ pub(super) fn print_skipped(what: impl Display, failure: &Failure) {
     if failure.reason().is(KmsReason::ApprovalRequired) {
         print_note("  Have it approved while this runs. Then stop, and repeat this command.");
     } else if is_refused(failure) {
-        print_note("  To do it as an administrator, stop, and add --operator DIR to this command.");
+        print_note("  Stop, and repeat this command with an administrator's --operator DIR.");
     }
 }
 
@@ -81,7 +81,7 @@ pub(super) async fn renewal_loop(plan: Arc<Plan>) -> Infallible {
 
         match Box::pin(open_accepted(&plan, &dir)).await {
             Ok(_) => {}
-            Err(failure) if *failure.reason() == Reason::DENIED => {
+            Err(failure) if is_refused(&failure) => {
                 let folder = dir.path().display();
                 print_note(format_args!("Skipped: {folder} is not renewed: {failure}"));
                 refused_key = Some(key);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::plan::Plan;
+use super::running::Stack;
 use crate::error::{Failure, Reason};
 use crate::ports::local;
 
@@ -41,7 +41,10 @@ impl ReadyFile {
     }
 
     /// Writes the file, whole at once.
-    pub(crate) fn write(&self, plan: &Plan) -> Result<(), Failure> {
+    pub(crate) fn write(&self, stack: &Stack) -> Result<(), Failure> {
+        let plan = stack.plan();
+        let collector = plan.collector().filter(|_| stack.has_collector());
+
         let content = Content {
             pid: std::process::id(),
             data_dir: plan.layout().root(),
@@ -50,7 +53,7 @@ impl ReadyFile {
                 .iter()
                 .map(|listener| listener.route.to_string())
                 .collect(),
-            collector: plan.collector().map(|ports| local(ports.api)),
+            collector: collector.map(|ports| local(ports.api)),
         };
         let text = serde_json::to_string(&content)
             .map_err(|error| Failure::new(Reason::INTERNAL, error.to_string()))?;

@@ -55,6 +55,11 @@ impl Stack {
         }
     }
 
+    /// Whether the collector was started, and not skipped or switched off.
+    pub(crate) fn has_collector(&self) -> bool {
+        self.collector.is_some()
+    }
+
     /// Owns the task that registers the collector.
     pub(crate) fn set_registration(&mut self, task: AbortOnDrop<()>) {
         self.registration = Some(task);

@@ -18,7 +18,7 @@ use crate::layout::ProcessName;
 use crate::output::print_note;
 
 /// Brings everything up. When this returns, every edge listener is bound and its policy loaded,
-/// unless a gateway has no identity and no operator could give it one.
+/// unless a gateway lacks an identity that the cluster accepts.
 pub(crate) async fn start(stack: &mut Stack) -> Result<(), Failure> {
     let plan = stack.plan().clone();
     let status = stack.status().clone();
@@ -37,18 +37,25 @@ async fn come_up(stack: &mut Stack, last: &LastFailure) -> Result<(), Failure> {
     let plan = stack.plan().clone();
     let status = stack.status().clone();
     let nodes = start_nodes(stack, last).await?;
-    if !enroll_gateways(&plan, &status, last).await? {
-        collector::start(stack).await;
-        return Ok(());
+    let gateways = accepted_gateways(&plan, &status, last).await?;
+
+    let mut edge = None;
+    if gateways.contains(&ProcessName::Edge) {
+        let client = Client::open(plan.layout().identity(ProcessName::Edge))?;
+        retry(last, || join::devices(&plan, &client)).await?;
+        edge = Some(client);
     }
 
-    let edge = Client::open(plan.layout().identity(ProcessName::Edge))?;
-    retry(last, || join::devices(&plan, &edge)).await?;
-
-    stack.start(ProcessName::Core);
-    stack.start(ProcessName::Edge);
+    for &name in &gateways {
+        stack.start(name);
+    }
     collector::start(stack).await;
-    status.ready(&[ProcessName::Core, ProcessName::Edge]).await;
+
+    // One gateway alone may never become ready.
+    let Some(edge) = edge.filter(|_| gateways.contains(&ProcessName::Core)) else {
+        return Ok(());
+    };
+    status.ready(&gateways).await;
 
     // Devices do not wait for a late or broken node.
     let all_vote = async {
@@ -113,24 +120,33 @@ async fn start_nodes(stack: &mut Stack, last: &LastFailure) -> Result<Vec<Proces
     Ok(members)
 }
 
-/// Returns whether both gateways have an identity.
-async fn enroll_gateways(
+/// Enrols the gateways that have no identity, and returns those that the cluster accepts.
+async fn accepted_gateways(
     plan: &Plan,
     status: &StartupStatus,
     last: &LastFailure,
-) -> Result<bool, Failure> {
-    let mut has_both = true;
+) -> Result<Vec<ProcessName>, Failure> {
+    let mut accepted = Vec::new();
+
     for name in [ProcessName::Core, ProcessName::Edge] {
         match retry(last, || join::enroll(plan, status, name)).await {
-            Ok(()) => retry(last, || join::check_gateway(plan, name)).await?,
+            Ok(()) => {}
             Err(failure) if operator::is_refused(&failure) => {
                 operator::print_skipped(format_args!("the {name} is not enrolled"), &failure);
-                has_both = false;
+                continue;
+            }
+            Err(failure) => return Err(failure),
+        }
+
+        match retry(last, || join::check_identity(plan, name)).await {
+            Ok(()) => accepted.push(name),
+            Err(failure) if operator::is_refused(&failure) => {
+                join::print_refused(plan, name, &failure);
             }
             Err(failure) => return Err(failure),
         }
     }
-    Ok(has_both)
+    Ok(accepted)
 }
 
 /// Waits until every member votes: before that, losing one may be losing the quorum.

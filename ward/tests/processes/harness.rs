@@ -162,7 +162,7 @@ impl Stack {
         std::fs::read_to_string(self.temporary.path().join("talk")).unwrap_or_default()
     }
 
-    fn ready_file(&self) -> &Path {
+    pub(crate) fn ready_file(&self) -> &Path {
         &self.ready_file
     }
 

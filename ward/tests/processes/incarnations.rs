@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use crate::harness::{Stack, free_address, python, reason_of, succeeded, wait_for};
+use crate::harness::{Stack, free_address, python, succeeded, wait_for};
 use crate::servers::Server;
 
 /// Does a handshake with a core as the identity in this folder, and checks if the core disconnects.
@@ -103,9 +103,14 @@ fn an_edge_that_was_revoked_comes_back_and_its_former_certificates_do_not() {
     assert!(cut.is_err_and(|error| error.kind() == std::io::ErrorKind::ConnectionReset));
 
     site.stack.stop();
-    let (status, printed) = site.stack.refused();
-    assert!(!status.success());
-    assert_eq!(reason_of(&printed), "DENIED");
+    site.stack.start_until("no device is served");
+    assert!(!site.stack.is_ready());
+    site.stack.stop();
+    let printed = site.stack.messages();
+    assert!(
+        printed.contains("edge is refused: error[DENIED]"),
+        "{printed}"
+    );
     let identity = site.stack.dir().join("edge/identity");
     assert!(printed.contains(identity.to_str().unwrap()), "{printed}");
     std::fs::remove_dir_all(&identity).unwrap();

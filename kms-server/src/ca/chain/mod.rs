@@ -73,7 +73,7 @@ pub(crate) fn not_after_ms(der: &[u8]) -> u64 {
 }
 
 /// Whether the key of `authority` has signed the certificate. Both are DER.
-pub(crate) fn is_issued_by(certificate: &[u8], authority: &[u8]) -> bool {
+pub fn is_issued_by(certificate: &[u8], authority: &[u8]) -> bool {
     let both = parse(certificate).zip(parse(authority));
     both.is_some_and(|(it, by)| it.verify_signature(Some(by.public_key())).is_ok())
 }
