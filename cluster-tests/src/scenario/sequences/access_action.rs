@@ -79,6 +79,8 @@ impl Default for AccessAction {
 /// A command of `ward`, which the others approve if it needs that and they can.
 ///
 /// Its line ends with `--by NAME`; without that, the administrator with the oldest key runs it.
+/// After that, `--pause requested` or `--pause approved` leaves its request in that state, until a
+/// later step repeats the line without this option.
 /// Capitals stand for what differs in each run.
 #[derive(Clone, Copy, Debug, Display, EnumIter, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Command {
@@ -142,6 +144,23 @@ pub enum Command {
 }
 
 impl Command {
+    /// Whether it makes one request, which means the same after any other steps.
+    pub(super) fn can_pause(self) -> bool {
+        matches!(
+            self,
+            Self::TokenAdd
+                | Self::IdentityEdit
+                | Self::IdentityRevoke
+                | Self::PolicyAdd
+                | Self::PolicyRemove
+                | Self::ProviderRemove
+                | Self::CaPrepare
+                | Self::CaActivate
+                | Self::CaRetire
+                | Self::CaCancel
+        )
+    }
+
     fn weight(self) -> usize {
         match self {
             Self::TokenAdd | Self::IdentityRevoke | Self::Harden => 12,

@@ -16,7 +16,9 @@ fn ward_up_starts_without_its_first_operator() {
 #[ignore = "ci: needs another program"]
 fn of_changes_in_the_staff_only_the_lockout_is_refused() {
     if let Some(report) = replay(include_str!("../../../sequences/access/staff.txt")) {
-        assert_eq!(refused(&report), ["identity revoke operator:bob"]);
+        let lockout = "identity revoke operator:bob";
+        let paused = format!("{lockout} --pause approved");
+        assert_eq!(refused(&report), [paused.as_str(), lockout]);
         assert!(report.attempts.approvals > 0, "{}", report.attempts);
     }
 }

@@ -21,7 +21,9 @@ impl State for Model {
             model: self,
         };
         let text = match action {
-            AccessAction::Command(command) => arguments.command(command),
+            AccessAction::Command(command) => arguments
+                .repetition(action)
+                .or_else(|| arguments.command(command)),
             AccessAction::Event(event) => arguments.event(event),
         };
 
@@ -57,6 +59,16 @@ struct Arguments<'a> {
 }
 
 impl Arguments<'_> {
+    /// People mostly continue a request that waits before they make another of its kind.
+    fn repetition(&mut self, action: AccessAction) -> Option<String> {
+        let model = self.model;
+        let can_continue =
+            |step: &&Step| step.kind == Kind::Access(action) && model.is_possible(action, step);
+        let step = model.paused.iter().find(can_continue)?;
+
+        (!self.is_one_in(3)).then(|| step.arguments.join(" "))
+    }
+
     fn command(&mut self, command: Command) -> Option<String> {
         let model = self.model;
         let has_provider = model.logins.has_provider;
@@ -109,7 +121,22 @@ impl Arguments<'_> {
             self.one_of(names)?
         };
 
-        Some(format!("{text} --by {requester}"))
+        let pause = self.pause(command, &text);
+        Some(format!("{text} --by {requester} {pause}"))
+    }
+
+    fn pause(&mut self, command: Command, text: &str) -> &'static str {
+        // An account may have another identity by the time of the repetition.
+        let names_account = ACCOUNTS.iter().any(|account| text.contains(account));
+        if !command.can_pause() || names_account || self.model.paused.len() >= PAUSED_MAX {
+            return "";
+        }
+
+        match self.random.u8(..8) {
+            0 => "--pause requested",
+            1 => "--pause approved",
+            _ => "",
+        }
     }
 
     fn event(&mut self, event: Event) -> Option<String> {
@@ -273,5 +300,8 @@ impl Arguments<'_> {
             .map(|item| item.to_string())
     }
 }
+
+/// Far fewer than one person may have waiting, so that the check can still make its requests.
+const PAUSED_MAX: usize = 4;
 
 const SECOND_OPERATOR: &str = "--second-operator second";

@@ -199,13 +199,12 @@ impl Check {
             let was_healthy = is_called_healthy(former);
             let is_revoked = model.expected(name) == Expected::Refused;
 
-            // `ward up` enrols a revoked gateway again if it can.
-            if is_revoked && !model.is_up {
+            if is_revoked {
                 self.attempts.refusals += 1;
                 let serving = world.send().ok().map(|()| name.to_owned());
                 self.violations
                     .report(Symptom::RevokedAdmitted, Vec::from_iter(serving));
-            } else if was_healthy && !is_revoked && !model.off.contains(name) {
+            } else if was_healthy && !model.off.contains(name) {
                 self.violations.confirm(Symptom::HealthyButLockedOut, || {
                     let pid = gateway(&world.status(model), name)["pid"].as_u64();
                     let is_back = pid.is_some_and(|pid| pid != 0 && former["pid"] != pid);

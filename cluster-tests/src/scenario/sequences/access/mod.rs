@@ -52,6 +52,7 @@ impl Sequence for AccessSequence {
         if self.model.is_possible(action, step) {
             self.check.before(action, step, &self.world, &self.model);
             answer = self.world.execute(action, step, &self.model)?;
+            self.model.note_request(step, &answer);
 
             if answer.is_done {
                 self.model.apply(action, step, &answer);

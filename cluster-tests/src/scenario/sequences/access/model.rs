@@ -19,6 +19,8 @@ pub(crate) struct Model {
     /// The people whose key was given an end, which a later key inherits.
     ending: BTreeSet<String>,
     pub(super) policies: BTreeSet<String>,
+    /// The steps that would continue the requests that wait.
+    pub(super) paused: Vec<Step>,
     pub(super) logins: Logins,
     pub(super) rotation: Rotation,
     /// Whether a day has passed since the last step of the rotation.
@@ -76,6 +78,8 @@ pub(super) struct Answer {
     pub(super) is_done: bool,
     /// Whether it has failed although it may take effect.
     pub(super) is_undecided: bool,
+    /// Whether its request was left waiting.
+    pub(super) is_paused: bool,
     pub(super) text: String,
     pub(super) data: Value,
     /// Where it has put a new key.
@@ -180,6 +184,19 @@ impl Model {
             AccessAction::Event(Event::HostOn) => self.off.contains(name),
             AccessAction::Event(Event::ReadOnly) => is_gateway && !self.read_only.contains(name),
             AccessAction::Event(Event::Writable) => self.read_only.contains(name),
+        }
+    }
+
+    /// Notes whether a step has left a request waiting, or has ended one.
+    pub(super) fn note_request(&mut self, step: &Step, answer: &Answer) {
+        let mut repetition = step.clone();
+        if let Some(position) = step.arguments.iter().position(|text| text == "--pause") {
+            repetition.arguments.truncate(position);
+        }
+
+        self.paused.retain(|paused| *paused != repetition);
+        if answer.is_paused {
+            self.paused.push(repetition);
         }
     }
 

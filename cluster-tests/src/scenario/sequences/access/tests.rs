@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use fastrand::Rng;
 use serde_json::json;
 
 use super::model::Expected::{self, Admitted, Either, Refused};
@@ -60,6 +61,34 @@ fn a_revocation_ends_the_hosts_that_it_names_and_force_does_not_undo_it() {
         let lines = format!("{hosts}\nidentity revoke {rest}");
         assert_eq!(expected_after(&lines, false), expected, "{rest}");
     }
+}
+
+#[test]
+fn a_paused_request_is_drawn_again_until_it_is_repeated() {
+    let mut model = Model::default();
+    apply(
+        &mut model,
+        &"install up".parse().unwrap(),
+        &Answer::default(),
+    );
+
+    let arguments = "zoe --role security --by operator";
+    let repetition: Step = format!("token add {arguments}").parse().unwrap();
+    let is_drawn = |model: &Model| {
+        let draw = |seed| model.draw_arguments(repetition.kind, &mut Rng::with_seed(seed));
+        (0..20).filter_map(draw).any(|text| text == arguments)
+    };
+
+    let request = format!("{repetition} --pause approved").parse().unwrap();
+    let paused = Answer {
+        is_paused: true,
+        ..Answer::default()
+    };
+    model.note_request(&request, &paused);
+    assert!(is_drawn(&model));
+
+    model.note_request(&repetition, &Answer::default());
+    assert!(!is_drawn(&model));
 }
 
 #[test]

@@ -52,13 +52,14 @@ impl World {
             Command::Seal | Command::Unseal => {}
         }
 
-        self.run_approved(requester, &line, model)
+        self.run_step(requester, &line, step, model)
     }
 
     fn command_line(&self, step: &Step, model: &Model) -> String {
         let mut line = step.kind.to_string();
+        let is_for_ward = |text: &&String| !matches!(text.as_str(), "--by" | "--pause");
 
-        for argument in step.arguments.iter().take_while(|text| *text != "--by") {
+        for argument in step.arguments.iter().take_while(is_for_ward) {
             let value = self.value_of(argument, step, model);
             line += &format!(" {}", value.as_ref().unwrap_or(argument));
         }
@@ -97,7 +98,7 @@ impl World {
 
     fn invite(&mut self, requester: &str, line: &str, step: &Step, model: &Model) -> Answer {
         let name = step.argument(0);
-        let invitation = self.run_approved(requester, &format!("{line} --output json"), model);
+        let invitation = self.run_step(requester, &format!("{line} --output json"), step, model);
         if !invitation.is_done {
             return invitation;
         }

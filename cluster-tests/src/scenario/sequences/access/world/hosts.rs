@@ -3,13 +3,12 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::thread::sleep;
 use std::time::Duration;
 
+use net::identity::IdentityDir;
 use rustix::process::{Pid, Signal};
 
-use super::{World, gateway, is_called_healthy};
-use crate::cluster::clock::CLOCKS_FOLLOW;
+use super::World;
 use crate::process::files::{self, create_private_folder};
 use crate::process::service::{Running, Service, is_alive, signal};
 use crate::process::tool::path_text;
@@ -57,7 +56,7 @@ impl World {
             Event::ConsoleLogin => return self.log_in_at_console(name, model),
 
             Event::Install => self.install(step),
-            Event::Restart => self.restart(step, model),
+            Event::Restart => self.restart(step),
             Event::Day => self.pass_day(model),
             Event::HostOff => self.stop(name),
             Event::HostOn if GATEWAYS.contains(&name) => _ = self.start(name),
@@ -164,16 +163,7 @@ impl World {
         process.is_some_and(|process| is_alive(process.pid()))
     }
 
-    fn restart(&mut self, step: &Step, model: &Model) {
-        let is_lost = |name: &&str| match model.expected(name) {
-            Expected::Admitted => false,
-            Expected::Either => !is_called_healthy(gateway(&self.status(model), name)),
-            Expected::Refused => true,
-        };
-        let lost: Vec<_> = GATEWAYS
-            .into_iter()
-            .filter(|name| model.is_up && is_lost(name))
-            .collect();
+    fn restart(&mut self, step: &Step) {
         let names: Vec<_> = self.processes.keys().cloned().collect();
 
         if step.has_argument("kill") {
@@ -181,16 +171,6 @@ impl World {
         }
         for name in &names {
             self.stop(name);
-        }
-
-        // `ward up` demands this for a gateway that people have cut off on purpose.
-        for name in lost {
-            let folder = gateway_folder(name);
-
-            if self.exists(&folder) {
-                self.set_writable(name, true);
-                fs::remove_dir_all(self.path(&folder)).expect("our own folder");
-            }
         }
 
         files::remove(Path::new(&self.path("ready")));
@@ -229,9 +209,7 @@ impl World {
         for _ in 0..2 {
             self.clock_offset += Duration::from_hours(13);
             self.clock.set(self.clock_offset, true);
-
-            // The clock of a process cannot be read from outside.
-            sleep(CLOCKS_FOLLOW + RENEWAL_TIME);
+            self.wait_for_renewals(model);
         }
 
         for key in model.current() {
@@ -240,7 +218,26 @@ impl World {
             }
         }
     }
+
+    /// A renewed certificate also shows that its process has the new time.
+    fn wait_for_renewals(&self, model: &Model) {
+        let can_store = |name: &&str| {
+            let is_hindered = model.off.contains(*name) || model.read_only.contains(*name);
+            model.expected(name) == Expected::Admitted && !is_hindered
+        };
+        let mut folders = vec![format!("{NODE_FOLDER}/tls")];
+        folders.extend(GATEWAYS.into_iter().filter(can_store).map(gateway_folder));
+
+        let has_renewed = |folder: &String| {
+            let certificate = IdentityDir::new(self.dir.path().join(folder)).key_holder();
+            let now_ms = sys::clock::wall_ms() + self.clock_offset.as_secs() * 1000;
+            certificate.is_some_and(|it| !it.is_due_for_renewal(now_ms))
+        };
+        wait::within(RENEWAL_TIMEOUT, || {
+            folders.iter().all(has_renewed).then_some(())
+        });
+    }
 }
 
 /// A process that is slower renews an expired certificate, which must work too.
-const RENEWAL_TIME: Duration = Duration::from_secs(1);
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(15);

@@ -8,7 +8,7 @@ use super::World;
 use crate::process::wait;
 use crate::scenario::sequences::access::layout::{ACCOUNTS, APPLICATION_KEY};
 use crate::scenario::sequences::access::model::{Answer, Expected, Key, Model};
-use crate::scenario::sequences::step::suggested_commands;
+use crate::scenario::sequences::step::{Step, suggested_commands};
 use crate::scenario::sequences::world::{Outcome, may_be_stored};
 
 impl World {
@@ -67,6 +67,32 @@ impl World {
         answers.find(|data| !data.is_null()).unwrap_or_default()
     }
 
+    /// Runs the command of a step to its end, or as far as its `--pause` says.
+    pub(super) fn run_step(
+        &self,
+        requester: &str,
+        line: &str,
+        step: &Step,
+        model: &Model,
+    ) -> Answer {
+        let Some(pause) = step.value("--pause") else {
+            return self.run_approved(requester, line, model);
+        };
+
+        let mut answer = self.run(requester, line);
+        let Some(id) = answer.awaited_approval() else {
+            return answer;
+        };
+
+        if pause == "approved" {
+            let mut colleagues = staff(model).into_iter().filter(|it| *it != requester);
+            let approver = colleagues.find(|it| self.approve(it, &id, line, model).is_done);
+            answer.approver = approver.map(str::to_owned);
+        }
+        answer.is_paused = true;
+        answer
+    }
+
     /// After a timeout it is repeated. Only a success then shows what the state is.
     pub(super) fn run_approved(&self, requester: &str, line: &str, model: &Model) -> Answer {
         let attempt = || self.run_approved_by(&staff(model), requester, line, model);
@@ -114,19 +140,13 @@ impl World {
     ) -> Answer {
         let mut answer = self.run(requester, line);
 
-        // The invited person has given the approver the same fingerprint.
-        let option = line.split(' ').skip_while(|text| *text != "--fingerprint");
-        let fingerprint = Vec::from_iter(option.take(2)).join(" ");
-
         for approver in staff.iter().filter(|folder| **folder != requester) {
             for _ in 0..APPROVALS_MAX {
                 let Some(id) = answer.awaited_approval() else {
                     return answer;
                 };
 
-                self.ensure_session(approver, model);
-                let approval =
-                    self.run_until_decided(approver, &format!("approve {id} --yes {fingerprint}"));
+                let approval = self.approve(approver, &id, line, model);
                 if !approval.is_done {
                     answer.text += &format!("{approver}: {}\n", approval.last_line());
                     break;
@@ -142,6 +162,16 @@ impl World {
             self.run(requester, &format!("approval reject {id}"));
         }
         answer
+    }
+
+    /// `line` is the command that has made the request.
+    fn approve(&self, approver: &str, id: &str, line: &str, model: &Model) -> Answer {
+        // The invited person has given the approver the same fingerprint.
+        let option = line.split(' ').skip_while(|text| *text != "--fingerprint");
+        let fingerprint = Vec::from_iter(option.take(2)).join(" ");
+
+        self.ensure_session(approver, model);
+        self.run_until_decided(approver, &format!("approve {id} --yes {fingerprint}"))
     }
 
     /// A timeout on a busy machine is no refusal.
