@@ -6,7 +6,7 @@
 //! below a temporary one, all hosts share `/mnt/ward-backups`, `scp` copies, `nc` is a script, a
 //! script holds the shares, and `systemctl` starts the unit's ExecStart and waits for its READY=1,
 //! as systemd does. A block whose comment says `repeat until: TEXT` is repeated until it prints
-//! that.
+//! that. SoftHSM has its settings in the shared folder, and so stands for a network HSM.
 
 use std::collections::HashMap;
 use std::fs;
@@ -191,6 +191,7 @@ impl Hosts {
         let stand_ins = self.stand_ins();
         let path = format!("{}:/usr/sbin:/usr/bin:/sbin:/bin", stand_ins.display());
         command.args(["-euc", script]).env("PATH", path);
+        command.env("SOFTHSM2_CONF", self.hsm_settings());
         let output = command.stdin(Stdio::null()).output();
         output.expect("a shell can be started")
     }
@@ -243,6 +244,7 @@ impl Hosts {
         let mut command = self.network.on_as(host, uid(SERVICE), &self.ward);
         command
             .args(arguments.split(' '))
+            .env("SOFTHSM2_CONF", self.hsm_settings())
             .env("NOTIFY_SOCKET", &socket);
         command.stdin(Stdio::null()).stdout(Stdio::null());
         command.stderr(log.expect("a log file"));
@@ -251,6 +253,10 @@ impl Hosts {
         let key = (host.to_owned(), unit.to_owned());
         let service = self.services.entry(key).or_insert(service);
         ready.wait(&format!("{unit} of {host}"), service, &log_file);
+    }
+
+    fn hsm_settings(&self) -> String {
+        format!("{}{BACKUPS}/softhsm2.conf", self.root.display())
     }
 
     fn stand_ins(&self) -> PathBuf {

@@ -32,6 +32,8 @@ const PAGES: [&str; 5] = [
 /// It continues from the first of them.
 const WORST_DAY: &str = "operate/recovery.md";
 
+const SOFTHSM: &str = "/usr/lib/softhsm/libsofthsm2.so";
+
 #[test]
 #[ignore = "ci: real processes"]
 fn the_commands_of_the_documentation_work_unchanged() {
@@ -89,7 +91,7 @@ fn the_procedures_of_the_worst_day_work_unchanged() {
     let mut hosts = hosts(&repository, dir.path());
     let [install, worst_day] =
         [PAGES[0], WORST_DAY].map(|it| page_blocks(&repository.join("docs"), it));
-    let [before, after] = hardened_blocks();
+    let [before, after, with_hsm] = hardened_blocks();
     start_provider(&mut hosts, dir.path());
     for block in install.iter().chain(&before) {
         hosts.run(block);
@@ -122,17 +124,26 @@ fn the_procedures_of_the_worst_day_work_unchanged() {
     for block in &after {
         hosts.run(block);
     }
+
+    if !Path::new(SOFTHSM).exists() {
+        return skip("a restore with an HSM (install softhsm2)");
+    }
+    for block in &with_hsm {
+        hosts.run(block);
+    }
 }
 
 /// The blocks that harden the installation, and those of the procedures that have none in the
 /// manual.
-fn hardened_blocks() -> [Vec<Block>; 2] {
+fn hardened_blocks() -> [Vec<Block>; 3] {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers/hardened.md");
     let text = std::fs::read_to_string(path).expect("the page");
-    let (before, after) = text.split_once("## After").expect("two parts");
+    let (before, rest) = text.split_once("## After").expect("a second part");
+    let (after, with_hsm) = rest.split_once("## With an HSM").expect("a third part");
     [
         blocks("hardened.md", before),
         blocks("hardened.md#after", after),
+        blocks("hardened.md#with-an-hsm", with_hsm),
     ]
 }
 
