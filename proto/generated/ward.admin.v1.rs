@@ -10772,6 +10772,9 @@ pub struct Identity {
     /// For an operator who has a key from an invitation.
     #[prost(message, optional, tag = "8")]
     pub operator_key: ::core::option::Option<OperatorKey>,
+    /// Whether its keys can neither connect nor renew, since it has missed a rotation of the authority.
+    #[prost(bool, tag = "9")]
+    pub locked_out: bool,
 }
 /// The origin and the ends of an operator's key. Times are milliseconds since 1970-01-01 UTC.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -10825,6 +10828,10 @@ pub struct ListIdentitiesResponse {
     /// The ids of operators for which there is an unused invitation that nobody has approved.
     #[prost(string, repeated, tag = "6")]
     pub unapproved_invitations: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The ids of operators of whom only one client's subject is known, at a provider that has one for
+    /// each client. After a revocation, the person may still log in under another id.
+    #[prost(string, repeated, tag = "7")]
+    pub unlinked_operators: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Whom an unused join token is for.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -4082,6 +4082,9 @@ pub struct JoinResponse {
     /// The members, for the first contact.
     #[prost(message, repeated, tag = "6")]
     pub endpoints: ::prost::alloc::vec::Vec<Endpoint>,
+    /// The name of an application's host, if it has one. The certificate names only the application.
+    #[prost(string, tag = "7")]
+    pub host: ::prost::alloc::string::String,
 }
 /// A member's addresses.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4704,6 +4707,20 @@ pub struct GetClusterStatusResponse {
     /// Whether every seal needs people. For operators only; absent from older nodes.
     #[prost(bool, optional, tag = "17")]
     pub lacks_automatic_seal: ::core::option::Option<bool>,
+    /// Only for `addresses_only`; absent from older nodes.
+    #[prost(message, optional, tag = "18")]
+    pub leader_contact: ::core::option::Option<LeaderContact>,
+}
+/// Shows a client whether the node that it waits for is slow, or stopped or cut off.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LeaderContact {
+    /// Whether the serving node leads, and a quorum has confirmed that within its lease.
+    #[prost(bool, tag = "1")]
+    pub leads: bool,
+    /// If so, the members that have not answered it since its election, or for a second.
+    #[prost(uint64, repeated, tag = "2")]
+    pub unreachable: ::prost::alloc::vec::Vec<u64>,
 }
 /// What one person or one copied file can do to the cluster.
 #[derive(Clone, PartialEq, ::prost::Message)]

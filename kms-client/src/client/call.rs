@@ -5,6 +5,7 @@
 //! for all its attempts.
 
 use std::error::Error as StdError;
+use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -238,8 +239,10 @@ impl Inner {
         let mut hops_left = LEADER_HOPS_MAX;
         let known = targets.len();
         let mut unreachable = 0;
-        while let Some(target) = targets.pop() {
-            let failure = match self.attempt(&target, route, end, send).await {
+        while let Some(first) = targets.pop() {
+            let (leader, result) = self.hedged_attempt(&first, route, end, send).await;
+            let target = leader.unwrap_or(first);
+            let failure = match result {
                 Ok(answer) => {
                     self.nodes.succeeded(&target, route);
                     return Ok(answer);
@@ -278,6 +281,43 @@ impl Inner {
             }
         }
         Err(explain_expired_node(reported, unreachable, known))
+    }
+
+    /// Makes an attempt, and a second one at the leader if `target` is stopped or cut off. Also
+    /// returns that leader, if the result is its own.
+    async fn hedged_attempt<T, F, Sent>(
+        &self,
+        target: &Target,
+        route: Route,
+        end: Instant,
+        send: &F,
+    ) -> (Option<Target>, Result<T, AttemptFailure>)
+    where
+        F: Fn(Attempt) -> Sent,
+        Sent: Future<Output = Result<Response<T>, Status>>,
+    {
+        let mut original = pin!(self.attempt(target, route, end, send));
+        let leader = tokio::select! {
+            biased;
+            result = &mut original => return (None, result),
+            Some(leader) = self.hedge_target(target, route) => leader,
+        };
+        self.nodes.failed(target);
+
+        // The two do not race: the copy is applied later, and may replace what the original made.
+        let copy = Box::pin(self.attempt(&leader, route, end, send)).await;
+
+        // The original's success may be why the copy is refused: it has used an approval, say.
+        let is_refused = copy.as_ref().is_err_and(|failure| {
+            matches!(
+                failure.remedy,
+                RetryTarget::None | RetryTarget::OtherNodeOnly
+            )
+        });
+        if is_refused && let Ok(answer) = original.await {
+            return (None, Ok(answer));
+        }
+        (Some(leader), copy)
     }
 
     async fn attempt<T, F, Sent>(

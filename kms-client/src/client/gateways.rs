@@ -1,7 +1,6 @@
 //! Gateways: they announce themselves, hold leases and acknowledge orders; operators revoke them.
 
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use common::disk::DiskReport;
@@ -139,11 +138,9 @@ impl Client {
         disks: &[DiskReport],
         knows_groups: bool,
     ) -> Result<(Lease, Option<String>), Error> {
-        // Stored before each attempt is sent; the answer belongs to the last one.
-        let sent_at_ns = AtomicU64::new(0);
         let response = self.inner.retry(Route::AnyNode, |attempt| {
-            let now_ns = u64::try_from(sys::clock::boottime().as_nanos()).unwrap_or(u64::MAX);
-            sent_at_ns.store(now_ns, Ordering::Relaxed);
+            // A lease counts from the attempt that obtained it, which need not be the last one.
+            let sent_at = sys::clock::boottime();
             let request = v1::RenewLeaseRequest {
                 generation: attempt.generation.number(),
                 condition: condition.map(|condition| condition_to_wire(condition, floating, disks)),
@@ -152,13 +149,13 @@ impl Client {
             async move {
                 let response = attempt.send(request).await?;
                 self.inner.generation.accept(response.get_ref().index)?;
-                Ok(response)
+                Ok(response.map(|granted| (granted, sent_at)))
             }
         });
-        let response = response.await?;
+        let (response, sent_at) = response.await?;
         let lease = Lease {
             index: response.index,
-            sent_at: Duration::from_nanos(sent_at_ns.into_inner()),
+            sent_at,
             duration: Duration::from_millis(response.duration_ms),
         };
         Ok((

@@ -2,7 +2,7 @@
 //!
 //! A verb is a method in the file of its noun. It goes through `call` (one node after the other,
 //! until the deadline) and `nodes` (which node first, and the channel to it); `status` reads a
-//! refusal.
+//! refusal, and `hedge` decides whether a late request is also sent to the leader.
 
 mod access;
 mod aliases;
@@ -23,6 +23,7 @@ mod devices;
 mod documents;
 mod gateways;
 mod generation;
+mod hedge;
 mod identify;
 mod identities;
 mod imports;

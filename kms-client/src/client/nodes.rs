@@ -26,7 +26,7 @@ use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
-use ward_proto::Rpc;
+use ward_proto::{Rpc, v1};
 
 use super::pace::{ConnectionPauses, Pace};
 use super::status::{self, AttemptFailure};
@@ -343,6 +343,15 @@ pub(super) struct NodeChannel {
     pub(super) own: Option<Arc<Identity>>,
     /// Unique in this process.
     pub(super) number: u64,
+    /// Locked during a probe, so that all late calls share one.
+    pub(super) last_probe: Arc<tokio::sync::Mutex<Option<Probe>>>,
+}
+
+/// What a node has reported of its contact with the others.
+pub(super) struct Probe {
+    pub(super) ended: Instant,
+    /// `None` if the request failed, or the node is too old to report it.
+    pub(super) contact: Option<v1::LeaderContact>,
 }
 
 static NEXT_CHANNEL: AtomicU64 = AtomicU64::new(0);
@@ -383,6 +392,7 @@ pub(super) fn open_channel(
         fault,
         own,
         number: NEXT_CHANNEL.fetch_add(1, Ordering::Relaxed),
+        last_probe: Arc::default(),
     })
 }
 

@@ -16,7 +16,8 @@ use crate::state::NodeId;
 /// Executes a write here if this node leads, or else at the leader.
 ///
 /// # Errors
-/// NO_LEADER, or what the leader refused.
+/// NO_LEADER, or what the leader refused. UNAVAILABLE if it was replaced before it answered: the
+/// write may have happened then.
 pub(crate) async fn to_leader(
     node: &Arc<NodeContext>,
     write: ForwardedWrite,
@@ -29,7 +30,21 @@ pub(crate) async fn to_leader(
     };
     let encoded = postcard::to_stdvec(&write)
         .map_err(|_| ApiError::internal("a write cannot be encoded for the leader"))?;
-    let answer = node.peers.forward(leader, &member, encoded.into()).await?;
+
+    // The caller of such a write may get no second answer, so the first is worth the wait.
+    let uses_token = matches!(
+        write,
+        ForwardedWrite::Join(_) | ForwardedWrite::Login(_) | ForwardedWrite::LinkedLogin(..)
+    );
+    let answer = tokio::select! {
+        biased;
+        answer = node.peers.forward(leader, &member, encoded.into()) => answer?,
+        () = node.replica.leader_replaced(leader), if !uses_token => {
+            let message = "the leader has changed; a write may have happened, repeat it as it was";
+            return Err(ApiError::new(Reason::Unavailable, message));
+        }
+    };
+
     let outcome = postcard::from_bytes(&answer.outcome).map_err(|_| {
         ApiError::new(
             Reason::VersionNewer,

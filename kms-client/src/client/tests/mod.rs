@@ -3,6 +3,7 @@
 mod certificates;
 mod endpoints;
 mod generations;
+mod hedging;
 mod joining;
 mod members;
 mod node;

@@ -37,6 +37,8 @@ pub(super) enum Behaviour {
     /// Redirects the caller to the leader at this address.
     PointTo(String),
     Hang,
+    /// Serves once the value is true.
+    ServeWhen(watch::Receiver<bool>),
 }
 
 /// What a node saw of a call.
@@ -95,10 +97,13 @@ impl Shared {
             }
             now
         };
+        let index = *self.index.lock().unwrap();
         match behaviour {
-            Behaviour::Serve => Ok(v1::Applied {
-                index: *self.index.lock().unwrap(),
-            }),
+            Behaviour::Serve => Ok(v1::Applied { index }),
+            Behaviour::ServeWhen(mut released) => {
+                drop(released.wait_for(|it| *it).await.unwrap());
+                Ok(v1::Applied { index })
+            }
             Behaviour::Refuse(reason)
             | Behaviour::RefuseTimes(_, reason)
             | Behaviour::RefuseThenHang(reason) => Err(refusal(reason)),

@@ -8,6 +8,7 @@ use openraft::async_runtime::WatchReceiver;
 use ward_proto::peer::v1::{LeaderView, MemberContact};
 
 use super::Replica;
+use super::limits::ELECTION_TIMEOUT_MAX_MS;
 use super::removal::{answers, is_removed};
 
 impl Replica {
@@ -38,6 +39,23 @@ impl Replica {
             members: others.map(contact).collect(),
             steady_needed_ms: millis(self.inner.membership.promotion_delay_now()),
         })
+    }
+
+    /// The members that do not answer this leader. `None` unless it leads and a quorum has
+    /// confirmed that within its lease: otherwise this node may be the one that is cut off.
+    pub fn unreachable_members(&self) -> Option<Vec<NodeId>> {
+        let metrics = self.inner.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let confirmed = metrics.last_quorum_acked.as_ref()?;
+        if millis(confirmed.elapsed()) > ELECTION_TIMEOUT_MAX_MS {
+            return None;
+        }
+
+        let members = metrics.membership_config.membership().nodes();
+        let unreachable = members
+            .map(|(node, _)| *node)
+            .filter(|node| *node != self.inner.node_id && !answers(&metrics, *node));
+        Some(unreachable.collect())
     }
 }
 

@@ -45,6 +45,18 @@ impl Replica {
         self.inner.raft.metrics().borrow_watched().current_term
     }
 
+    /// Waits until this node knows another leader than `former`, or has stopped.
+    pub async fn leader_replaced(&self, former: NodeId) {
+        let mut metrics = self.inner.raft.server_metrics();
+        loop {
+            let leader = metrics.borrow_watched().current_leader;
+            let is_replaced = leader.is_some_and(|leader| leader != former);
+            if is_replaced || metrics.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+
     /// How many members there are, as this node knows it; at least itself.
     pub fn members_count(&self) -> usize {
         let metrics = self.inner.raft.metrics();

@@ -14,7 +14,7 @@ use ward_proto::health::{UnassignedAddresses, gateway_runs};
 use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
     Ailment, GatewayHealth, GatewayStatus, GetClusterStatusRequest, GetClusterStatusResponse,
-    ManualSeal, NodeRole, NodeStatus,
+    LeaderContact, ManualSeal, NodeRole, NodeStatus,
 };
 
 use super::{address_conflicts, assess, certificates, health, node_status, security};
@@ -68,7 +68,7 @@ pub(crate) async fn status(
             node.backup_status = None;
         }
     } else if request.with_security && knows_policies {
-        status.security = Some(security::review(call, &status.nodes));
+        status.security = Some(security::review(call, &status.nodes).await);
     }
     if let Some(backups) = &mut status.backups {
         backups::unsaved::name_keys(call, backups).await;
@@ -98,7 +98,16 @@ fn addresses(node: &NodeContext) -> GetClusterStatusResponse {
         nodes: members.iter().map(status_of).collect(),
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
+        leader_contact: Some(leader_contact(node)),
         ..GetClusterStatusResponse::default()
+    }
+}
+
+fn leader_contact(node: &NodeContext) -> LeaderContact {
+    let unreachable = node.replica.unreachable_members();
+    LeaderContact {
+        leads: unreachable.is_some(),
+        unreachable: unreachable.iter().flatten().map(|it| it.0).collect(),
     }
 }
 
@@ -137,6 +146,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         gateways,
         groups: Vec::new(),
         security: None,
+        leader_contact: None,
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
         health: Some(health),

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use kms_server_state::Proposal;
+use futures::FutureExt;
 use kms_server_state::commands::testing::create_key;
+use kms_server_state::{NodeId, Proposal};
 
 use super::cluster::{Cluster, TIMEOUT, until};
 use crate::ReplicaRole;
@@ -63,4 +64,27 @@ async fn a_leader_without_a_quorum_lets_the_one_follower_that_it_reaches_lead() 
 async fn followers_that_reach_each_other_elect_another_leader() {
     let (cluster, leader, _) = cut_to_one_link(true).await;
     another_serves_writes(&cluster, leader).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_leader_with_a_quorum_reports_unreachable_members() {
+    let cluster = Cluster::of(3).await;
+    let former = cluster.leader().await;
+    let replica = |node: u64| &cluster.nodes[&node].replica;
+    let others: Vec<u64> = (1..=3).filter(|node| *node != former).collect();
+    for other in &others {
+        cluster.cut(former, *other);
+    }
+
+    let replaced = replica(others[0]).leader_replaced(NodeId(former));
+    tokio::time::timeout(TIMEOUT, replaced).await.unwrap();
+
+    until("the new leader alone reports the former one", || {
+        let reports = (1..=3).filter_map(|node| replica(node).unreachable_members());
+        reports.eq([vec![NodeId(former)]])
+    })
+    .await;
+
+    let replaced = replica(former).leader_replaced(NodeId(former));
+    assert_eq!(replaced.now_or_never(), None, "it knows of no other");
 }
