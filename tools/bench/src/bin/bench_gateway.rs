@@ -79,7 +79,7 @@ enum Load {
     Bulk,
     FourStreams,
     Requests,
-    /// The requests of one device while another sends bulk, and right after that.
+    /// A request every 2 ms while a scanner sends 1 Gbit/s, and right after that.
     Mixed,
     NewConnections,
     Idle,
@@ -358,7 +358,7 @@ impl Bench<'_> {
         let server = &self.upstreams.mixed;
         let length = self.args.common.duration();
         let pair = self.pair("mixed", &self.args.protocol, server.address)?;
-        server.measure(self.runtime, &pair, length, figures)?;
+        server.measure(&pair, length, figures)?;
         pair.finish()
     }
 

@@ -26,11 +26,12 @@ pub struct Figures {
     pub four_streams_gbit: f64,
     /// One for each of [`CONNECTIONS`].
     pub requests: [RequestFigures; CONNECTIONS.len()],
-    /// The requests of one connection while another device sends bulk.
+    /// A monitor's paced requests while a scanner sends bulk.
+    pub during_bulk_p50_us: f64,
     pub during_bulk_p99_us: f64,
     /// The same right after that bulk.
     pub after_bulk_p99_us: f64,
-    /// The longest request of both. One stall delays only one request, so p99 does not show it.
+    /// The longest request of both.
     pub mixed_longest_us: f64,
     /// The rate of that bulk.
     pub mixed_gbit: f64,
@@ -78,6 +79,7 @@ impl Figures {
         cpu_seconds_per_gb: f64::NAN,
         four_streams_gbit: f64::NAN,
         requests: [RequestFigures::NONE; CONNECTIONS.len()],
+        during_bulk_p50_us: f64::NAN,
         during_bulk_p99_us: f64::NAN,
         after_bulk_p99_us: f64::NAN,
         mixed_longest_us: f64::NAN,

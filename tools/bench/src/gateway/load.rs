@@ -272,16 +272,21 @@ async fn connect_from(address: SocketAddr, from: Ipv4Addr) -> io::Result<TcpStre
 }
 
 async fn exchange(stream: &mut TcpStream) -> io::Result<()> {
-    // An HL7 message, so that routes of that protocol have a header to read.
-    const HEADER: &[u8] = b"\x0bMSH|^~\\&|MON|ICU|EHR|HOSP|20261124120000||ORU^R01|1|P|2.5\rOBX|";
-    let mut message = [0x5a; MESSAGE_BYTES];
-    message[..HEADER.len()].copy_from_slice(HEADER);
-    message[MESSAGE_BYTES - END.len()..].copy_from_slice(&END);
+    let mut message = request();
     stream.write_all(&message).await?;
     stream.read_exact(&mut message).await?;
     Ok(())
 }
 
-fn histogram() -> Histogram<u64> {
+/// An HL7 message, so that routes of that protocol have a header to read.
+pub(super) fn request() -> [u8; MESSAGE_BYTES] {
+    const HEADER: &[u8] = b"\x0bMSH|^~\\&|MON|ICU|EHR|HOSP|20261124120000||ORU^R01|1|P|2.5\rOBX|";
+    let mut message = [0x5a; MESSAGE_BYTES];
+    message[..HEADER.len()].copy_from_slice(HEADER);
+    message[MESSAGE_BYTES - END.len()..].copy_from_slice(&END);
+    message
+}
+
+pub(super) fn histogram() -> Histogram<u64> {
     Histogram::new_with_bounds(1_000, 60_000_000_000, 3).expect("valid bounds")
 }

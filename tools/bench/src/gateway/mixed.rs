@@ -1,15 +1,16 @@
-//! A monitor's requests while another device sends bulk through the same pair, and right after.
+//! A monitor's paced requests while a scanner sends 1 Gbit/s through the same pair, and right after.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::runtime::Runtime;
+use hdrhistogram::Histogram;
 
 use super::figures::Figures;
 use super::load::{self, WARM_UP, gbit};
+use super::paced;
 use super::peers::Pair;
 
 /// The server of both devices, since the other products lead to only one. It returns what begins
@@ -38,10 +39,9 @@ impl Server {
         Ok(Self { address, received })
     }
 
-    /// Sends as the pair's last device; returns the bytes that arrived within `length`.
+    /// Sends as the pair's scanner, unpaced; returns the bytes that arrived within `length`.
     pub(super) fn bulk(&self, pair: &Pair, length: Duration) -> io::Result<u64> {
-        let scanner = *pair.addresses.last().expect("a pair has an address");
-        load::bulk(scanner, &self.received, length)
+        load::bulk(pair.scanner, &self.received, length)
     }
 
     /// Measures for `length` during the bulk, and as long after it, on a pair that leads here.
@@ -51,27 +51,38 @@ impl Server {
     ///
     /// # Panics
     /// When the sender of the bulk panicked.
-    pub fn measure(
-        &self,
-        runtime: &Runtime,
-        pair: &Pair,
-        length: Duration,
-        figures: &mut Figures,
-    ) -> io::Result<()> {
-        let requests = |monitor, length| runtime.block_on(load::requests(monitor, length));
-        let monitor = runtime.block_on(load::connect(pair.address, 1))?;
-        let (bytes, during) = std::thread::scope(|scope| {
-            let bulk = scope.spawn(|| self.bulk(pair, WARM_UP + length));
-            let during = requests(monitor, WARM_UP).and_then(|(_, it)| requests(it, length));
-            (bulk.join().expect("it does not panic"), during)
-        });
-        let (during, monitor) = during?;
-        let (after, _) = requests(monitor, length)?;
-        figures.mixed_gbit = gbit(bytes?, WARM_UP + length);
+    pub fn measure(&self, pair: &Pair, length: Duration, figures: &mut Figures) -> io::Result<()> {
+        let is_over = AtomicBool::new(false);
+        let scanner = pair.scanner;
+        let (during, rate) = std::thread::scope(|scope| {
+            let bulk = scope.spawn(|| paced::bulk(scanner, &is_over));
+            let measured = self.monitor_during_bulk(pair.address, length);
+            is_over.store(true, Ordering::Relaxed);
+            bulk.join().expect("it does not panic").and(measured)
+        })?;
+        let after = paced::monitor(pair.address, length)?;
+
+        figures.mixed_gbit = rate;
+        figures.during_bulk_p50_us = during.value_at_quantile(0.5) as f64 / 1e3;
         figures.during_bulk_p99_us = during.value_at_quantile(0.99) as f64 / 1e3;
         figures.after_bulk_p99_us = after.value_at_quantile(0.99) as f64 / 1e3;
         figures.mixed_longest_us = during.max().max(after.max()) as f64 / 1e3;
         Ok(())
+    }
+
+    /// The monitor's latencies, and the Gbit/s of bulk that arrived meanwhile.
+    fn monitor_during_bulk(
+        &self,
+        address: SocketAddr,
+        length: Duration,
+    ) -> io::Result<(Histogram<u64>, f64)> {
+        paced::monitor(address, WARM_UP)?;
+
+        let begun = sys::clock::monotonic();
+        let before = self.received.load(Ordering::Relaxed);
+        let latencies = paced::monitor(address, length)?;
+        let bytes = self.received.load(Ordering::Relaxed) - before;
+        Ok((latencies, gbit(bytes, begun.elapsed())))
     }
 }
 

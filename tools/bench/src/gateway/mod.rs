@@ -12,6 +12,7 @@ pub mod instructions;
 pub mod load;
 pub mod mixed;
 pub mod observe;
+mod paced;
 pub mod peers;
 #[cfg(feature = "programs")]
 pub mod plot;

@@ -145,6 +145,8 @@ pub struct Pair {
     pub address: SocketAddr,
     /// The same, and those of further devices where the product has devices.
     pub addresses: Vec<SocketAddr>,
+    /// That of an imaging device, where the product has devices.
+    pub scanner: SocketAddr,
     running: Running,
 }
 
@@ -205,6 +207,7 @@ impl Pair {
         let mut pair = Self {
             address: edge,
             addresses: vec![edge],
+            scanner: edge,
             running: Running::Processes(children),
         };
         for listener in [edge, core] {
@@ -261,6 +264,7 @@ impl Pair {
         };
         Ok(Self {
             address: addresses[0],
+            scanner: addresses[0],
             addresses,
             running,
         })
@@ -276,6 +280,7 @@ impl Pair {
         plan.archive = peer.has_archive();
         let devices = [(DEVICE, protocol), ("mon-2", "tcp"), ("mon-3", "tcp")];
         let addresses = devices.map(|(device, protocol)| plan.route(device, protocol, upstream));
+        let scanner = plan.route("ct-1", "dicom", upstream);
         let mut stack = plan.start();
         if peer == Peer::WardDurable {
             stack = with_durable_archive(stack)?;
@@ -284,6 +289,7 @@ impl Pair {
         Ok(Self {
             address: addresses[0],
             addresses: addresses.into(),
+            scanner,
             running,
         })
     }

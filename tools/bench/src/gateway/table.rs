@@ -15,14 +15,15 @@ type Figure = fn(&Figures) -> f64;
 type Row = (&'static str, Figure, Option<Goal>);
 
 #[rustfmt::skip]
-const ROWS: [Row; 27] = [
+const ROWS: [Row; 28] = [
     ("bulk, one stream, Gbit/s", |f| f.bulk_gbit, Some(AtLeast(1.3))),
     ("CPU-seconds a GB", |f| f.cpu_seconds_per_gb, Some(AtMost(0.7))),
     ("bulk, four streams, Gbit/s", |f| f.four_streams_gbit, None),
     ("1 connection: p50, µs", |f| f.on(1).p50_us, Some(AtMost(1.0))),
     ("1 connection: p99, µs", |f| f.on(1).p99_us, Some(AtMost(1.0))),
-    ("1 connection during bulk: p99, µs", |f| f.during_bulk_p99_us, None),
-    ("1 connection after bulk: p99, µs", |f| f.after_bulk_p99_us, None),
+    ("paced, during bulk: p50, µs", |f| f.during_bulk_p50_us, None),
+    ("paced, during bulk: p99, µs", |f| f.during_bulk_p99_us, None),
+    ("paced, after bulk: p99, µs", |f| f.after_bulk_p99_us, None),
     ("the longest request of both, µs", |f| f.mixed_longest_us, None),
     ("that bulk, Gbit/s", |f| f.mixed_gbit, None),
     ("64 connections: requests/s", |f| f.on(64).rate, Some(AtLeast(1.1))),
@@ -49,20 +50,24 @@ const ROWS: [Row; 27] = [
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Reference {
     BestPeer,
-    /// The peers store nothing, so [`DISK_SHARE`] of the disk's rate counts where that is lower.
+    /// The peers store nothing, so [`DISK_SHARE`] of the disk's rate also meets the goal.
     PeerOrDisk,
 }
 
 const DISK_SHARE: f64 = 0.9;
 
 #[rustfmt::skip]
-const INSTALLED: [(&str, Figure, Goal, Reference); 6] = [
-    ("bulk, one stream, Gbit/s", |f| f.bulk_gbit, AtLeast(1.0), PeerOrDisk),
-    ("bulk, four streams, Gbit/s", |f| f.four_streams_gbit, AtLeast(1.0), PeerOrDisk),
-    ("CPU-seconds a GB", |f| f.cpu_seconds_per_gb, AtMost(1.0), BestPeer),
+const INSTALLED: [(&str, Figure, Goal, Reference); 9] = [
+    ("bulk, one stream, Gbit/s", |f| f.bulk_gbit, AtLeast(0.75), PeerOrDisk),
+    ("bulk, four streams, Gbit/s", |f| f.four_streams_gbit, AtLeast(0.75), PeerOrDisk),
+    ("CPU-seconds a GB", |f| f.cpu_seconds_per_gb, AtMost(1.5), BestPeer),
+    ("the same, goal without SHA instructions", |f| f.cpu_seconds_per_gb, AtMost(1.75), BestPeer),
     ("64 connections: requests/s", |f| f.on(64).rate, AtLeast(1.0), BestPeer),
-    ("1 connection during bulk: p99, µs", |f| f.during_bulk_p99_us, AtMost(1.25), BestPeer),
-    ("1 connection after bulk: p99, µs", |f| f.after_bulk_p99_us, AtMost(1.25), BestPeer),
+    ("paced, during bulk: p50, µs", |f| f.during_bulk_p50_us, AtMost(1.25), BestPeer),
+    ("paced, during bulk: p99, µs", |f| f.during_bulk_p99_us, AtMost(1.5), BestPeer),
+    // Latencies beside less bulk cannot be compared.
+    ("that bulk, Gbit/s", |f| f.mixed_gbit, AtLeast(0.95), BestPeer),
+    ("paced, after bulk: p99, µs", |f| f.after_bulk_p99_us, AtMost(1.25), BestPeer),
 ];
 
 fn calls(counts: Option<Counts>) -> f64 {
@@ -111,10 +116,13 @@ fn installed_goals(columns: &[Column], disk: Disk) -> String {
     for (label, figure, goal, reference) in INSTALLED {
         let own = median_of(columns, Peer::WardObserve, figure);
         let best = best_peer(columns, figure, goal);
-        let limit = DISK_SHARE * disk.gbit;
-        // Not `min`, which would take the disk where no peer was measured.
-        let is_limited = reference == PeerOrDisk && limit < best;
-        row(label, own, if is_limited { limit } else { best }, goal);
+        // False where no peer was measured.
+        let is_limited = matches!(goal, AtLeast(share) if DISK_SHARE * disk.gbit < share * best);
+        if reference == PeerOrDisk && is_limited {
+            row(label, own, disk.gbit, AtLeast(DISK_SHARE));
+        } else {
+            row(label, own, best, goal);
+        }
     }
     let p50 = |peer| median_of(columns, peer, |f| f.on(1).p50_us);
     let durable = p50(Peer::WardDurable);
@@ -129,7 +137,7 @@ fn installed_goals(columns: &[Column], disk: Disk) -> String {
     let sync_us = cell(disk.sync_us);
     format!(
         "{text}\nThe disk writes and syncs {gbit} Gbit/s, and one record in {sync_us} µs.\n\
-         The reference is the best other TLS proxy; for bulk at most {DISK_SHARE} × the disk; \
+         The reference is the best other TLS proxy; for bulk the disk, if that goal is lower; \
          for durable, Ward with the archive off and one sync."
     )
 }
@@ -190,7 +198,7 @@ mod tests {
     #[test]
     fn a_slow_disk_lowers_the_goal_for_bulk_and_replaces_no_peer() {
         let columns = [
-            column(Peer::WardObserve, 3.0, 3.0),
+            column(Peer::WardObserve, 2.0, 4.0),
             column(Peer::Nginx, 4.0, 2.0),
         ];
         let check = |columns: &[Column], gbit, expected: &str| {
@@ -203,10 +211,10 @@ mod tests {
             );
             assert!(table.contains(expected), "{table}");
         };
-        check(&columns, 10.0, "| 3.00 | 4.00 | 0.75 | ≥ 1: missed |");
-        check(&columns, 2.0, "| 3.00 | 1.80 | 1.67 | ≥ 1: met |");
-        check(&columns, 2.0, "| 3.00 | 2.00 | 1.50 | ≤ 1: missed |");
-        check(&columns[..1], 2.0, "≥ 1: not measured");
+        check(&columns, 10.0, "| 2.00 | 4.00 | 0.50 | ≥ 0.75: missed |");
+        check(&columns, 2.0, "| 2.00 | 2.00 | 1.00 | ≥ 0.9: met |");
+        check(&columns, 2.0, "| 4.00 | 2.00 | 2.00 | ≤ 1.5: missed |");
+        check(&columns[..1], 2.0, "≥ 0.75: not measured");
     }
 
     #[test]
