@@ -101,9 +101,19 @@ pub fn message(control_id: &str, person_name: &str) -> Vec<u8> {
 
 /// As [`message`], with the sending application, which decides a device's class.
 pub fn message_from(application: &str, control_id: &str, person_name: &str) -> Vec<u8> {
+    message_about(4711, application, control_id, person_name)
+}
+
+/// As [`message_from`], with the patient's id.
+pub(crate) fn message_about(
+    person_id: usize,
+    application: &str,
+    control_id: &str,
+    person_name: &str,
+) -> Vec<u8> {
     let text = format!(
         "MSH|^~\\&|{application}|ICU|EHR|HOSP|20261124120000||ORU^R01|{control_id}|P|2.5\r\
-         PID|1||4711||{person_name}\r\
+         PID|1||{person_id}||{person_name}\r\
          OBX|1|NM|8867-4^HR||72|/min\r"
     );
     framed(text.as_bytes())

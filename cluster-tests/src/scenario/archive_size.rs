@@ -9,14 +9,13 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use archive::reader::{Archive, Filter};
 use common::time::{HOUR_MS, rfc3339_or_unknown};
 use rustix::fs::{Advice, fadvise};
 
 use crate::peers::hl7;
 use crate::peers::sink::sink_server;
 use crate::process::{files, wait};
-use crate::stack::Plan;
+use crate::stack::{Plan, Stack};
 
 /// How large the archive and the log are.
 #[derive(Clone, Copy, Debug)]
@@ -59,13 +58,10 @@ pub fn run(ward: &Path, dir: &Path, size: Size, show: impl Fn(&Measured)) {
         .collect();
     let stack = plan.start();
     let folder = stack.dir().join("core/archive");
-    let archive = fill(&folder, &routes, size);
-    let of_device = Filter {
-        device: Some("mon-0".to_owned()),
-    };
-    let newest = archive.list(of_device).expect("a list").flatten().last();
-    let newest = newest.expect("an object").object_id;
-    show(&read_segments(&folder));
+    let objects = fill(&stack, &routes, size);
+    let newest = newest_object(&stack);
+
+    show(&read_segments(&folder, objects));
     let run = |command: &str| show(&measure(&plan, command, size.timeout));
     for command in [
         "archive stats",
@@ -73,12 +69,22 @@ pub fn run(ward: &Path, dir: &Path, size: Size, show: impl Fn(&Measured)) {
         "archive list --device mon-0",
         "archive list --sort bytes",
         &format!("archive get {newest}"),
-        "archive verify --no-kms",
-        "archive verify",
     ] {
         evict(&folder);
         run(command);
     }
+
+    evict(&folder);
+    show(&search(&plan, size.timeout));
+
+    for command in ["archive verify --no-kms", "archive verify"] {
+        evict(&folder);
+        let mut measured = measure(&plan, command, size.timeout);
+        let each_us = measured.took.as_secs_f64() * 1e6 / objects as f64;
+        measured.name = format!("{command}: {each_us:.2} µs an object");
+        show(&measured);
+    }
+
     let is_over = AtomicBool::new(false);
     let short = Size {
         padding_bytes: 0,
@@ -99,13 +105,40 @@ pub fn run(ward: &Path, dir: &Path, size: Size, show: impl Fn(&Measured)) {
     run("audit readers mon-0");
 }
 
+/// The id of the first device's last object.
+fn newest_object(stack: &Stack) -> String {
+    let listed = stack.ward(&["archive", "list", "--device", "mon-0", "--output", "json"]);
+    let text = String::from_utf8_lossy(&listed.stdout);
+    let id_of = |line: &str| {
+        let entry: serde_json::Value = serde_json::from_str(line).expect("a JSON line");
+        entry["object_id"].as_str().map(str::to_owned)
+    };
+    text.lines().rev().find_map(id_of).expect("an object")
+}
+
+/// Lists one patient's messages and counts them. Releases refuse the option.
+fn search(plan: &Plan, timeout: Duration) -> Measured {
+    let path = plan.dir.with_extension("found");
+    let output = File::create(&path).expect("a file");
+    let command =
+        format!("archive list --patient {FIRST_PERSON_ID} --reason benchmark --output json");
+    let mut measured = measure_into(plan, &command, timeout, output.into());
+
+    let found = fs::read_to_string(path).expect("a file").lines().count();
+    measured.name = format!("{command}: {found} found");
+    measured
+}
+
 /// Sends one message after the other, while `continues` says so for the number that were sent.
 fn send(routes: &[SocketAddr], size: Size, continues: impl Fn(usize) -> bool) {
-    let message = hl7::message("M1", &"X".repeat(size.padding_bytes));
+    let name = "X".repeat(size.padding_bytes);
     let connect = |route: &SocketAddr| TcpStream::connect(route).expect("a route");
     let streams: Vec<TcpStream> = routes.iter().map(connect).collect();
     let turns = streams.iter().cycle().enumerate();
-    for (_, mut stream) in turns.take_while(|(sent, _)| continues(*sent)) {
+    for (sent, mut stream) in turns.take_while(|(sent, _)| continues(*sent)) {
+        let stay = sent / size.devices / MESSAGES_PER_STAY;
+        let person_id = FIRST_PERSON_ID + stay * size.devices + sent % size.devices;
+        let message = hl7::message_about(person_id, "MON", "M1", &name);
         stream.write_all(&message).expect("an open connection");
     }
 }
@@ -117,28 +150,26 @@ fn pause_unless(is_over: &AtomicBool) -> bool {
 }
 
 /// Sends until the archive has all objects. The senders wait for no answer, so they outrun the
-/// archive, which records gaps in place of some messages.
-fn fill(folder: &Path, routes: &[SocketAddr], size: Size) -> Archive {
+/// archive, which records gaps in place of some messages. Returns the number of objects.
+fn fill(stack: &Stack, routes: &[SocketAddr], size: Size) -> usize {
     let mut held = 0;
     loop {
         send(routes, size, |sent| held + sent < size.objects);
-        let archive = Archive::open(folder).expect("an archive");
         let before = held;
         wait::until("the archive has grown and then stopped", || {
             std::thread::sleep(Duration::from_secs(1));
-            let objects = archive.stats().expect("an archive").held.objects as usize;
+            let stats = stack.json(&["archive", "stats"]);
+            let objects = stats["objects"].as_u64().expect("a number") as usize;
             (std::mem::replace(&mut held, objects) == objects && objects > before).then_some(())
         });
         if held >= size.objects {
-            return archive;
+            return held;
         }
     }
 }
 
 /// The rate of the disk: reads the segments, and does nothing with them.
-fn read_segments(folder: &Path) -> Measured {
-    let objects = Archive::open(folder).and_then(|archive| archive.stats());
-    let objects = objects.expect("an archive").held.objects;
+fn read_segments(folder: &Path, objects: usize) -> Measured {
     evict(folder);
     let is_segment = |path: &PathBuf| path.extension().is_some_and(|it| it == "seg");
     let begun = sys::clock::monotonic();
@@ -168,11 +199,15 @@ fn evict(folder: &Path) {
 /// # Panics
 /// When the tool cannot be started.
 pub fn measure(plan: &Plan, command: &str, timeout: Duration) -> Measured {
+    measure_into(plan, command, timeout, Stdio::null())
+}
+
+fn measure_into(plan: &Plan, command: &str, timeout: Duration, output: Stdio) -> Measured {
     let mut ward = Command::new(&plan.ward);
     ward.arg("--data-dir")
         .arg(&plan.dir)
         .args(command.split(' '));
-    ward.stdin(Stdio::null()).stdout(Stdio::null());
+    ward.stdin(Stdio::null()).stdout(output);
     let begun = sys::clock::monotonic();
     let mut child = ward.spawn().expect("the tool can be started");
     let mut peak_kib = 0;
@@ -221,3 +256,8 @@ fn write_audit_files(folder: &Path, hours: u64) -> u64 {
     }
     first_ms
 }
+
+/// After so many messages a device has another patient.
+const MESSAGES_PER_STAY: usize = 1_000;
+
+const FIRST_PERSON_ID: usize = 100_000;

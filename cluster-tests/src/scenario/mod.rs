@@ -2,6 +2,7 @@
 //! small, `just scenario` at any size.
 
 pub mod abuse;
+pub mod archive_disk;
 pub mod archive_size;
 pub mod authority;
 pub mod canaries;

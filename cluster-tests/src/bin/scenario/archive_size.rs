@@ -1,9 +1,11 @@
-//! Prints time and memory of the commands that read a large archive and a long audit log.
+//! Prints time and memory of the commands that read a large archive and a long audit log, or
+//! the disk space of an object.
 
 use std::path::Path;
 use std::time::Duration;
 
 use clap::{Args, value_parser};
+use cluster_tests::scenario::archive_disk;
 use cluster_tests::scenario::archive_size::{self, Size};
 
 #[derive(Args)]
@@ -23,6 +25,10 @@ pub(super) struct Arguments {
     /// Seconds after which a command is ended.
     #[arg(long, default_value_t = 600)]
     timeout: u64,
+    /// Measure the disk space of an object instead: each device sends once a minute for so long.
+    #[arg(long, value_parser = value_parser!(u16).range(1..))]
+    #[arg(conflicts_with_all = ["objects", "audit_days", "timeout"])]
+    disk_minutes: Option<u16>,
 }
 
 pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
@@ -33,6 +39,11 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
         audit_hours: arguments.audit_days * 24,
         timeout: Duration::from_secs(arguments.timeout),
     };
+    if let Some(minutes) = arguments.disk_minutes {
+        println!("{}", archive_disk::run(ward, dir, size, minutes.into()));
+        return;
+    }
+
     println!(" seconds  peak MiB   exit  command");
     archive_size::run(ward, dir, size, |measured| {
         let exit = measured
