@@ -1,4 +1,4 @@
-//! A monitor's paced requests while a scanner sends 1 Gbit/s through the same pair, and right after.
+//! A monitor's paced requests while a scanner sends 1 Gbit/s through the pair, and right after.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
