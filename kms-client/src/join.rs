@@ -41,7 +41,22 @@ pub async fn join(
     csr_der: &[u8],
     node: Option<&NodeAddresses>,
 ) -> Result<Joined, Error> {
-    send(address, token, csr_der, node, None).await
+    read(send(address, token, csr_der, node, None).await?)
+}
+
+/// As [`join`], and also returns the name of the application's host, if the invitation has one.
+///
+/// # Errors
+///
+/// As [`join`].
+pub async fn join_with_host(
+    address: &str,
+    token: &JoinToken,
+    csr_der: &[u8],
+) -> Result<(Joined, Option<String>), Error> {
+    let response = send(address, token, csr_der, None, None).await?;
+    let host = Some(response.host.clone()).filter(|host| !host.is_empty());
+    Ok((read(response)?, host))
 }
 
 /// As [`join`], for a gateway that will announce this role.
@@ -55,7 +70,7 @@ pub async fn join_as_gateway(
     csr_der: &[u8],
     role: GatewayRole,
 ) -> Result<Joined, Error> {
-    send(address, token, csr_der, None, Some(role)).await
+    read(send(address, token, csr_der, None, Some(role)).await?)
 }
 
 async fn send(
@@ -64,7 +79,7 @@ async fn send(
     csr_der: &[u8],
     node: Option<&NodeAddresses>,
     gateway_role: Option<GatewayRole>,
-) -> Result<Joined, Error> {
+) -> Result<v1::JoinResponse, Error> {
     let config = Arc::new(tls::join_client_config(token.ca_spki_sha256)?);
     let request = v1::JoinRequest {
         token: token.encode()?.as_str().to_owned(),
@@ -74,7 +89,7 @@ async fn send(
         join_address: node.map(|it| it.join.clone()).unwrap_or_default(),
         gateway_role: gateway_role.map_or("", GatewayRole::as_str).to_owned(),
     };
-    read(join_channel::send(address, config, request).await?)
+    join_channel::send(address, config, request).await
 }
 
 fn read(response: v1::JoinResponse) -> Result<Joined, Error> {

@@ -10772,7 +10772,7 @@ pub struct Identity {
     /// For an operator who has a key from an invitation.
     #[prost(message, optional, tag = "8")]
     pub operator_key: ::core::option::Option<OperatorKey>,
-    /// Whether its keys can neither connect nor renew, since it has missed a rotation of the authority.
+    /// Whether its keys open no new connection, since it has missed a rotation of the authority.
     #[prost(bool, tag = "9")]
     pub locked_out: bool,
 }

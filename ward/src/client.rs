@@ -56,7 +56,7 @@ fn call_kms_boxed(
             return Err(failure.and(NO_QUORUM_ADVICE));
         }
 
-        // The library advises a new token, which a login does not use.
+        // The library does not name the command.
         if *reason == Reason::CERTIFICATE_FOREIGN
             && identity_dir(global).is_ok_and(|folder| folder.is_login())
         {

@@ -84,13 +84,24 @@ impl Client {
     }
 
     async fn follow_rotation_loop(&self) {
+        let mut has_warned = false;
         loop {
             sleep(FOLDER_CHECK).await;
 
-            // The status names this client meanwhile, and each renewal by date logs the cause.
-            if let Err(error) = self.follow_authority_rotation().await {
-                tracing::debug!(reason = %error.reason(),
-                    "the certificate is not confirmed as stored: {error}");
+            let Err(error) = self.follow_authority_rotation().await else {
+                has_warned = false;
+                continue;
+            };
+
+            // An absent or older cluster is no fault of this host.
+            let reason = error.reason();
+            if matches!(reason, Reason::Storage | Reason::StorageFull) && !has_warned {
+                has_warned = true;
+                tracing::warn!(%reason,
+                    "cannot store the renewed certificate; make the identity folder writable, or \
+                     free its disk, before this process restarts: {error}");
+            } else {
+                tracing::debug!(%reason, "the certificate is not confirmed as stored: {error}");
             }
         }
     }
@@ -148,7 +159,8 @@ impl Inner {
             Error::new(Reason::InvalidArgument, message)
         })?;
         if dir.is_login() {
-            let message = "the certificate of a login is never renewed; run `ward login`";
+            let message = "a login is never renewed, and a new one needs the provider and a \
+                           quorum of the nodes; run `ward login`";
             let error = Error::new(Reason::CertificateExpired, message);
             return Err(error.with_detail(Some(ErrorDetail::LoginNotRenewable)));
         }

@@ -84,7 +84,7 @@ impl CertificateProblem {
             Self::OwnForeign => {
                 "the node refuses this identity's certificate: it is of another cluster, of \
                  another role, of a retired authority, or revoked; use the identity folder of \
-                 this cluster, or join again"
+                 this cluster, or log in or join again"
             }
             Self::OwnMissing => {
                 "the node demands a certificate; use an identity folder of this cluster"
@@ -97,7 +97,7 @@ impl CertificateProblem {
                 "the server at this address is not the expected node of this cluster; check the \
                  address and the identity folder. If the cluster's authority was replaced since \
                  this identity was last used or this token was made (`ward ca status`), enrol \
-                 with a new token"
+                 with a new token or, for a login, log in with the new authority's hash"
             }
         }
     }

@@ -43,6 +43,12 @@ pub struct Identities {
     pub unapproved_invitations: Vec<String>,
     /// The role and id of each invitation that can still be used. Older nodes list none.
     pub invited: Vec<(Role, String)>,
+    /// Those whose keys can neither connect nor renew, since they have missed a rotation of the
+    /// authority. Older nodes list none.
+    pub locked_out: Vec<(Role, String)>,
+    /// The operators who may still log in under another id after a revocation, since their account
+    /// at the provider is unknown. Older nodes list none.
+    pub unlinked_operators: Vec<String>,
 }
 
 /// The key that an operator got by an invitation. Times are milliseconds since 1970-01-01 UTC.
@@ -71,6 +77,7 @@ impl TryFrom<admin::ListIdentitiesResponse> for Identities {
     fn try_from(response: admin::ListIdentitiesResponse) -> Result<Self, Error> {
         let mut identities = Vec::new();
         let mut keys = BTreeMap::new();
+        let mut locked_out = Vec::new();
         for mut identity in response.identities {
             if let Some(key) = identity.operator_key.take() {
                 let key = OperatorKey {
@@ -84,7 +91,13 @@ impl TryFrom<admin::ListIdentitiesResponse> for Identities {
                 };
                 keys.insert(identity.id.clone(), key);
             }
-            identities.push(KnownIdentity::try_from(identity)?);
+
+            let is_locked_out = identity.locked_out;
+            let known = KnownIdentity::try_from(identity)?;
+            if is_locked_out {
+                locked_out.push((known.role, known.id.clone()));
+            }
+            identities.push(known);
         }
 
         let invited = response.invited.into_iter();
@@ -93,6 +106,8 @@ impl TryFrom<admin::ListIdentitiesResponse> for Identities {
             identities,
             invited: invited.collect(),
             keys,
+            locked_out,
+            unlinked_operators: response.unlinked_operators,
             unused_ms: time_from_wire(response.unused_ms),
             unapproved_invitations: response.unapproved_invitations,
         })

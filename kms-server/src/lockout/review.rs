@@ -37,6 +37,7 @@ pub(crate) fn warnings(access: &Access<'_>, with_names: bool) -> Vec<SecurityWar
         warnings.extend(end_of_access(&teams, now_ms));
     }
     warnings.extend(dependence(&teams, now_ms, with_names));
+    warnings.extend(unconfirmed_pair(access, &teams, with_names));
 
     if !teams.is_empty() && teams.iter().all(|team| team.needs_provider()) {
         let text = "Nobody can change policies while the login provider is away.".to_owned();
@@ -139,6 +140,29 @@ fn dependence(teams: &[Team<'_>], now_ms: u64, with_names: bool) -> Option<Secur
     Some(warning("access-depends-on-one", text, INVITE))
 }
 
+/// Warns of the first pair that can change policies, and whose keys one person may have.
+fn unconfirmed_pair(
+    access: &Access<'_>,
+    teams: &[Team<'_>],
+    with_names: bool,
+) -> Option<SecurityWarning> {
+    teams.iter().find_map(|team| {
+        let requester = team.requester.id();
+        let approver = team.approver?.id();
+        let holder = access.index.common_key_holder(requester, approver)?;
+
+        let who = if with_names {
+            format!("{holder} may have the keys of {requester} and {approver}")
+        } else {
+            "one person may have the keys of two operators".to_owned()
+        };
+        let text = format!(
+            "By invitations without a fingerprint, {who}, and so be both halves of an approval."
+        );
+        Some(warning("approver-unconfirmed", text, CONFIRM))
+    })
+}
+
 /// Those who are in every pair; nobody if somebody can act alone.
 fn indispensable<'a>(teams: &[Team<'a>]) -> Vec<&'a str> {
     let takes_two = teams.iter().all(|team| team.approver.is_some());
@@ -182,6 +206,9 @@ const EXTEND: &str = "`ward harden` shows whose. Before then, extend it with `wa
 const INVITE: &str = "Have three administrators with keys who can approve for each other, as `ward \
                       harden` shows. Invite a further one, or a present one again, with `ward \
                       token add NAME --role administrator --fingerprint …`.";
+const CONFIRM: &str = "Ask the invited people whether they have enrolled. If so, invite them again \
+                       with `ward token add NAME --role ROLE --fingerprint …`. If not, revoke \
+                       those identities.";
 const REPLACE: &str = "`ward policy explain operator:NAME PutPolicy` shows the deciding policy. \
                        Replace it while somebody still can. Afterwards only a restore may help.";
 const APPROVER_NOTICE_MS: u64 = 60 * DAY_MS;

@@ -308,7 +308,11 @@ async fn a_client_that_could_not_start_again_is_named_until_it_has_stored_its_ce
     operators.take(Activate, 0).await;
     operators.take(Retire, 0).await;
     assert_eq!(certificate_warnings(admin).await, ["certificate-retired"]);
+    let locked_out = async || admin.describe_identities().await.unwrap().locked_out;
+    assert_eq!(locked_out().await, [(Role::App, app.id().id().to_owned())]);
+
     app.follow_authority_rotation().await.unwrap();
+    assert!(locked_out().await.is_empty());
     assert!(certificate_warnings(admin).await.is_empty());
 
     let restarted = Client::open(dir.path()).unwrap();

@@ -102,7 +102,7 @@ pub(super) async fn approve(
 
     let mut fingerprint = arguments.fingerprint;
     if !arguments.yes {
-        confirm(&RequestView::of(shown.clone(), effects)?)?;
+        confirm(&RequestView::of(shown.clone(), effects.clone())?)?;
         if let (None, Some(invited)) = (fingerprint, shown.bound_operator()) {
             fingerprint = Some(prompt_for_fingerprint(&invited)?);
         }
@@ -117,6 +117,15 @@ pub(super) async fn approve(
         Some(typed) => client.approve_bound_invitation(&shown, typed).await?,
         None => client.approve_request(&shown).await?,
     };
+
+    // Nothing else tells this approver what an invitation without a key allows. They can still
+    // reject the request until it is completed.
+    if arguments.yes && fingerprint.is_none() && shown.approval.resource.starts_with("operator/") {
+        for effect in &effects {
+            let effect = sys::terminal::visible_value(effect);
+            print_note(format_args!("effect: {effect}"));
+        }
+    }
     print(global.format(), &Approved(approved))
 }
 

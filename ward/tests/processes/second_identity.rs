@@ -27,6 +27,7 @@ fn no_command_gets_one_administrator_a_second_identity() {
     let spare = site.prepare("spare");
     check_bound_invitation(&site, &spare);
     check_edge_invitation(&site);
+    check_host_invitation(&site);
     check_alone(&site, &own, &spare);
 }
 
@@ -56,10 +57,17 @@ fn check_bound_invitation(site: &Site, spare: &str) {
         refused(&approve("bob", &site.request(&swapped))),
         "VERIFY_FAILED"
     );
-    assert_eq!(
-        refused(&approve("bob", &site.request(unbound))),
-        "INVALID_ARGUMENT"
+    let unbound_id = site.request(unbound);
+    assert_eq!(refused(&approve("bob", &unbound_id)), "INVALID_ARGUMENT");
+
+    let show = format!("approval show {unbound_id}");
+    assert!(
+        site.json_text("bob", &show)
+            .contains("both request and approve")
     );
+
+    let unread = site.run("bob", &format!("approve {unbound_id} --yes"));
+    assert!(String::from_utf8_lossy(&unread.stderr).contains("ward identity prepare"));
 
     let token = site.json("alice", &honest);
     assert_refused(
@@ -84,6 +92,19 @@ fn check_edge_invitation(site: &Site) {
     }
     assert!(!site.0.dir().join("icu/gateway.toml").exists());
     assert_prints(site.enroll(&token, "icu --role edge"), &["role edge"]);
+}
+
+/// The invitation gives one host, which can be revoked under the name that `enroll` prints.
+fn check_host_invitation(site: &Site) {
+    let invite = "token add portal@web-1 --role app";
+    let id = site.request(invite);
+    site.json("dave", &format!("approve {id} --yes"));
+
+    let token = site.json("alice", invite);
+    assert_prints(site.enroll(&token, "portal"), &["app/portal@web-1"]);
+
+    let revoked = site.json("alice", "identity revoke app/portal@web-1 --yes");
+    assert_eq!(revoked["identity"], "app:portal@web-1");
 }
 
 fn check_alone(site: &Site, own: &str, spare: &str) {

@@ -346,6 +346,7 @@ impl JoinService for Shared {
             cluster_id: Bytes::from_static(&[9; 16]),
             trust_domain: "ward.test".into(),
             node_id: 4,
+            host: String::new(),
             endpoints: vec![v1::Endpoint {
                 node_id: 1,
                 api_address: request.api_address,

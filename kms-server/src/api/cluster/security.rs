@@ -1,14 +1,17 @@
 //! The review in GetClusterStatus: what one person or one copied file can do (ADR 0083).
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
-use common::text::series;
+use common::text::{counted, first_of, series};
 use common::time::{DAY_MS, date};
+use ward_proto::health::NAMES_SHOWN;
 use ward_proto::v1::{DataFolder, NodeStatus, SecurityReview, SecurityWarning};
 
 use crate::api::chains;
 use crate::api::context::NodeContext;
 use crate::api::request::RequestContext;
+use crate::api::write_tasks::blocking;
 use crate::lockout::review::{self, warning};
 use crate::lockout::{Access, access_records};
 use crate::policy::hardening::{PROBES, Verdict};
@@ -16,15 +19,15 @@ use crate::policy::{Action, LoginAttributes, PolicySet, Principal, PrincipalKind
 use crate::state::{Index, OperatorRoles, Role};
 
 /// Reviews the policies of the caller's last decision, and what the `nodes` have reported.
-pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityReview {
+pub(super) async fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityReview {
     let node = &*call.node;
     let now_ms = node.replica.agreed_ms();
-    let index = node.replica.read(access_records);
-    let access = Access::of(&index, &node.policies, now_ms);
     let with_names = call.authorize_on_cluster(Action::ReadIdentities).is_ok();
 
-    let mut warnings = alone(node, &access);
-    warnings.extend(review::warnings(&access, with_names));
+    let shared = Arc::clone(&call.node);
+    let mut review = blocking(move || review_people(&shared, now_ms, with_names)).await;
+
+    let warnings = &mut review.warnings;
     warnings.extend(data_folders(nodes));
     warnings.extend(super::certificates::warnings(call));
     let identity = node.identity.load();
@@ -32,6 +35,17 @@ pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityRev
     let end_ms = ends.map(Result::ok).min().flatten();
     warnings.extend(authority_end(end_ms, now_ms));
     warnings.extend(chains::warnings(node));
+    review
+}
+
+/// Evaluates the policies for each pair of operators, which takes too long for the runtime.
+fn review_people(node: &NodeContext, now_ms: u64, with_names: bool) -> SecurityReview {
+    let index = node.replica.read(access_records);
+    let access = Access::of(&index, &node.policies, now_ms);
+
+    let mut warnings = alone(node, &access);
+    warnings.extend(review::warnings(&access, with_names));
+    warnings.extend(incomplete_revocations(&index, with_names));
 
     let administrators = if with_names {
         review::administrators(&access)
@@ -42,6 +56,29 @@ pub(super) fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityRev
         warnings,
         administrators,
     }
+}
+
+fn incomplete_revocations(index: &Index, with_names: bool) -> Option<SecurityWarning> {
+    let unlinked = index.unlinked_ids().into_iter();
+    let revoked = unlinked.filter(|id| index.is_revoked_operator(id));
+    let revoked: Vec<_> = revoked.collect();
+    if revoked.is_empty() {
+        return None;
+    }
+
+    let who = if with_names {
+        first_of(&revoked, NAMES_SHOWN)
+    } else {
+        counted(revoked.len() as u64, "operator")
+    };
+    let text = format!(
+        "These are revoked, but may still log in under another id, since their account at the \
+         provider is unknown: {who}."
+    );
+    let remedy = "Take them out of the provider's groups, and name each account with `ward \
+                  provider edit --subject TENANT-ID/OBJECT-ID=ID`. If ID is listed, add \
+                  `--remove-subject ID`.";
+    Some(unchecked("revocation-unknown", text, remedy))
 }
 
 /// The listed subjects, in every group: the provider's administrator can arrange that.

@@ -92,8 +92,10 @@ pub(super) fn effect(role: Role, id: &str, binding: Option<Binding>) -> Option<S
             Some(format!("gateway:{id} gets only the role {}", only.as_str()))
         }
         (None, Role::Operator) => Some(format!(
-            "the token is bound to no key, so the inviter could use it and act as {id}; an \
-             invitation with --fingerprint prevents that"
+            "the token is bound to no key, so the inviter could use it and act as {id}, also in \
+             the audit log. With two such identities, one person can both request and approve. To \
+             prevent that, reject this request: {id} runs `ward identity prepare`, and the \
+             inviter asks again with --fingerprint"
         )),
         (None, Role::Gateway) => Some(format!(
             "the invitation does not say whether gateway:{id} is an edge or a core"

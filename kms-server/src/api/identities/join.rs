@@ -47,6 +47,7 @@ async fn join(
     peer: Option<SocketAddr>,
 ) -> Result<JoinResponse, ApiError> {
     check_gateway_role(node, &request)?;
+    let host = invited_host(node, &request.token).unwrap_or_default();
 
     let attempt = JoinAttempt {
         token: request.token,
@@ -85,7 +86,17 @@ async fn join(
         trust_domain: node.identity.load().id().trust_domain().to_owned(),
         node_id: joined.node_id.map_or(0, |id| id.0),
         endpoints: endpoints(node),
+        host,
     })
+}
+
+/// The name is only shown, so this read needs no barrier.
+fn invited_host(node: &NodeContext, token: &str) -> Option<String> {
+    let token = JoinToken::decode(token).ok()?;
+    let secret_sha256 = create_token::secret_hash(&token.secret);
+
+    node.replica
+        .read(|index| app_host::host(index.invited_id(&secret_sha256)?).map(str::to_owned))
 }
 
 /// Saves a token from being used up by a gateway whose announcement would be refused. The state

@@ -51,7 +51,13 @@ pub(crate) async fn list(
         unused_ms: operator_keys::to_wire(unused_ms),
         binds_invitations: call.node.replica.format_version() >= FORMAT_BINDINGS,
         unapproved_invitations: unapproved.into_iter().collect(),
+        unlinked_operators: call.node.replica.read(unlinked_operators),
     })
+}
+
+fn unlinked_operators(index: &Index) -> Vec<String> {
+    let ids = index.unlinked_ids();
+    ids.into_iter().map(str::to_owned).collect()
 }
 
 fn invited(call: &RequestContext) -> Vec<InvitedIdentity> {
@@ -74,6 +80,9 @@ fn describe(
     let ends = identity.keys.iter().map(|key| key.not_after_ms);
     let not_after_ms = ends.max().unwrap_or_default();
     let roles = (identity.role == Role::Operator).then(|| index.operator_roles(&identity.id));
+    let mut keys = identity.keys.iter().map(|key| &key.spki_sha256);
+    let can_connect = keys.any(|key| !index.is_locked_out(identity.role, &identity.id, key));
+
     Identity {
         role: identity.role.as_str().to_owned(),
         id: identity.id.clone(),
@@ -83,6 +92,7 @@ fn describe(
         not_after_ms,
         policies,
         operator_key: operator_keys::describe(index, identity, now_ms),
+        locked_out: !identity.keys.is_empty() && !can_connect,
     }
 }
 

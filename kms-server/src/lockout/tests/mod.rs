@@ -73,6 +73,31 @@ fn the_remedy_of_the_status_lets_the_second_colleague_leave() {
 }
 
 #[test]
+fn the_status_names_who_may_have_both_keys_of_a_pair() {
+    for (inviter, pair) in [("alice", "dave and erin"), ("dave", "alice and erin")] {
+        let mut world = hardened(&["alice", "bob", "carol"]);
+        invite(&mut world, "dave", false).unwrap();
+        assert!(!world.warnings().contains_key("approver-unconfirmed"));
+
+        let mut actors = world.actors();
+        actors.sort_by_key(|actor| actor.id != inviter);
+        let [invitation, join] = world.invitation("erin", Administrator, false);
+        let (by, approved) = world
+            .authorize(&actors, Action::PutPolicy, invitation)
+            .unwrap();
+        world.apply(Some(by), approved).unwrap();
+        world.apply(None, join).unwrap();
+
+        let text = &world.warnings()["approver-unconfirmed"];
+        let expected = format!("alice may have the keys of {pair}");
+        assert!(text.contains(&expected), "{text}");
+
+        invite(&mut world, "erin", true).unwrap();
+        assert!(!world.warnings().contains_key("approver-unconfirmed"));
+    }
+}
+
+#[test]
 fn ends_of_keys_are_announced_and_a_near_lockout_is_refused() {
     let mut world = hardened(&["alice", "bob", "carol"]);
     let ends_ms = world.now_ms + 2 * DAY_MS;

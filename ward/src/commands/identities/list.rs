@@ -30,7 +30,7 @@ pub(crate) struct ListArguments {
     #[arg(long, value_name = "ROLE", value_parser = kind_or_role())]
     role: Option<String>,
     /// Only those in this state.
-    #[arg(long, value_name = "STATE", value_parser = [ACTIVE, EXPIRED, ENDED, REVOKED])]
+    #[arg(long, value_name = "STATE", value_parser = STATES)]
     state: Option<String>,
     /// Only active ones whose certificate ends within this time: 12h, 30d.
     #[arg(long, value_name = "TIME", value_parser = duration::span)]
@@ -85,18 +85,7 @@ pub(super) async fn run(
         }
     });
     listing::sort(&mut identities, key, arguments.reverse);
-    let dormant = identities.iter().filter(|it| it.is_dormant());
-    let dormant: Vec<_> = dormant.map(|it| it.identity.as_str()).collect();
-    if !dormant.is_empty() {
-        print_note(format_args!(
-            "expired, but the key can still renew the certificate: {}. `ward identity revoke` \
-             ends the access.",
-            first_of(&dormant, DORMANT_SHOWN)
-        ));
-    }
-    for view in identities.iter().filter(|it| it.has_more_by_login()) {
-        print_note(people::login_roles_note(view.id, &view.login_roles));
-    }
+    print_notes(&identities);
 
     let all = known.len();
     let unused = listed.unused_ms.map(|ms| UnusedView::new(KeyLimit::Of(ms)));
@@ -108,6 +97,33 @@ pub(super) async fn run(
             unused,
         },
     )
+}
+
+/// Explains the states and roles that need somebody's attention.
+fn print_notes(identities: &[IdentityView<'_>]) {
+    let dormant = identities.iter().filter(|it| it.is_dormant());
+    let dormant: Vec<_> = dormant.map(|it| it.identity.as_str()).collect();
+    if !dormant.is_empty() {
+        print_note(format_args!(
+            "expired, but the key can still renew the certificate: {}. `ward identity revoke` \
+             ends the access.",
+            first_of(&dormant, NAMES_SHOWN)
+        ));
+    }
+
+    let locked_out = identities.iter().filter(|it| it.state == LOCKED_OUT);
+    let locked_out: Vec<_> = locked_out.map(|it| it.identity.as_str()).collect();
+    if !locked_out.is_empty() {
+        print_note(format_args!(
+            "missed a rotation of the authority, so the key opens no new connection: {}. Invite \
+             them again, or revoke them: see `ward ca status`.",
+            first_of(&locked_out, NAMES_SHOWN)
+        ));
+    }
+
+    for view in identities.iter().filter(|it| it.has_more_by_login()) {
+        print_note(people::login_roles_note(view.id, &view.login_roles));
+    }
 }
 
 fn add_people_without_key(known: &mut Vec<KnownIdentity>, logins: &[Person]) {
@@ -182,9 +198,12 @@ impl<'a> IdentityView<'a> {
             .iter()
             .find(|it| is_person && it.operator == known.id);
         let has_session = login.is_some_and(|it| !it.sessions.is_empty());
+        let is_locked_out = listed.locked_out.contains(&(known.role, known.id.clone()));
+
         let (state, remaining) = match known.not_after_ms.map(|end| end.checked_sub(now_ms)) {
             _ if known.revoked => (REVOKED, None),
             _ if key.is_some_and(|it| it.ended) && !has_session => (ENDED, None),
+            _ if is_locked_out && !has_session => (LOCKED_OUT, None),
             None if login.is_some() && !has_session => (EXPIRED, None),
             Some(None) => (EXPIRED, None),
             remaining_ms => (ACTIVE, remaining_ms.flatten().map(Duration::from_millis)),
@@ -198,7 +217,9 @@ impl<'a> IdentityView<'a> {
             roles: &known.operator_roles,
             login_roles: with_key.map(|it| it.roles.clone()).unwrap_or_default(),
             state,
-            can_renew: !known.revoked && key.map_or(login.is_none(), |it| !it.ended),
+            can_renew: !known.revoked
+                && !is_locked_out
+                && key.map_or(login.is_none(), |it| !it.ended),
             issued: known.issued_ms.map(rfc3339_or_unknown),
             expires: known.not_after_ms.map(rfc3339_or_unknown),
             person: PersonView::new(known, key, login),
@@ -272,10 +293,13 @@ impl Output for IdentityList<'_> {
     }
 }
 
-const DORMANT_SHOWN: usize = 5;
+const NAMES_SHOWN: usize = 5;
 
+const STATES: [&str; 5] = [ACTIVE, EXPIRED, ENDED, LOCKED_OUT, REVOKED];
 const ACTIVE: &str = "active";
 const EXPIRED: &str = "expired";
 /// The key, not only its certificate.
 const ENDED: &str = "ended";
+/// It has missed a rotation of the authority.
+const LOCKED_OUT: &str = "locked-out";
 const REVOKED: &str = "revoked";

@@ -140,38 +140,45 @@ async fn run_in_cluster(global: &GlobalOptions, verb: IdentityVerb) -> Result<()
             client.set_unused_limit(after).await?;
             print(global.format(), &edit::UnusedView::new(after))
         }
-        IdentityVerb::Revoke(RevokeArguments {
-            identity,
-            yes,
-            lockout,
-        }) => {
-            let (role, id) = identity;
-            let known = check_known(&client, role, &id).await?;
-            let hosts = Hosts::of_revocation(&known, role, &id);
-            let identity = format!("{}:{id}", role.as_str());
-            let before = client.policies_naming(role, &id).await.unwrap_or_default();
-            if role == Role::Gateway {
-                gateway_revocation::run(
-                    global,
-                    &RevokeGatewayArguments {
-                        id: id.clone(),
-                        yes,
-                    },
-                )
-                .await?;
-            } else {
-                if role == Role::Operator && !known.is_empty() {
-                    people::warn_of_other_ids(&client, &id).await;
-                }
-                if !yes {
-                    confirm::confirm_identity(&identity, &hosts.revoked_hosts)?;
-                }
-                lockout.apply(&client).revoke_identity(role, &id).await?;
-            }
-            let view = RevokedView::read(&client, role, &id, before, hosts).await;
-            print(global.format(), &view)
-        }
+        IdentityVerb::Revoke(arguments) => revoke(global, &client, arguments).await,
     }
+}
+
+async fn revoke(
+    global: &GlobalOptions,
+    client: &Client,
+    arguments: RevokeArguments,
+) -> Result<(), Failure> {
+    let RevokeArguments {
+        identity,
+        yes,
+        lockout,
+    } = arguments;
+    let (role, id) = identity;
+    let known = check_known(client, role, &id).await?;
+    let hosts = Hosts::of_revocation(&known, role, &id);
+    let before = client.policies_naming(role, &id).await.unwrap_or_default();
+
+    let mut account_unknown = false;
+    if role == Role::Operator && !known.is_empty() {
+        people::warn_of_other_ids(client, &id).await;
+        let listed = client.describe_identities().await?;
+        account_unknown = listed.unlinked_operators.contains(&id);
+    }
+
+    if role == Role::Gateway {
+        let id = id.clone();
+        gateway_revocation::run(global, &RevokeGatewayArguments { id, yes }).await?;
+    } else {
+        if !yes {
+            confirm::confirm_identity(&format!("{role}:{id}"), &hosts.revoked_hosts)?;
+        }
+        lockout.apply(client).revoke_identity(role, &id).await?;
+    }
+
+    let mut view = RevokedView::read(client, role, &id, before, hosts).await;
+    view.account_unknown = account_unknown;
+    print(global.format(), &view)
 }
 
 /// Fails for a mistyped name, with the most similar one. Without permission to list identities,
@@ -206,7 +213,7 @@ async fn check_known(client: &Client, role: Role, id: &str) -> Result<Vec<KnownI
 }
 
 fn operator_id(text: &str) -> Result<String, &'static str> {
-    match text.split_once(':') {
+    match text.split_once(ROLE_SEPARATORS) {
         Some(("operator", id)) => Ok(id.to_owned()),
         None => Ok(text.to_owned()),
         Some(_) => Err("only people have roles: write operator:ID; policies decide for the others"),
@@ -214,7 +221,7 @@ fn operator_id(text: &str) -> Result<String, &'static str> {
 }
 
 fn revocable(text: &str) -> Result<(Role, String), &'static str> {
-    match text.split_once(':') {
+    match text.split_once(ROLE_SEPARATORS) {
         Some(("operator", id)) => Ok((Role::Operator, id.to_owned())),
         Some(("app", id)) => Ok((Role::App, id.to_owned())),
         Some(("gateway", id)) => Ok((Role::Gateway, id.to_owned())),
@@ -231,6 +238,9 @@ struct RevokedView {
     deleted_grants: Vec<String>,
     /// Those that still name the id.
     policies: Vec<String>,
+    /// Whether the person may still log in under another id.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    account_unknown: bool,
     #[serde(flatten)]
     hosts: Hosts,
 }
@@ -260,6 +270,7 @@ impl RevokedView {
                 .filter(|it| !policies.contains(it))
                 .collect(),
             policies,
+            account_unknown: false,
             hosts,
         }
     }
@@ -268,6 +279,9 @@ impl RevokedView {
 impl Output for RevokedView {
     fn text(&self) -> String {
         let mut text = format!("{} is revoked: its requests are refused\n", self.identity);
+        if self.account_unknown {
+            text += ACCOUNT_UNKNOWN;
+        }
         text += &self.hosts.text();
         if !self.deleted_grants.is_empty() {
             text += &format!(
@@ -286,3 +300,11 @@ impl Output for RevokedView {
         text
     }
 }
+
+/// Lists print `app:portal`; the status and the audit log print `app/portal`.
+const ROLE_SEPARATORS: [char; 2] = [':', '/'];
+
+const ACCOUNT_UNKNOWN: &str = "\
+    but the person may still log in under another id: their account at the provider is unknown\n\
+    take them out of its groups, and run: ward provider edit --subject TENANT-ID/OBJECT-ID=ID\n\
+    ID is the revoked id; if it is listed, add --remove-subject ID\n";

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use common::app_host::with_host;
 use common::error::Error;
 use common::reason::Reason as KmsReason;
 use gateway_proxy::config::check_floating;
@@ -236,7 +237,7 @@ async fn node(home: &ProcessFolder, arguments: &EnrollArguments) -> Result<Enrol
         let joined = join_node(config, &arguments.endpoint, &arguments.token).await;
         joined.map_err(Failure::from)
     };
-    let joined = retry_during_election(attempt).await?;
+    let joined = retry_during_election(ELECTION_WAIT, attempt).await?;
     if let Some(file) = file {
         let members = &joined.members;
         home.write(&settings, &NodeFile { members, ..file }.text())?;
@@ -327,8 +328,8 @@ async fn identity(
         );
         return Err(Failure::new(Reason::ALREADY_INITIALISED, sentence));
     }
-    let identity = match unconfirmed {
-        Some(identity) => identity,
+    let (identity, host) = match unconfirmed {
+        Some(identity) => (identity, None),
         None => {
             let secret_file = global.passphrase_file.as_deref();
             arguments
@@ -338,18 +339,21 @@ async fn identity(
             let address = &arguments.endpoint;
             let attempt = || async {
                 let joined = match arguments.role.and_then(TokenRole::side) {
-                    Some(side) => join::join_as_gateway(address, token, &request, side).await,
-                    None => join::join(address, token, &request, None).await,
+                    Some(side) => join::join_as_gateway(address, token, &request, side)
+                        .await
+                        .map(|joined| (joined, None)),
+                    None => join::join_with_host(address, token, &request).await,
                 };
                 joined.map_err(Failure::from)
             };
-            retry_during_election(attempt).await?.store(&dir)?
+            let (joined, host) = retry_during_election(ELECTION_WAIT, attempt).await?;
+            (joined.store(&dir)?, host)
         }
     };
     let warning = protected_key::declare_or_warning(&dir).await;
     Ok(EnrollView {
         role: identity.id().role().as_str(),
-        identity: identity.id().to_string(),
+        identity: with_host(identity.id().to_string(), host.as_deref()),
         out: home.root().to_owned(),
         config: None,
         seal: None,
@@ -358,7 +362,7 @@ async fn identity(
 }
 
 /// Repeats a join while the leader changes. That is safe, since the token stays bound to the key.
-async fn retry_during_election<T, F>(attempt: impl Fn() -> F) -> Result<T, Failure>
+async fn retry_during_election<T, F>(wait: Duration, attempt: impl Fn() -> F) -> Result<T, Failure>
 where
     F: Future<Output = Result<T, Failure>>,
 {
@@ -371,7 +375,7 @@ where
 
         let reason = failure.reason();
         let is_election = reason.is(KmsReason::NotLeader) || reason.is(KmsReason::NoLeader);
-        if !is_election || begun.elapsed() >= ELECTION_WAIT {
+        if !is_election || begun.elapsed() >= wait {
             let advice = "repeat this command with the same --out: the token stays usable until \
                           it expires";
             return Err(failure.and(advice));
@@ -429,3 +433,38 @@ impl Output for EnrollView {
 
 /// Longer than any token with white space around it.
 const TOKEN_BYTES_MAX: usize = 4096;
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    /// Joins at a node that refuses only the first attempt.
+    async fn join_after(refusal: KmsReason, wait: Duration) -> Result<(), Failure> {
+        let next = Cell::new(Err(Failure::from(Error::new(refusal, "refused"))));
+        retry_during_election(wait, || std::future::ready(next.replace(Ok(())))).await
+    }
+
+    #[tokio::test]
+    async fn a_join_is_repeated_during_an_election() {
+        let elections = tokio::try_join!(
+            join_after(KmsReason::NotLeader, Duration::MAX),
+            join_after(KmsReason::NoLeader, Duration::MAX),
+        );
+        elections.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_join_that_is_not_repeated_says_whether_the_token_is_usable() {
+        for (refusal, wait, is_usable) in [
+            (KmsReason::NoLeader, Duration::ZERO, true),
+            (KmsReason::Unavailable, Duration::MAX, true),
+            (KmsReason::TokenInvalid, Duration::MAX, false),
+        ] {
+            let failure = join_after(refusal, wait).await.unwrap_err();
+            assert!(failure.reason().is(refusal));
+            assert_eq!(failure.sentence().contains("stays usable"), is_usable);
+        }
+    }
+}

@@ -80,6 +80,11 @@ impl TokenClaim<'_> {
 }
 
 impl Index {
+    /// The id that the token with this secret gives.
+    pub fn invited_id(&self, secret_sha256: &[u8; 32]) -> Option<&str> {
+        Some(&self.token(&token_id(secret_sha256))?.id)
+    }
+
     /// The only role that a gateway gets by the token with this secret, if the token names one.
     pub fn invited_gateway_role(&self, secret_sha256: &[u8; 32]) -> Option<GatewayRole> {
         let token_id = token_id(secret_sha256);

@@ -1,6 +1,8 @@
 //! Which stored ids belong to one account at the login provider (ADR 0096). An account is known by
 //! its *identifiers*: its subjects and its directory id. The settings can list it by any of them.
 
+use std::collections::BTreeSet;
+
 use common::login::LoginKind;
 
 use crate::{FORMAT_ACCOUNTS, Index, OperatorRoles, PersonLink, PersonRecord, Record, RecordId};
@@ -132,6 +134,39 @@ impl Index {
         self.account(subject, directory_id).is_revoked()
     }
 
+    /// The ids of which only one client's subject is known, although the provider has one for each
+    /// client. Their revocation may not refuse the person at the other client.
+    pub fn unlinked_ids(&self) -> BTreeSet<&str> {
+        let Some(settings) = self.login_provider().map(|it| &it.settings) else {
+            return BTreeSet::new();
+        };
+        let has_links = self.people().any(|it| self.directory_id(it).is_some());
+        if !has_links && !names_tenant(&settings.issuer) {
+            return BTreeSet::new();
+        }
+
+        let unlinked = self.people().filter(|person| {
+            let is_linked = self.directory_id(person).is_some() || is_directory_id(&person.subject);
+            !is_linked && self.replaced_by(person).is_none()
+        });
+        let listed = settings.subjects.values();
+        let only_listed = listed.filter(|id| self.person(id).is_none());
+
+        let ids = unlinked.map(|person| &person.operator).chain(only_listed);
+        ids.map(String::as_str)
+            .filter(|id| !self.is_listed_by_directory_id(id))
+            .collect()
+    }
+
+    /// Whether administrators have stated the account of this id, and logins are compared with it.
+    pub(crate) fn is_listed_by_directory_id(&self, id: &str) -> bool {
+        let provider = self.login_provider();
+        let mut listings = provider.into_iter().flat_map(|it| &it.settings.subjects);
+
+        self.format_version() >= FORMAT_ACCOUNTS
+            && listings.any(|(identifier, listed)| listed == id && is_directory_id(identifier))
+    }
+
     /// The records of the other ids whose logins end if this id is revoked.
     pub fn revoked_with(&self, id: &str) -> Vec<&PersonRecord> {
         if self.format_version() < FORMAT_ACCOUNTS {
@@ -209,7 +244,7 @@ impl Index {
     }
 
     /// Whether the latest login under this id was at the provider's present address.
-    fn has_present_issuer(&self, person: &PersonRecord) -> bool {
+    pub(crate) fn has_present_issuer(&self, person: &PersonRecord) -> bool {
         let provider = self.login_provider();
         provider.is_some_and(|provider| provider.settings.bare_issuer() == person.issuer)
     }
@@ -242,6 +277,18 @@ impl Index {
             .filter_map(|it| Some(self.listing(it)?.1))
             .collect()
     }
+}
+
+/// Entra ID's subjects have no slash.
+fn is_directory_id(identifier: &str) -> bool {
+    identifier.contains('/')
+}
+
+/// Whether the address has a GUID, as Entra ID's do. Before the first link, nothing else in the
+/// state shows that the provider has directory ids.
+fn names_tenant(issuer: &str) -> bool {
+    let is_guid = |part: &str| part.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
+    issuer.split('/').any(is_guid)
 }
 
 /// `eve` of `eve.3fa91c07`; none of an id that no login has derived.

@@ -46,6 +46,30 @@ impl Index {
         }
     }
 
+    /// An operator who may have the keys of both, by using approved invitations that were bound to
+    /// no key. The rules accept such a pair unless one has invited the other (ADR 0095).
+    pub fn common_key_holder<'a>(&'a self, one: &'a str, other: &str) -> Option<&'a str> {
+        let of_other = self.possible_key_holders(other);
+        let mut of_one = self.possible_key_holders(one).into_iter();
+        of_one.find(|holder| of_other.contains(holder))
+    }
+
+    /// The operator, its inviter, that one's inviter, and so on. An invitation without an approver
+    /// ends the list: its inviter could act alone anyway.
+    fn possible_key_holders<'a>(&'a self, operator: &'a str) -> Vec<&'a str> {
+        let mut holders = vec![operator];
+        let mut invited = operator;
+
+        // People can invite each other again, so the inviters may form a cycle.
+        while let [inviter, _approver] = self.inviters(invited)
+            && !holders.contains(&inviter.as_str())
+        {
+            holders.push(inviter);
+            invited = inviter;
+        }
+        holders
+    }
+
     /// Those of [`Self::invited_by`] to whom the rules on inviters apply. There are none for a
     /// confirmed key, since its token was of no use to anybody else.
     pub fn inviters(&self, operator: &str) -> &[String] {

@@ -156,6 +156,55 @@ fn a_revocation_from_before_the_links_holds_for_the_other_client() {
 }
 
 #[test]
+fn another_name_does_not_evade_a_revocation_at_the_console() {
+    let mut state = hospital();
+    edit(&mut state, |it| it.console_client_id.push_str("console"));
+    let revoked = unlinked(&mut state, "1", Console).0;
+    state.run(revoke(&revoked)).unwrap();
+    let refusal = |state: &State, object| {
+        let mut renamed = token(state, object, Tool);
+        renamed.login.account = "other".to_owned();
+        renamed.decide(&state.index).err()
+    };
+
+    assert_eq!(refusal(&state, "1"), Some(Refusal::LoginUnlinked));
+    linked(&mut state, "2", Console).unwrap();
+    assert_eq!(refusal(&state, "2"), None);
+
+    list(&mut state, &[("tenant/1", revoked.as_str())]);
+    assert_eq!(refusal(&state, "1"), Some(Refusal::IdentityRevoked));
+    assert_eq!(refusal(&state, "3"), None);
+}
+
+#[test]
+fn an_id_is_unlinked_until_its_directory_id_is_listed() {
+    let mut state = hospital();
+    let revoked = unlinked(&mut state, "1", Tool).0;
+    assert!(state.index.unlinked_ids().is_empty());
+
+    let other = linked(&mut state, "1", Console).unwrap();
+    state.run(revoke(&revoked)).unwrap();
+    assert_eq!(Vec::from_iter(state.index.unlinked_ids()), [&revoked]);
+
+    list(&mut state, &[("tenant/1", revoked.as_str())]);
+    assert!(state.index.unlinked_ids().is_empty());
+    assert!(!is_accepted(&state, &other));
+    for kind in [Console, Tool] {
+        assert_eq!(linked(&mut state, "1", kind), Err(Refusal::IdentityRevoked));
+    }
+}
+
+#[test]
+fn the_address_of_a_tenant_shows_unlinked_ids_before_any_login() {
+    let mut state = hospital();
+    list(&mut state, &[("1-tool", "lea"), ("tenant/2", "max")]);
+
+    let tenant = "/00000000-0000-0000-0000-000000000001/v2.0";
+    edit(&mut state, |settings| settings.issuer.push_str(tenant));
+    assert_eq!(Vec::from_iter(state.index.unlinked_ids()), ["lea"]);
+}
+
+#[test]
 fn one_account_under_two_listed_ids_is_not_two_people() {
     let mut state = hospital();
     list(&mut state, &[("1-tool", "bob"), ("1-console", "carol")]);
