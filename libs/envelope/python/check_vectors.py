@@ -12,7 +12,9 @@ import os
 import pathlib
 import secrets
 import struct
+import tempfile
 
+import segment_vectors
 import ward_formats as formats
 
 
@@ -110,9 +112,52 @@ def check_segment(data):
             assert struct.unpack_from(">H", entry.body, 53)[0] == length - 55
         if entry.kind == formats.MARK:
             assert length == 8 and entry.subject == bytes(16)
-    end = sum(len(entry.body) + 28 for entry in formats.entries(data))
+    end = sum(entry.size for entry in formats.entries(data))
     assert end == len(data), "an entry does not parse"
     return count
+
+
+def check_runs(vector):
+    """A segment of format 2 is made as it is frozen, and opens only as it is."""
+    assert vector in segment_vectors.vectors()
+    segment = bytes.fromhex(vector["segment"])
+    entries = list(formats.entries(segment[formats.SEGMENT_HEADER :], 2))
+    assert formats.SEGMENT_HEADER + sum(entry.size for entry in entries) == len(segment)
+    opened = open_entries(vector, entries)
+    for record in vector["records"]:
+        _, plain, complete = opened[record["object_id"]]
+        assert (plain.hex(), complete) == (record["plaintext"], record["complete"])
+
+    run, record = entries[:2]
+    other_time = formats.Entry(record.header[:34] + bytes(6), record.body)
+    other_commitment = formats.Entry(run.header, run.body[:42] + bytes(32) + run.body[74:])
+    refused = {
+        "a record before its run": [record, run],
+        "a repeated record": [run, record, record],
+        "a slot that is defined twice": [run, record, run],
+        "a changed time": [run, other_time],
+        "a changed commitment": [other_commitment, record],
+    }
+    for name, changed in refused.items():
+        try:
+            open_entries(vector, changed)
+        except formats.OpenFailed:
+            continue
+        raise AssertionError(name)
+
+
+def open_entries(vector, entries):
+    """Opens a vector's archive, with these entries in its segment; returns the objects by id."""
+    segment = bytes.fromhex(vector["segment"])[: formats.SEGMENT_HEADER]
+    for entry in entries:
+        segment += segment_vectors.with_checksum(entry.header + entry.body)
+    with tempfile.TemporaryDirectory() as folder:
+        path = pathlib.Path(folder) / "0000000e00000001.seg"
+        path.write_bytes(segment)
+        path.with_suffix(".keys").write_bytes(bytes.fromhex(vector["side_car"]) + b"interrupted")
+        archive = formats.Archive(folder, {vector["data_key_id"]: vector["data_key"]})
+    formats.require(not archive.is_damaged)
+    return {it.object_id.hex(): it.open(archive.data_key_for) for it in archive.objects}
 
 
 def check_cobblestone():
@@ -143,6 +188,7 @@ CHECKS = {
     "object": check_object,
     "stream": check_stream,
     "token": check_token,
+    "segment": check_runs,
 }
 
 
@@ -155,7 +201,7 @@ def main():
         print(f"{name}: {len(vectors)} vectors agree")
     folder = crate / "src" / "segment"
     entries = bytes.fromhex((folder / "vector.hex").read_text("utf-8"))
-    print(f"segment: {check_segment(entries)} entries agree")
+    print(f"segment of format 1: {check_segment(entries)} entries agree")
     side_car = bytes.fromhex((folder / "side_car.hex").read_text("utf-8"))
     print(f"side-car: {len(formats.side_car(side_car))} keys agree")
     print(check_cobblestone())

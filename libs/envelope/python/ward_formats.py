@@ -13,6 +13,9 @@ never from the command line, where other users of the machine could read them:
 
 KEYS is a JSON file. `data_keys` maps the ids of data keys to the keys (objects, archive); a stream
 needs `key_id`, `key_version` and `key_version_secret`. Everything but numbers is in hexadecimal.
+
+open-archive reads both segment formats, series by series. It authenticates each object, but
+compares no root: only `ward archive verify` shows that nothing was removed.
 """
 
 import dataclasses
@@ -31,6 +34,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 CHUNK = 16 * 1024
 TAG = 16
 COBBLESTONE = b"c2sp.org/chunked-encryption@v1+AEAD_AES_256_GCM\0"
+RUN_NAME = b"ward/run/v1\0"
 WRAPPED_DATA_KEY, DATA = 1, 2
 
 
@@ -209,43 +213,100 @@ def open_stream(keys, given, stream):
 
 # --- archive --------------------------------------------------------------------------------------
 
-SEGMENT_HEADER, ENTRY_HEADER = 32, 24
-FRAGMENT, FLOW_OPENED, FLOW_CLOSED, GAP, MARK = range(1, 6)
+SEGMENT_HEADER, ENTRY_HEADER, RECORD_HEADER = 32, 24, 40
+NONCE, CHECKSUM, TRAILER = 12, 4, 17
+FRAGMENT, FLOW_OPENED, FLOW_CLOSED, GAP, MARK, RUN, RECORD, SHORT_MARK = range(1, 9)
 FIRST, LAST = 1, 2
+SHA256, BLAKE3 = 1, 2
+
+# The kinds of entries in each version of a segment.
+KINDS = {
+    1: (FRAGMENT, FLOW_OPENED, FLOW_CLOSED, GAP, MARK),
+    2: (FRAGMENT, FLOW_OPENED, FLOW_CLOSED, GAP, RUN, RECORD, SHORT_MARK),
+}
 
 
 @dataclasses.dataclass
 class Entry:
-    """One entry of a segment."""
+    """One entry of a segment, without its checksum."""
 
-    kind: int
-    flags: int
-    subject: bytes
+    header: bytes
     body: bytes
 
+    @property
+    def kind(self):
+        return self.header[0]
 
-def entries(data):
-    """The entries of a segment after its header, up to a torn tail."""
+    @property
+    def flags(self):
+        return self.header[1]
+
+    @property
+    def subject(self):
+        """The id of the object, flow or run. A record or a short mark has none."""
+        return self.header[8:24]
+
+    @property
+    def size(self):
+        return len(self.header) + len(self.body) + CHECKSUM
+
+
+def segment_version(data):
+    """The version in the header of a segment."""
+    magic, version, root_hash, zero = struct.unpack_from(">4sBBH24x", data)
+    require(magic == b"WSEG" and zero == 0)
+    require((version, root_hash) in ((1, 0), (2, SHA256), (2, BLAKE3)))
+    return version
+
+
+def entry_at(data, at, version):
+    """The entry that begins at an offset."""
+    kind, flags, short_length, long_length = struct.unpack_from(">BBHI", data, at)
+    require(kind in KINDS[version])
+    if kind == SHORT_MARK:
+        header_bytes, body_bytes = 1, 6
+    elif kind == RECORD:
+        require(flags <= 1 and short_length <= 16_384)
+        header_bytes, body_bytes = RECORD_HEADER, NONCE + short_length + TAG
+    else:
+        require(flags <= 3 and short_length == 0 and long_length <= 327_697)
+        header_bytes, body_bytes = ENTRY_HEADER, long_length
+    body = at + header_bytes
+    end = body + body_bytes
+    require(struct.unpack_from(">I", data, end)[0] == zlib.crc32(data[at:end]))
+    return Entry(data[at:body], data[body:end])
+
+
+def entries(data, version=1):
+    """The entries of a segment after its header, up to the first that does not parse."""
     at = 0
-    while at + ENTRY_HEADER <= len(data):
-        kind, flags, zero, length = struct.unpack_from(">BBHI", data, at)
-        end = at + ENTRY_HEADER + length
-        if not (1 <= kind <= 5 and flags <= 3 and zero == 0 and length <= 327_697):
+    while at < len(data):
+        try:
+            entry = entry_at(data, at, version)
+        except REFUSED:
             return
-        if end + 4 > len(data):
-            return
-        if struct.unpack_from(">I", data, end)[0] != zlib.crc32(data[at:end]):
-            return
-        yield Entry(kind, flags, data[at + 8 : at + 24], data[at + 24 : end])
-        at = end + 4
+        yield entry
+        at += entry.size
 
 
 def side_car(data):
     """The wrapped data keys of a segment: id to blob and wrap context."""
-    require(data[:8] == b"WKEY\x01\0\0\0")
-    require(struct.unpack(">I", data[-4:])[0] == zlib.crc32(data[:-4]))
-    at, keys = 28, {}
-    for _ in range(struct.unpack_from(">I", data, 24)[0]):
+    require(data[:8] in (b"WKEY\x01\0\0\0", b"WKEY\x02\0\0\0"))
+    (count,) = struct.unpack_from(">I", data, 24)
+    if data[4] == 1:
+        keys, end = side_car_keys(data, 28, count)
+        covered, checksum = data[:end], data[end:]
+    else:
+        keys, end = side_car_keys(data, 32, count)
+        covered, checksum = data[:24] + data[32:end], data[28:32]
+    require(checksum == struct.pack(">I", zlib.crc32(covered)))
+    return keys
+
+
+def side_car_keys(data, at, count):
+    """The keys that begin at an offset, and the offset after them."""
+    keys = {}
+    for _ in range(count):
         key_id, at = data[at : at + 16], at + 16
         parts = []
         for _ in range(2):
@@ -255,59 +316,155 @@ def side_car(data):
         context = decode_context(parts[1])
         require(context["ward:dk"] == key_id.hex())
         keys[key_id] = parts[0], context
-    require(at == len(data) - 4)
-    return keys
+    return keys, at
 
 
-def archived(folder):
-    """The objects of an archive in the order in which they began: id, sealed bytes, complete."""
-    order, sealed, trailers, wrapped = [], {}, {}, {}
-    for segment in sorted(pathlib.Path(folder).glob("*.seg")):
-        data = segment.read_bytes()
-        require(data[:8] == b"WSEG\x01\0\0\0")
-        for entry in entries(data[SEGMENT_HEADER:]):
-            if entry.kind != FRAGMENT:
-                continue
-            body = entry.body
-            if entry.subject not in sealed:
-                order.append(entry.subject)
-                sealed[entry.subject] = []
-            if entry.flags & LAST:
-                body, trailer = body[:-17], body[-17:]
-                trailers[entry.subject] = struct.unpack(">QQB", trailer)
-            sealed[entry.subject].append(body)
-        wrapped |= side_car(segment.with_suffix(".keys").read_bytes())
-    for object_id in order:
-        yield object_id, b"".join(sealed[object_id]), trailers.get(object_id), wrapped
+class FragmentedObject:
+    """An object in fragments, which may continue in the next segment of its series."""
+
+    def __init__(self, object_id):
+        self.object_id = object_id
+        self.parts = []
+        self.trailer = None
+
+    def add(self, entry):
+        body = entry.body
+        if entry.flags & LAST:
+            body, self.trailer = body[:-TRAILER], body[-TRAILER:]
+        self.parts.append(body)
+
+    def open(self, data_key_for):
+        """Its context, its plaintext, and whether it is complete."""
+        # Without its last fragment an object cannot be authenticated.
+        require(self.trailer is not None)
+        length, _, complete = struct.unpack(">QQB", self.trailer)
+        sealed = b"".join(self.parts)
+        _, data_key_id, context = parse_prologue(sealed)
+        _, plain = open_object(data_key_for(data_key_id, context), sealed)
+        require(len(plain) == length)
+        return context, plain, complete == 1
 
 
-def open_archived(data_keys, sealed, wrapped):
-    """Opens one archived object, as strictly as the format demands."""
-    _, data_key_id, context = parse_prologue(sealed)
-    _, wrap_context = wrapped[data_key_id]
-    require(wrap_context.items() <= context.items())
-    return open_object(bytes.fromhex(data_keys[data_key_id.hex()]), sealed)
+class Run:
+    """What the records of a run have in common."""
+
+    def __init__(self, entry):
+        fields = struct.unpack_from(">H16s24s32s", entry.body)
+        self.slot, self.data_key_id, self.salt, self.commitment = fields
+        self.run_id = entry.subject
+        self.context = decode_context(entry.body[74:])
+        self.last_number = 0
+        require(entry.flags == 0 and self.slot < 32_768 and self.run_id[12:] == bytes(4))
+        require(self.context.get("ward:dk") == self.data_key_id.hex())
+        require(self.context.keys().isdisjoint({"ward:flow", "ward:offset", "ward:time"}))
+
+    def key(self, data_key):
+        """The key of its records, once the commitment is verified."""
+        info = RUN_NAME + self.salt + self.run_id + self.data_key_id + encode_context(self.context)
+        key, _, expected = derive(data_key, info)
+        require(hmac.compare_digest(self.commitment, expected))
+        return key
+
+
+class Record:
+    """A whole object in one of the runs that precede it in its segment."""
+
+    def __init__(self, entry, runs):
+        length, slot, self.number, offset = struct.unpack_from(">2xHHI16xQ", entry.header)
+        require(self.number <= 2**20 and offset + length < 2**64)
+        self.entry = entry
+        self.run = runs[slot]
+        self.object_id = self.run.run_id[:12] + struct.pack(">I", self.number)
+
+    def open(self, data_key_for):
+        """Its run's context, its plaintext, and whether it is complete."""
+        key = self.run.key(data_key_for(self.run.data_key_id, self.run.context))
+        nonce, sealed = self.entry.body[:NONCE], self.entry.body[NONCE:]
+        plain = decrypt(key, nonce, sealed, self.entry.header)
+        return self.run.context, plain, self.entry.flags == 1
+
+
+class Archive:
+    """The objects of a folder: series by series, each in the order in which they began."""
+
+    def __init__(self, folder, data_keys):
+        self.data_keys = data_keys
+        self.objects = []
+        self.fragmented = {}
+        self.wrapped = {}
+        self.warnings = set()
+        self.is_damaged = False
+        for path in sorted(pathlib.Path(folder).glob("*.seg")):
+            self.read_segment(path)
+            self.wrapped |= side_car(path.with_suffix(".keys").read_bytes())
+
+    def data_key_for(self, data_key_id, context):
+        """A data key, for a context that has every pair that the key was wrapped under."""
+        _, wrap_context = self.wrapped[data_key_id]
+        require(wrap_context.items() <= context.items())
+        return bytes.fromhex(self.data_keys[data_key_id.hex()])
+
+    def read_segment(self, path):
+        data = path.read_bytes()
+        runs = {}
+        end = SEGMENT_HEADER
+        for entry in entries(data[SEGMENT_HEADER:], segment_version(data)):
+            end += entry.size
+            try:
+                self.add(entry, runs)
+            except REFUSED:
+                self.warnings.add(f"{path.name} has damaged entries, which were skipped")
+                self.is_damaged = True
+        if end < len(data):
+            # An interrupted write leaves such bytes too, so they are no failure.
+            self.warnings.add(f"{path.name} cannot be read from byte {end} on")
+
+    def add(self, entry, runs):
+        if entry.kind == FRAGMENT:
+            if entry.subject not in self.fragmented:
+                self.fragmented[entry.subject] = FragmentedObject(entry.subject)
+                self.objects.append(self.fragmented[entry.subject])
+            self.fragmented[entry.subject].add(entry)
+        elif entry.kind == RUN:
+            run = Run(entry)
+            require(run.slot not in runs)
+            runs[run.slot] = run
+        elif entry.kind == RECORD:
+            record = Record(entry, runs)
+            require(record.number > record.run.last_number)
+            record.run.last_number = record.number
+            self.objects.append(record)
+        elif entry.kind == GAP and is_omission(entry.body):
+            self.warnings.add(f"{entry.body[55:].decode()!r} archives no payloads")
+
+
+def is_omission(gap):
+    """Whether the body of a gap says that its device is set to archive no payloads."""
+    *offsets, flows = struct.unpack_from(">17x4QI", gap)
+    return flows > 0 and (offsets[0] < offsets[1] or offsets[2] < offsets[3])
 
 
 def open_archive(keys, folder, out):
-    """Writes and lists each object of an archive. An object that fails to decrypt, or whose data
-    key is missing, does not stop the others; the exit code is then 1."""
-    all_opened = True
+    """Writes and lists each object of an archive. An object that is damaged, or whose data key is
+    missing, does not stop the others; the exit code is then 1."""
+    archive = Archive(folder, keys["data_keys"])
+    for warning in sorted(archive.warnings):
+        print(warning, file=sys.stderr)
+
+    all_opened = not archive.is_damaged
     pathlib.Path(out).mkdir(parents=True, exist_ok=True)
-    for object_id, sealed, trailer, wrapped in archived(folder):
+    for archived in archive.objects:
+        object_id = archived.object_id.hex()
         try:
-            # Without its last fragment an object is incomplete and cannot be authenticated.
-            require(trailer is not None)
-            context, plain = open_archived(keys["data_keys"], sealed, wrapped)
-            require(len(plain) == trailer[0])
+            context, plain, complete = archived.open(archive.data_key_for)
         except REFUSED:
-            print(json.dumps({"object_id": object_id.hex(), "opened": False}))
+            print(json.dumps({"object_id": object_id, "opened": False}))
             all_opened = False
             continue
-        (pathlib.Path(out) / object_id.hex()).write_bytes(plain)
-        line = {"object_id": object_id.hex(), "opened": True, "bytes": len(plain)}
+        (pathlib.Path(out) / object_id).write_bytes(plain)
+        line = {"object_id": object_id, "opened": True, "bytes": len(plain)}
         line |= {name: context[f"ward:{name}"] for name in ("device", "direction", "protocol")}
-        print(json.dumps(line | {"complete": trailer[2] == 1}))
+        print(json.dumps(line | {"complete": complete}))
     require(all_opened)
 
 
