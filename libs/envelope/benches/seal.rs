@@ -1,4 +1,5 @@
 //! Sealing and opening speed against ring's own speed for the same chunks, in the same run.
+//! Also the cost of a record in an archive, and of the root of a segment.
 //!
 //! `just bench-envelope`. Rounds are interleaved and medians shown, so that a machine that speeds
 //! up or slows down meanwhile does not favour one side.
@@ -14,10 +15,14 @@ use std::hint::black_box;
 use std::time::Instant;
 
 use envelope::context::{EncryptionContext, reserved};
-use envelope::id::{DataKeyId, ObjectId};
+use envelope::id::{DataKeyId, FlowId, ObjectId, SegmentId};
 use envelope::limits::CHUNK_BYTES;
 use envelope::object::{Opener, Prologue, SALT_AND_COMMITMENT_BYTES, Sealer};
 use envelope::secret::{SecretKey, SecretVec};
+use envelope::segment::{
+    EntryBuffer, Item, RecordFields, RootHash, RootHasher, RunOpener, RunSealer, SegmentFormat,
+    SegmentHeader,
+};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 
 const ROUNDS: usize = 101;
@@ -26,8 +31,18 @@ const LARGE_BYTES: usize = 4 << 20;
 const PIECE_BYTES: usize = 64 << 10;
 const SMALL_BYTES: usize = 2 << 10;
 const SMALL_OBJECTS: usize = 200;
+/// A monitor's message.
+const RECORD_BYTES: usize = 220;
+const RECORDS: usize = 2_000;
+const FORMAT: SegmentFormat = SegmentFormat::V2(RootHash::Blake3);
 
 fn main() {
+    measure_objects();
+    measure_records();
+    measure_roots();
+}
+
+fn measure_objects() {
     let data_key = SecretKey::generate();
     let prologue = prologue();
     let mut piece = vec![7; PIECE_BYTES];
@@ -63,6 +78,81 @@ fn main() {
     }
     let each = median(&mut small) / SMALL_OBJECTS as f64 * 1e6;
     println!("sealing an object of 2 KiB            {each:6.2} µs, key derivation and all");
+}
+
+fn measure_records() {
+    let data_key = SecretKey::generate();
+    let prologue = prologue();
+    let mut buffer = EntryBuffer::new(FORMAT);
+    let mut sealing = vec![];
+    let mut opening = vec![];
+    for _ in 0..ROUNDS {
+        sealing.push(seconds(|| seal_run(&data_key, &prologue, &mut buffer)));
+        opening.push(seconds(|| open_run(&data_key, buffer.sealed())));
+        buffer.clear(usize::MAX);
+    }
+
+    for (what, times) in [("sealing", &mut sealing), ("opening", &mut opening)] {
+        let each = median(times) / RECORDS as f64 * 1e6;
+        println!("{what} a record of {RECORD_BYTES} bytes         {each:6.2} µs");
+    }
+}
+
+fn measure_roots() {
+    let header = SegmentHeader {
+        segment_id: SegmentId::random(),
+        created_ms: 0,
+    };
+    let piece = vec![7; PIECE_BYTES];
+    let mut roots = [
+        ("Merkle tree", SegmentFormat::V1, vec![]),
+        ("SHA-256", SegmentFormat::V2(RootHash::Sha256), vec![]),
+        ("BLAKE3", SegmentFormat::V2(RootHash::Blake3), vec![]),
+    ];
+    for _ in 0..ROUNDS {
+        for (_, format, times) in &mut roots {
+            times.push(seconds(|| {
+                let mut hasher = RootHasher::new(&header, *format);
+                for _ in 0..LARGE_BYTES / PIECE_BYTES {
+                    hasher.push(&piece);
+                }
+                black_box(hasher.finish());
+            }));
+        }
+    }
+
+    for (name, _, times) in &mut roots {
+        let speed = gigabytes_per_second(times);
+        println!("root of a segment, {name:18} {speed:6.2} GB/s");
+    }
+}
+
+fn seal_run(data_key: &SecretKey, prologue: &Prologue, buffer: &mut EntryBuffer) {
+    let context = prologue.context.clone();
+    let mut run = RunSealer::new(data_key, prologue.data_key_id, context, 0).unwrap();
+    let fields = RecordFields {
+        flow: FlowId::random(),
+        offset: 0,
+        at_ms: 0,
+        complete: true,
+    };
+    for _ in 0..RECORDS {
+        buffer.append_record(&mut run, &fields, &[7; RECORD_BYTES]);
+    }
+    black_box(buffer.sealed());
+}
+
+fn open_run(data_key: &SecretKey, entries: &[u8]) {
+    let Ok(Some((Item::Run(run), mut at))) = Item::decode(FORMAT, entries) else {
+        panic!("the first entry is no run");
+    };
+    let opener = RunOpener::new(data_key, &run.context, &run).unwrap();
+    let mut out = SecretVec::new();
+    while let Some((Item::Record(record), used)) = Item::decode(FORMAT, &entries[at..]).unwrap() {
+        opener.open(&record, &mut out).unwrap();
+        black_box(&mut out).clear();
+        at += used;
+    }
 }
 
 /// What the cipher alone does for as many bytes: every chunk in place, under one key.

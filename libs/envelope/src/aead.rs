@@ -1,7 +1,8 @@
-//! AES-256-GCM under a key that belongs to one message.
+//! AES-256-GCM under a key that belongs to one message, or to one run of archived messages.
 //!
-//! The only file that touches the cipher. Its keys come from `derive` alone; a nonce is the
-//! message's derived base nonce XOR the number of the chunk, never a caller's choice.
+//! The only file that touches the cipher. Its keys come from `derive` alone. A message's nonces are
+//! its derived base nonce XOR the number of the chunk. A run's nonces are random, and drawn in
+//! `segment/entry_buffer.rs`. No user of this crate chooses one.
 
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 
@@ -9,6 +10,9 @@ use crate::{OpenFailed, wipe};
 
 /// Bytes of an authentication tag.
 pub(crate) const TAG_BYTES: usize = 16;
+
+/// Bytes of a nonce.
+pub(crate) const NONCE_BYTES: usize = 12;
 
 /// The key and the base nonce of one message.
 pub(crate) struct MessageKey {
@@ -31,11 +35,7 @@ impl MessageKey {
         aad: &[u8],
         plaintext: &mut [u8],
     ) -> [u8; TAG_BYTES] {
-        let tag = self
-            .slot
-            .seal_in_place_separate_tag(self.nonce(number), Aad::from(aad), plaintext)
-            .expect("AES-GCM takes 64 GiB; chunks, blobs and records are far smaller");
-        tag.as_ref().try_into().expect("a GCM tag is 16 bytes")
+        seal(&self.slot, self.nonce(number), aad, plaintext)
     }
 
     /// Decrypts `ciphertext ‖ tag` of chunk `number` where it lies; the plaintext is at its front.
@@ -47,13 +47,7 @@ impl MessageKey {
         aad: &[u8],
         sealed: &'a mut [u8],
     ) -> Result<&'a [u8], OpenFailed> {
-        match self
-            .slot
-            .open_in_place(self.nonce(number), Aad::from(aad), sealed)
-        {
-            Ok(plaintext) => Ok(plaintext),
-            Err(ring::error::Unspecified) => Err(OpenFailed),
-        }
+        open(&self.slot, self.nonce(number), aad, sealed)
     }
 
     /// The base nonce XOR the chunk's number as a 96-bit big-endian integer.
@@ -72,6 +66,57 @@ impl Drop for MessageKey {
         *self.slot = ring_key(&[0; 32]);
         // Without a reader the compiler may leave out a write to memory that is about to be freed.
         zeroize::optimization_barrier(self.slot.as_ref());
+    }
+}
+
+/// The key of a run. It hides the base nonce, so that no key has both random and counted nonces.
+pub(crate) struct RunKey(MessageKey);
+
+impl RunKey {
+    pub(crate) fn new(key: MessageKey) -> Self {
+        Self(key)
+    }
+
+    /// Encrypts a record where it lies and returns its tag. The nonce must have been drawn after
+    /// `aad` and `plaintext` were fixed.
+    pub(crate) fn seal(
+        &self,
+        nonce: [u8; NONCE_BYTES],
+        aad: &[u8],
+        plaintext: &mut [u8],
+    ) -> [u8; TAG_BYTES] {
+        let nonce = Nonce::assume_unique_for_key(nonce);
+        seal(&self.0.slot, nonce, aad, plaintext)
+    }
+
+    /// Decrypts a record, as [`MessageKey::open_chunk`] does a chunk.
+    pub(crate) fn open<'a>(
+        &self,
+        nonce: [u8; NONCE_BYTES],
+        aad: &[u8],
+        sealed: &'a mut [u8],
+    ) -> Result<&'a [u8], OpenFailed> {
+        let nonce = Nonce::assume_unique_for_key(nonce);
+        open(&self.0.slot, nonce, aad, sealed)
+    }
+}
+
+fn seal(key: &LessSafeKey, nonce: Nonce, aad: &[u8], plaintext: &mut [u8]) -> [u8; TAG_BYTES] {
+    let tag = key
+        .seal_in_place_separate_tag(nonce, Aad::from(aad), plaintext)
+        .expect("AES-GCM takes 64 GiB; chunks, blobs and records are far smaller");
+    tag.as_ref().try_into().expect("a GCM tag is 16 bytes")
+}
+
+fn open<'a>(
+    key: &LessSafeKey,
+    nonce: Nonce,
+    aad: &[u8],
+    sealed: &'a mut [u8],
+) -> Result<&'a [u8], OpenFailed> {
+    match key.open_in_place(nonce, Aad::from(aad), sealed) {
+        Ok(plaintext) => Ok(plaintext),
+        Err(ring::error::Unspecified) => Err(OpenFailed),
     }
 }
 

@@ -5,9 +5,10 @@
 
 use std::fmt::{self, Write as _};
 
-use crate::FormatError;
+use crate::id::DataKeyId;
 use crate::limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX};
 use crate::wire::{self, Reader};
+use crate::{FormatError, OpenFailed};
 
 /// The names of Ward's own pairs.
 pub mod reserved {
@@ -193,6 +194,23 @@ impl EncryptionContext {
             return Err(FormatError::NotCanonical { what: WHAT });
         }
         Ok(context)
+    }
+
+    /// Whether this is the id under `ward:dk`.
+    pub(crate) fn names_data_key(&self, id: DataKeyId) -> bool {
+        self.get(reserved::DATA_KEY) == Some(&id.to_string())
+    }
+
+    /// Demands that `wrap_context` is that of the data key `id`, and that all its pairs are here.
+    pub(crate) fn check_extends(
+        &self,
+        wrap_context: &Self,
+        id: DataKeyId,
+    ) -> Result<(), OpenFailed> {
+        if !wrap_context.names_data_key(id) || !self.includes(wrap_context) {
+            return Err(OpenFailed);
+        }
+        Ok(())
     }
 
     fn texts(&self, pair: Pair) -> (&str, &str) {

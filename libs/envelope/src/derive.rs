@@ -4,13 +4,14 @@
 //! The others are HKDF-Expand with SHA-512 (RFC 5869, section 2.3) from a random 256-bit key;
 //! the extract step would add nothing. Each info string begins with a name of its own that ends in
 //! a zero byte, followed by a salt of 192 bits or more at a fixed position, so no two messages
-//! share a key:
+//! share a key, unless they are records of one run in an archive:
 //!
 //! ```text
 //! key(32) ‖ base nonce(12) ‖ commitment(32) = HKDF-Expand-SHA-512(PRK, info)
 //!
 //!         PRK           info
 //! object  data key      "c2sp.org/chunked-encryption@v1+AEAD_AES_256_GCM" 00 ‖ salt(24) ‖ prologue
+//! run     data key      "ward/run/v1" 00 ‖ salt(24) ‖ run id ‖ data key id ‖ canonical context
 //! blob    key version   "ward/blob/v1" 00 ‖ header(56, ends in salt 32) ‖ canonical context
 //! record  term key      "ward/record/v1" 00 ‖ header (all before the commitment, ends in salt 32)
 //! ```
@@ -23,6 +24,7 @@ use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
 use crate::aead::MessageKey;
+use crate::id::{DataKeyId, ObjectId};
 use crate::secret::SecretKey;
 use crate::{OpenFailed, wipe};
 
@@ -30,6 +32,19 @@ use crate::{OpenFailed, wipe};
 pub(crate) fn object(data_key: &SecretKey, salt: &[u8; 24], context: &[u8]) -> Derived {
     const NAME: &[u8] = b"c2sp.org/chunked-encryption@v1+AEAD_AES_256_GCM\0";
     Derived::new(data_key, &[NAME, salt, context])
+}
+
+/// Derives what the records of a run are sealed with. They do not use the base nonce.
+pub(crate) fn run(
+    data_key: &SecretKey,
+    salt: &[u8; 24],
+    id: ObjectId,
+    data_key_id: DataKeyId,
+    context: &[u8],
+) -> Derived {
+    const NAME: &[u8] = b"ward/run/v1\0";
+    let info = [NAME, salt, id.as_bytes(), data_key_id.as_bytes(), context];
+    Derived::new(data_key, &info)
 }
 
 /// Derives what a ciphertext blob is sealed with.
@@ -55,7 +70,7 @@ pub(crate) fn passphrase(
     key
 }
 
-/// Key, base nonce and commitment of one message.
+/// Key, base nonce and commitment of one message or run.
 pub(crate) struct Derived(Box<Zeroizing<[u8; Derived::BYTES]>>);
 
 impl Derived {

@@ -10,9 +10,10 @@
 //! ```
 //!
 //! Three rules hold everywhere. No nonce is a parameter: each message derives a key of its own from
-//! a random salt. A commitment to that key is compared before anything is decrypted. Every failure
-//! to open is the one error [`OpenFailed`], whatever its cause, and each failure to verify
-//! [`VerifyFailed`]. Only [`passphrase`] has no commitment: its format is that of PKCS#8.
+//! a random salt, except in a run of a [`segment`], whose random nonces this crate draws. A
+//! commitment to the key is compared before anything is decrypted. Every failure to open is the one
+//! error [`OpenFailed`], whatever its cause, and each failure to verify [`VerifyFailed`]. Only
+//! [`passphrase`] has no commitment: its format is that of PKCS#8.
 #![warn(missing_docs)]
 
 pub mod approval;

@@ -46,7 +46,9 @@ mod tests {
     use crate::context::EncryptionContext;
     use crate::id::{KeyId, KeyVersion};
     use crate::secret::{SecretKey, SecretVec};
+    use crate::segment::EntryBuffer;
     use crate::signature::{self, Algorithm};
+    use crate::tests::run_fixture::{DeviceKey, FIELDS, V2};
     use crate::{derive, hpke, mac};
 
     /// A search copies memory, other tests' keys included, so only one test at a time may search.
@@ -311,5 +313,29 @@ mod tests {
         }
         drop((canary, buffer));
         assert_eq!(masked.occurrences(), 0, "nor by one that is dropped");
+    }
+
+    #[test]
+    fn records_that_are_discarded_before_they_are_sealed_are_wiped() {
+        let _one = LOOKING.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut run = DeviceKey::new("mon-1").run(0);
+        let mut append_canary = |buffer: &mut EntryBuffer| {
+            let canary = SecretKey::generate();
+            let masked = Masked::new(canary.expose());
+            for _ in 0..100 {
+                buffer.append_record(&mut run, &FIELDS, canary.expose());
+            }
+            masked
+        };
+
+        let mut buffer = EntryBuffer::new(V2);
+        let masked = append_canary(&mut buffer);
+        assert_ne!(masked.occurrences(), 0, "the positive control");
+        buffer.clear(usize::MAX);
+        assert_eq!(masked.occurrences(), 0);
+
+        let masked = append_canary(&mut buffer);
+        drop(buffer);
+        assert_eq!(masked.occurrences(), 0);
     }
 }

@@ -32,6 +32,12 @@ impl<'a> Reader<'a> {
         Ok(*head)
     }
 
+    /// Returns the next byte without consuming it.
+    pub(crate) fn peek(&self) -> Result<u8, FormatError> {
+        let next = self.rest.first().copied();
+        next.ok_or(FormatError::Truncated { what: self.what })
+    }
+
     pub(crate) fn u8(&mut self) -> Result<u8, FormatError> {
         self.array().map(u8::from_be_bytes)
     }
@@ -44,8 +50,25 @@ impl<'a> Reader<'a> {
         self.array().map(u32::from_be_bytes)
     }
 
+    pub(crate) fn u48(&mut self) -> Result<u64, FormatError> {
+        let mut bytes = [0; 8];
+        bytes[2..].copy_from_slice(&self.array::<6>()?);
+        Ok(u64::from_be_bytes(bytes))
+    }
+
     pub(crate) fn u64(&mut self) -> Result<u64, FormatError> {
         self.array().map(u64::from_be_bytes)
+    }
+
+    /// Reads `N` reserved bytes and demands that they are zeros.
+    pub(crate) fn zeros<const N: usize>(&mut self) -> Result<(), FormatError> {
+        if self.array()? != [0; N] {
+            return Err(FormatError::UnknownValue {
+                what: self.what,
+                field: "reserved",
+            });
+        }
+        Ok(())
     }
 
     /// Reads a magic and demands it.
@@ -138,6 +161,14 @@ pub(crate) fn put_prefixed(
     out.extend_from_slice(&len.to_be_bytes());
     out.extend_from_slice(bytes);
     Ok(())
+}
+
+/// Encodes `number` in 6 bytes; a larger one becomes 2⁴⁸ − 1.
+pub(crate) fn saturating_u48(number: u64) -> [u8; 6] {
+    match number.to_be_bytes() {
+        [0, 0, low @ ..] => low,
+        _ => [u8::MAX; 6],
+    }
 }
 
 /// The error for `what` that is longer than `max` bytes.

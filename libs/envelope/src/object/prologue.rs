@@ -1,7 +1,7 @@
 //! The prologue of an object: its id, its data key's id and its encryption context, in clear and
 //! authenticated.
 
-use crate::context::{EncryptionContext, reserved};
+use crate::context::EncryptionContext;
 use crate::id::{DataKeyId, ObjectId};
 use crate::limits::CONTEXT_BYTES_MAX;
 use crate::wire::Reader;
@@ -85,12 +85,7 @@ impl Prologue {
     ///
     /// Returns [`OpenFailed`] otherwise, as for any other wrong context.
     pub fn check_belongs_to(&self, wrap_context: &EncryptionContext) -> Result<(), OpenFailed> {
-        let id = self.data_key_id.to_string();
-        let same_key = wrap_context.get(reserved::DATA_KEY) == Some(&id);
-        if !same_key || !self.context.includes(wrap_context) {
-            return Err(OpenFailed);
-        }
-        Ok(())
+        self.context.check_extends(wrap_context, self.data_key_id)
     }
 
     /// Demands that the context names the data key under `ward:dk`.
@@ -99,8 +94,7 @@ impl Prologue {
     ///
     /// Returns [`FormatError::DataKeyNotNamed`] otherwise.
     pub fn check_data_key(&self) -> Result<(), FormatError> {
-        let id = self.data_key_id.to_string();
-        if self.context.get(reserved::DATA_KEY) != Some(&id) {
+        if !self.context.names_data_key(self.data_key_id) {
             return Err(FormatError::DataKeyNotNamed);
         }
         Ok(())

@@ -117,7 +117,8 @@ pub struct Gap {
     pub to_ms: u64,
     /// Which bytes: to the service, to the device.
     pub ranges: [Range; 2],
-    /// Whole flows that were not archived; their flow id is zeros.
+    /// Whole flows that were not archived; their flow id is zeros. With a range, it marks an
+    /// [omission](Self::is_omission).
     pub flows: u32,
     /// The id of the device whose traffic was not archived.
     pub device: String,
@@ -225,6 +226,12 @@ impl FlowClosed {
 }
 
 impl Gap {
+    /// Returns whether the bytes are absent because the device is set to archive no payloads.
+    #[must_use]
+    pub fn is_omission(&self) -> bool {
+        self.flows > 0 && self.ranges.iter().any(|range| !range.is_empty())
+    }
+
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         out.push(self.cause as u8);
         out.extend_from_slice(&self.from_ms.to_be_bytes());

@@ -1,5 +1,5 @@
-//! The frame of every entry: header, body, checksum. The writer appends with it, every reader
-//! takes entries apart with it.
+//! The frame of every entry of format 1: header, body, checksum. Format 2 has it too, except for
+//! records and marks.
 
 use super::body::{CommitMark, FlowClosed, FlowOpened, Gap, TRAILER_BYTES, Trailer};
 use super::{BODY_BYTES_MAX, FRAGMENT_BYTES_MAX};
@@ -13,7 +13,7 @@ pub const ENTRY_HEADER_BYTES: usize = 24;
 /// Length of the checksum after an entry's body.
 pub const CHECKSUM_BYTES: usize = 4;
 
-const WHAT: &str = "an archive entry";
+pub(super) const WHAT: &str = "an archive entry";
 
 /// The type of an entry in an archive segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -184,13 +184,6 @@ impl EntryHeader {
             trailer,
         })
     }
-
-    fn encode(&self, out: &mut Vec<u8>) {
-        let length = u32::try_from(self.body_bytes).expect("bodies are at most BODY_BYTES_MAX");
-        out.extend_from_slice(&[self.kind as u8, self.flags.encode(), 0, 0]);
-        out.extend_from_slice(&length.to_be_bytes());
-        out.extend_from_slice(&self.id);
-    }
 }
 
 /// Takes the first entry of `bytes` apart; `None` when it is not whole yet. The length is that of
@@ -207,10 +200,7 @@ pub fn decode(bytes: &[u8]) -> Result<Option<(Entry<'_>, usize)>, FormatError> {
     let Some(whole) = bytes.get(..header.entry_bytes()) else {
         return Ok(None);
     };
-    let (covered, sum) = whole.split_at(whole.len() - CHECKSUM_BYTES);
-    if checksum(covered).to_be_bytes() != sum {
-        return Err(unknown("checksum"));
-    }
+    let covered = checked(WHAT, whole)?;
     let entry = header.entry(&covered[ENTRY_HEADER_BYTES..])?;
     Ok(Some((entry, whole.len())))
 }
@@ -235,7 +225,7 @@ pub fn append(out: &mut Vec<u8>, entry: &Entry<'_>) {
     };
     framed(
         out,
-        kind,
+        kind as u8,
         Flags { first, last: false },
         id,
         |out| match entry {
@@ -265,7 +255,8 @@ pub fn append_fragment(
         first,
         last: trailer.is_some(),
     };
-    framed(out, EntryKind::Fragment, flags, *object.as_bytes(), |out| {
+    let kind = EntryKind::Fragment as u8;
+    framed(out, kind, flags, *object.as_bytes(), |out| {
         let start = out.len();
         write(out);
         assert!(
@@ -284,30 +275,47 @@ pub fn checksum(covered: &[u8]) -> u32 {
     crc32fast::hash(covered)
 }
 
-fn unknown(field: &'static str) -> FormatError {
+/// Appends the checksum of everything in `out` from `start` on.
+pub(super) fn append_checksum(out: &mut Vec<u8>, start: usize) {
+    let sum = checksum(&out[start..]);
+    out.extend_from_slice(&sum.to_be_bytes());
+}
+
+/// Compares the checksum at the end of `bytes`, and returns what it covers.
+pub(super) fn checked<'a>(what: &'static str, bytes: &'a [u8]) -> Result<&'a [u8], FormatError> {
+    let Some((covered, sum)) = bytes.split_last_chunk::<CHECKSUM_BYTES>() else {
+        return Err(FormatError::Truncated { what });
+    };
+    if checksum(covered).to_be_bytes() != *sum {
+        return Err(FormatError::UnknownValue {
+            what,
+            field: "checksum",
+        });
+    }
+    Ok(covered)
+}
+
+pub(super) fn unknown(field: &'static str) -> FormatError {
     FormatError::UnknownValue { what: WHAT, field }
 }
 
-fn framed(
+/// Appends a header, the body that `write` appends, and their checksum.
+pub(super) fn framed(
     out: &mut Vec<u8>,
-    kind: EntryKind,
+    kind: u8,
     flags: Flags,
     id: [u8; 16],
     write: impl FnOnce(&mut Vec<u8>),
 ) {
     let start = out.len();
-    let mut header = EntryHeader {
-        kind,
-        flags,
-        body_bytes: 0,
-        id,
-    };
-    header.encode(out);
+    out.extend_from_slice(&[kind, flags.encode(), 0, 0]);
+    // The length of the body, which is not known yet.
+    out.extend_from_slice(&[0; 4]);
+    out.extend_from_slice(&id);
+
     let body = out.len();
     write(out);
-    header.body_bytes = out.len() - body;
-    let length = u32::try_from(header.body_bytes).expect("bodies are at most BODY_BYTES_MAX");
+    let length = u32::try_from(out.len() - body).expect("bodies are at most BODY_BYTES_MAX");
     out[start + 4..start + 8].copy_from_slice(&length.to_be_bytes());
-    let sum = checksum(&out[start..]);
-    out.extend_from_slice(&sum.to_be_bytes());
+    append_checksum(out, start);
 }

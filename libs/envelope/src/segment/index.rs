@@ -5,11 +5,15 @@
 //! header ‖ summary ‖ checksum ‖ object ids, sorted ‖ outline ‖ checksum
 //! ```
 //!
-//! The front can be read without the rest, and an id be found without the outline.
+//! The front can be read without the rest, and an id be found without the outline. The index of
+//! a segment of format 2 has the ids of runs instead of their records, and may outline only gaps.
 
-use super::entry::{ENTRY_HEADER_BYTES, Entry, EntryHeader, Fragment};
+use super::entry::{ENTRY_HEADER_BYTES, Entry, EntryHeader, Fragment, checked};
+use super::item::Item;
+use super::run::RunHeader;
+use super::run_record::{RECORD_HEADER_BYTES, RunRecord};
 use super::summary::{SUMMARY_BYTES_MAX, Summary};
-use super::{CHECKSUM_BYTES, TRAILER_BYTES, checksum};
+use super::{CHECKSUM_BYTES, TRAILER_BYTES};
 use crate::FormatError;
 use crate::id::ObjectId;
 use crate::wire::Reader;
@@ -24,18 +28,37 @@ pub const INDEX_ID_BYTES: usize = 24;
 pub const INDEX_BYTES_MAX: usize = 512 * 1024 * 1024;
 
 pub(super) const MAGIC: [u8; 4] = *b"WIDX";
-pub(super) const VERSION: u8 = 1;
 const WHAT: &str = "an archive index";
 
 /// How long the parts of an index are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IndexHeader {
+    pub(super) layout: Layout,
     pub(super) summary_bytes: usize,
     pub(super) objects: usize,
     pub(super) outline_bytes: usize,
 }
 
-/// An entry of a segment as its index has it.
+/// The version of an index, and what its outline has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Layout {
+    V1,
+    V2GapsOnly,
+    V2Full,
+}
+
+/// An entry of a segment of either format as its index has it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IndexedItem<'a> {
+    /// Where in the segment it begins.
+    pub offset: u64,
+    /// The entry. A fragment has at most its prologue, and a record has no sealed bytes.
+    pub item: Item<'a>,
+    /// Object bytes of a fragment in the segment; 0 for other entries.
+    pub fragment_bytes: usize,
+}
+
+/// An entry of a segment of format 1 as its index has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IndexedEntry<'a> {
     /// Where in the segment it begins.
@@ -48,10 +71,15 @@ pub struct IndexedEntry<'a> {
 
 impl IndexHeader {
     pub(super) fn encode(&self) -> [u8; INDEX_HEADER_BYTES] {
+        let version_and_outline = match self.layout {
+            Layout::V1 => [1, 0],
+            Layout::V2GapsOnly => [2, 0],
+            Layout::V2Full => [2, 1],
+        };
         let mut out = [0; INDEX_HEADER_BYTES];
         let small = |number: usize| u32::try_from(number).expect("below INDEX_BYTES_MAX");
         out[..4].copy_from_slice(&MAGIC);
-        out[4] = VERSION;
+        out[4..6].copy_from_slice(&version_and_outline);
         out[8..12].copy_from_slice(&small(self.summary_bytes).to_be_bytes());
         out[12..16].copy_from_slice(&small(self.objects).to_be_bytes());
         out[16..].copy_from_slice(&(self.outline_bytes as u64).to_be_bytes());
@@ -66,8 +94,17 @@ impl IndexHeader {
     pub fn parse(bytes: &[u8; INDEX_HEADER_BYTES]) -> Result<Self, FormatError> {
         let mut reader = Reader::new(WHAT, bytes);
         reader.magic(&MAGIC)?;
-        reader.version(VERSION)?;
-        super::header::zeros(&mut reader, WHAT)?;
+        let unknown = |field| FormatError::UnknownValue { what: WHAT, field };
+        let layout = match reader.array::<2>()? {
+            [1, 0] => Layout::V1,
+            [1, _] => return Err(unknown("reserved")),
+            [2, 0] => Layout::V2GapsOnly,
+            [2, 1] => Layout::V2Full,
+            [2, _] => return Err(unknown("outline")),
+            [found, _] => return Err(FormatError::Version { what: WHAT, found }),
+        };
+        reader.zeros::<2>()?;
+
         let summary_bytes = reader.u32()? as usize;
         let objects = reader.u32()? as usize;
         let outline_bytes = usize::try_from(reader.u64()?).unwrap_or(usize::MAX);
@@ -79,13 +116,20 @@ impl IndexHeader {
             return Err(crate::wire::too_long(WHAT, INDEX_BYTES_MAX));
         }
         Ok(Self {
+            layout,
             summary_bytes,
             objects,
             outline_bytes,
         })
     }
 
-    /// How many objects begin in the segment.
+    /// Whether the outline has all entries except marks. Otherwise it has only the gaps.
+    #[must_use]
+    pub fn has_full_outline(&self) -> bool {
+        self.layout != Layout::V2GapsOnly
+    }
+
+    /// The number of sorted ids: of the runs, and of the objects with a first fragment here.
     #[must_use]
     pub fn objects(&self) -> usize {
         self.objects
@@ -109,7 +153,7 @@ impl IndexHeader {
     ///
     /// When they are damaged.
     pub fn summary(&self, front: &[u8]) -> Result<Summary, FormatError> {
-        let covered = checked(front)?;
+        let covered = checked(WHAT, front)?;
         let mut reader = Reader::new(WHAT, covered);
         reader.bytes(INDEX_HEADER_BYTES)?;
         let summary = Summary::decode(&mut reader)?;
@@ -124,7 +168,7 @@ impl IndexHeader {
     /// When they are damaged.
     pub fn outline<'a>(&self, index: &'a [u8]) -> Result<&'a [u8], FormatError> {
         let behind = index.get(self.front_bytes()..);
-        let behind = checked(behind.ok_or(FormatError::Truncated { what: WHAT })?)?;
+        let behind = checked(WHAT, behind.ok_or(FormatError::Truncated { what: WHAT })?)?;
         let at = self.objects * INDEX_ID_BYTES;
         match behind.get(at..) {
             Some(outline) if outline.len() == self.outline_bytes => Ok(outline),
@@ -175,18 +219,38 @@ impl<'a> IndexedEntry<'a> {
     }
 }
 
-/// The bytes before the checksum at the end of `bytes`.
-fn checked(bytes: &[u8]) -> Result<&[u8], FormatError> {
-    let Some((covered, sum)) = bytes.split_last_chunk::<CHECKSUM_BYTES>() else {
-        return Err(FormatError::Truncated { what: WHAT });
-    };
-    if checksum(covered).to_be_bytes() != *sum {
-        return Err(FormatError::UnknownValue {
-            what: WHAT,
-            field: "checksum",
-        });
+impl<'a> IndexedItem<'a> {
+    /// Returns the first entry of an outline of either version, and the rest of the outline.
+    ///
+    /// # Errors
+    ///
+    /// When the bytes are no outline.
+    pub fn next(outline: &'a [u8]) -> Result<(Self, &'a [u8]), FormatError> {
+        let mut reader = Reader::new(WHAT, outline);
+        let offset = reader.u64()?;
+        let (item, fragment_bytes, rest) = match reader.peek()? {
+            RunHeader::KIND => {
+                let header = reader.array()?;
+                let length = reader.u32()? as usize;
+                let run = RunHeader::parse(&header, reader.bytes(length)?)?;
+                (Item::Run(run), 0, reader.rest())
+            }
+            RunRecord::KIND => {
+                let record = RunRecord::parse(reader.bytes(RECORD_HEADER_BYTES)?)?;
+                (Item::Record(record), 0, reader.rest())
+            }
+            _ => {
+                let (indexed, rest) = IndexedEntry::next(outline)?;
+                (Item::Entry(indexed.entry), indexed.fragment_bytes, rest)
+            }
+        };
+        let indexed = Self {
+            offset,
+            item,
+            fragment_bytes,
+        };
+        Ok((indexed, rest))
     }
-    Ok(covered)
 }
 
 #[cfg(test)]

@@ -3,12 +3,17 @@
 
 use std::collections::HashMap;
 
-use super::entry::{ENTRY_HEADER_BYTES, Entry, Fragment};
+use super::body::FlowOpened;
+use super::entry::{Entry, Fragment, append_checksum};
+use super::format::SegmentFormat;
 use super::header::SegmentHeader;
 use super::index::{INDEX_BYTES_MAX, INDEX_ID_BYTES, IndexHeader};
-use super::merkle::MerkleTree;
+use super::item::Item;
+use super::outline_builder::OutlineBuilder;
+use super::root::RootHasher;
+use super::run::RunHeader;
+use super::run_record::RunRecord;
 use super::summary::{DeviceShare, OpenObject, SUMMARY_ITEMS_MAX, Summary};
-use super::{CHECKSUM_BYTES, FlowOpened, TRAILER_BYTES, checksum};
 use crate::context::reserved;
 use crate::id::{FlowId, ObjectId};
 use crate::object::Prologue;
@@ -17,7 +22,7 @@ use crate::object::Prologue;
 #[derive(Debug)]
 pub struct IndexBuilder {
     summary: Summary,
-    tree: MerkleTree,
+    root: RootHasher,
     /// Places in the summary's devices.
     device_indexes: HashMap<String, u32>,
     /// Objects that have not ended.
@@ -25,19 +30,37 @@ pub struct IndexBuilder {
     /// The open objects of each flow; at most one a direction.
     of_flow: HashMap<FlowId, Vec<ObjectId>>,
     begins: Vec<(ObjectId, u64)>,
-    outline: Vec<u8>,
+    /// The runs, each at the position of its slot.
+    runs: Vec<Option<Run>>,
+    outline: OutlineBuilder,
+}
+
+/// What it takes to count the records of a run.
+#[derive(Clone, Copy, Debug)]
+struct Run {
+    /// The position of its device in the summary.
+    device: u32,
+    last_number: u32,
 }
 
 /// The all-zero id, used where an object's flow is unknown.
 const NO_FLOW: FlowId = FlowId::from_bytes([0; 16]);
 
 impl IndexBuilder {
+    /// As [`with_format`](Self::with_format), for a segment of format 1.
+    #[must_use]
+    pub fn new(header: &SegmentHeader, before: Option<&Summary>) -> Self {
+        Self::with_format(header, SegmentFormat::V1, before)
+    }
+
     /// Begins with a segment's header. `before` is the summary of the segment before, if known:
     /// only that names the devices of objects that continue here.
     #[must_use]
-    pub fn new(header: &SegmentHeader, before: Option<&Summary>) -> Self {
-        let mut tree = MerkleTree::default();
-        tree.push(&header.encode());
+    pub fn with_format(
+        header: &SegmentHeader,
+        format: SegmentFormat,
+        before: Option<&Summary>,
+    ) -> Self {
         let summary = Summary {
             segment_id: header.segment_id,
             segment_bytes: 0,
@@ -49,12 +72,13 @@ impl IndexBuilder {
         };
         let mut builder = Self {
             summary,
-            tree,
+            root: RootHasher::new(header, format),
             device_indexes: HashMap::new(),
             open: HashMap::new(),
             of_flow: HashMap::new(),
             begins: Vec::new(),
-            outline: Vec::new(),
+            runs: Vec::new(),
+            outline: OutlineBuilder::new(format),
         };
         for continues in before.into_iter().flat_map(|before| &before.open) {
             let named = before.and_then(|before| before.devices.get(continues.device as usize));
@@ -65,19 +89,36 @@ impl IndexBuilder {
     }
 
     /// Takes the next entry, which begins at `offset` of the segment; `bytes` are all of it.
+    pub fn item(&mut self, offset: u64, bytes: &[u8], item: &Item<'_>) {
+        // Runs and records are outlined even if they are damage, so that a reader of the outline
+        // reports the same as a reader of the segment.
+        match item {
+            Item::Entry(entry) => self.entry(offset, bytes, entry),
+            Item::Run(run) => {
+                self.root.push(bytes);
+                self.run(offset, run);
+                self.outline.entry(offset, bytes);
+            }
+            Item::Record(record) => {
+                self.root.push(bytes);
+                self.record(record);
+                self.outline.record(offset, bytes);
+            }
+        }
+    }
+
+    /// As [`item`](Self::item), for an entry that both formats have.
     pub fn entry(&mut self, offset: u64, bytes: &[u8], entry: &Entry<'_>) {
-        self.tree.push(bytes);
-        let body = &bytes[ENTRY_HEADER_BYTES..bytes.len() - CHECKSUM_BYTES];
+        self.root.push(bytes);
         match entry {
             Entry::Fragment(fragment) => {
-                let prologue = self.fragment(offset, fragment);
-                let trailer = fragment.trailer.map_or(0, |_| TRAILER_BYTES);
-                let trailer = &body[body.len() - trailer..];
-                self.outline(offset, bytes, &[&fragment.bytes[..prologue], trailer]);
+                let prologue_bytes = self.fragment(offset, fragment);
+                let payload = prologue_bytes..fragment.bytes.len();
+                self.outline.fragment(offset, bytes, payload);
             }
             Entry::FlowOpened(flow, opened) => {
                 self.flow_opened(*flow, opened);
-                self.outline(offset, bytes, &[body]);
+                self.outline.entry(offset, bytes);
             }
             Entry::FlowClosed(flow, closed) => {
                 // What of a flow has not ended by now never will.
@@ -85,7 +126,7 @@ impl IndexBuilder {
                     self.open.remove(&object);
                 }
                 self.written(closed.at_ms);
-                self.outline(offset, bytes, &[body]);
+                self.outline.entry(offset, bytes);
             }
             Entry::Gap(_, gap) => {
                 // A gap of an unknown device belongs to none.
@@ -93,7 +134,7 @@ impl IndexBuilder {
                     self.device_index(&gap.device);
                 }
                 self.written(gap.to_ms);
-                self.outline(offset, bytes, &[body]);
+                self.outline.gap(offset, bytes);
             }
             Entry::Mark(mark) => self.written(mark.at_ms),
         }
@@ -109,34 +150,37 @@ impl IndexBuilder {
     #[must_use]
     pub fn finish(mut self, segment_bytes: u64) -> (Summary, Option<Vec<u8>>) {
         self.summary.segment_bytes = segment_bytes;
-        self.summary.root = self.tree.root();
+        self.summary.root = self.root.finish();
         self.summary.open = self.open.into_values().collect();
         // One segment has one index, whatever order a hash map has.
         self.summary.open.sort_unstable_by_key(|open| open.object);
         self.begins.sort_unstable();
+
+        let (layout, outline) = self.outline.finish(segment_bytes);
         let items = self.summary.devices.len().max(self.summary.open.len());
-        let large = self.outline.len() + self.begins.len() * INDEX_ID_BYTES;
+        let large = outline.len() + self.begins.len() * INDEX_ID_BYTES;
         if items > SUMMARY_ITEMS_MAX || large > INDEX_BYTES_MAX / 4 * 3 {
             return (self.summary, None);
         }
         let mut summary = Vec::new();
         self.summary.encode(&mut summary);
         let header = IndexHeader {
+            layout,
             summary_bytes: summary.len(),
             objects: self.begins.len(),
-            outline_bytes: self.outline.len(),
+            outline_bytes: outline.len(),
         };
         let mut out = Vec::with_capacity(header.index_bytes());
         out.extend_from_slice(&header.encode());
         out.extend_from_slice(&summary);
-        out.extend_from_slice(&checksum(&out).to_be_bytes());
+        append_checksum(&mut out, 0);
         let front = out.len();
         for (object, offset) in &self.begins {
             out.extend_from_slice(object.as_bytes());
             out.extend_from_slice(&offset.to_be_bytes());
         }
-        out.extend_from_slice(&self.outline);
-        out.extend_from_slice(&checksum(&out[front..]).to_be_bytes());
+        out.extend_from_slice(&outline);
+        append_checksum(&mut out, front);
         (self.summary, Some(out))
     }
 
@@ -177,6 +221,46 @@ impl IndexBuilder {
             }
         }
         prologue_bytes
+    }
+
+    /// Defines a slot. Its first definition holds, and another one is damage.
+    fn run(&mut self, offset: u64, run: &RunHeader) {
+        let slot = usize::from(run.slot);
+        if self.runs.len() <= slot {
+            self.runs.resize(slot + 1, None);
+        }
+        if self.runs[slot].is_some() {
+            self.damaged();
+            return;
+        }
+
+        let device = self.device_index(run.context.get(reserved::DEVICE).unwrap_or_default());
+        self.runs[slot] = Some(Run {
+            device,
+            last_number: 0,
+        });
+        self.begins.push((run.id, offset));
+    }
+
+    /// Counts a record. One whose number does not rise is damage, and no object.
+    fn record(&mut self, record: &RunRecord<'_>) {
+        self.written(record.fields.at_ms);
+
+        let run = self.runs.get_mut(usize::from(record.slot));
+        let device = match run.and_then(Option::as_mut) {
+            Some(run) if record.number > run.last_number => {
+                run.last_number = record.number;
+                run.device
+            }
+            Some(_) => {
+                self.damaged();
+                return;
+            }
+            None => self.device_index(""),
+        };
+        let share = &mut self.summary.devices[device as usize];
+        share.objects += 1;
+        share.bytes += record.sealed_bytes();
     }
 
     fn flow_opened(&mut self, flow: FlowId, opened: &FlowOpened) {
@@ -221,16 +305,5 @@ impl IndexBuilder {
 
     fn written(&mut self, at_ms: u64) {
         self.summary.last_ms = self.summary.last_ms.max(at_ms);
-    }
-
-    fn outline(&mut self, offset: u64, bytes: &[u8], parts: &[&[u8]]) {
-        let length: usize = parts.iter().map(|part| part.len()).sum();
-        let length = u32::try_from(length).expect("no more than an entry has");
-        self.outline.extend_from_slice(&offset.to_be_bytes());
-        self.outline.extend_from_slice(&bytes[..ENTRY_HEADER_BYTES]);
-        self.outline.extend_from_slice(&length.to_be_bytes());
-        for part in parts {
-            self.outline.extend_from_slice(part);
-        }
     }
 }

@@ -9,7 +9,6 @@
 
 use ring::digest::{Context, SHA256};
 
-use super::header::zeros;
 use super::merkle::MerkleRoot;
 use super::summary::Summary;
 use crate::FormatError;
@@ -148,7 +147,7 @@ pub fn ledger_of(header: &[u8; LEDGER_HEADER_BYTES]) -> Result<ArchiveId, Format
     let mut reader = Reader::new(WHAT, header);
     reader.magic(&MAGIC)?;
     reader.version(VERSION)?;
-    zeros(&mut reader, WHAT)?;
+    reader.zeros::<3>()?;
     Ok(ArchiveId::from_bytes(reader.array()?))
 }
 

@@ -3,7 +3,7 @@
 
 use ring::digest::{Context, SHA256};
 
-/// The hash of a Merkle tree.
+/// The root of a segment: the hash of its Merkle tree, or in format 2 of its file.
 pub type MerkleRoot = [u8; 32];
 
 /// A tree that grows leaf by leaf, and stores only a hash for each of its complete subtrees.
@@ -61,7 +61,7 @@ fn digest(kind: u8, parts: &[&[u8]]) -> MerkleRoot {
     finish(context)
 }
 
-fn finish(context: Context) -> MerkleRoot {
+pub(super) fn finish(context: Context) -> MerkleRoot {
     let digest = context.finish();
     digest.as_ref().try_into().expect("SHA-256 has 32 bytes")
 }

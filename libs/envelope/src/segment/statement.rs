@@ -1,7 +1,6 @@
 //! What is signed of a closed segment: one hash that names each of its bytes. Written beside the
 //! segment by its gateway, signed by a key of the KMS.
 
-use super::header::zeros;
 use super::merkle::MerkleRoot;
 use super::summary::Summary;
 use crate::FormatError;
@@ -101,7 +100,7 @@ impl SignedStatement {
         let mut reader = Reader::new(WHAT, bytes);
         reader.magic(&MAGIC)?;
         reader.version(VERSION)?;
-        zeros(&mut reader, WHAT)?;
+        reader.zeros::<3>()?;
         let statement = SegmentStatement {
             sequence: reader.u64()?,
             segment_id: SegmentId::from_bytes(reader.array()?),

@@ -27,7 +27,7 @@ pub struct Summary {
     pub begun_ms: u64,
     /// When the last of it was written.
     pub last_ms: u64,
-    /// The root of the Merkle tree over its header and entries.
+    /// The root over its header and entries, as its format defines that.
     pub root: MerkleRoot,
     /// The devices with an object, a flow or a gap in it; the name is empty for unknown ones.
     pub devices: Vec<DeviceShare>,

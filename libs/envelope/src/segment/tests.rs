@@ -1,5 +1,10 @@
 //! Segments and side-cars: round trips, a frozen vector, torn tails and every flipped bit.
 
+mod growing_side_car;
+mod indexed_runs;
+mod items;
+mod runs;
+
 use proptest::prelude::*;
 
 use super::*;

@@ -3,14 +3,18 @@
 //! neither does.
 
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use envelope::blob::{self, Purpose};
 use envelope::context::{EncryptionContext, reserved};
-use envelope::id::{KeyId, KeyVersion};
+use envelope::id::{FlowId, KeyId, KeyVersion, SegmentId};
 use envelope::object::{self, Prologue, Sealer};
 use envelope::secret::SecretKey;
+use envelope::segment::{
+    self, CommitMark, Entry, EntryBuffer, RECORD_BYTES_MAX, RecordFields, RootHash, RunSealer,
+    SegmentFormat, SegmentHeader, Series, SideCar, SideCarAppender, SideCarKey,
+};
 use envelope::stream::StreamHeader;
 use serde_json::{Value, json};
 
@@ -106,6 +110,77 @@ fn streams_sealed_by_python_open_here() {
         let (_, opened) = object::open(&data_key, sealed).unwrap();
         assert!(opened.expose() == plaintext(size), "{size} bytes");
     }
+}
+
+#[test]
+#[ignore = "ci: needs another program"]
+fn python_opens_the_records_sealed_here() {
+    let Some(python) = Python::find() else { return };
+    let data_key = SecretKey::generate();
+    let prologue = prologue();
+    let messages = [0, 1, 220, RECORD_BYTES_MAX].map(plaintext);
+    let folder = python.folder.path();
+    write_segment(
+        folder,
+        &seal_run(&data_key, &prologue, &messages),
+        &prologue,
+    );
+
+    let keys = python.data_keys(&data_key, &prologue.encode());
+    let path = folder.to_str().unwrap();
+    let output = python.run(&["open-archive", &keys, path, path], &[]);
+    assert!(output.status.success(), "{output:?}");
+
+    let listing = String::from_utf8(output.stdout).unwrap();
+    let opened = listing.lines().map(|line| {
+        let line: Value = serde_json::from_str(line).unwrap();
+        std::fs::read(folder.join(line["object_id"].as_str().unwrap())).unwrap()
+    });
+    assert!(opened.eq(messages), "{listing}");
+}
+
+const FORMAT: SegmentFormat = SegmentFormat::V2(RootHash::Blake3);
+
+/// Returns the entries of a run under the data key that `prologue` names, with marks between them.
+fn seal_run(data_key: &SecretKey, prologue: &Prologue, messages: &[Vec<u8>]) -> Vec<u8> {
+    let mut context = prologue.context.clone();
+    context
+        .insert_reserved(reserved::DIRECTION, "to-service")
+        .unwrap();
+    context.insert_reserved(reserved::PROTOCOL, "hl7").unwrap();
+    let mut run = RunSealer::new(data_key, prologue.data_key_id, context, 258).unwrap();
+    let mut buffer = EntryBuffer::new(FORMAT);
+    for message in messages {
+        let fields = RecordFields {
+            flow: FlowId::random(),
+            offset: 0,
+            at_ms: 7,
+            complete: true,
+        };
+        buffer.append_record(&mut run, &fields, message);
+        buffer.append(&Entry::Mark(CommitMark { at_ms: 7 }));
+    }
+    buffer.sealed().to_vec()
+}
+
+/// Writes the first segment of a series, and a side-car for the data key that `prologue` names.
+fn write_segment(folder: &Path, entries: &[u8], prologue: &Prologue) {
+    let sequence = Series::new(Some(7), false).first();
+    let segment_id = SegmentId::random();
+    let header = SegmentHeader {
+        segment_id,
+        created_ms: 7,
+    };
+    let file = [&header.encode_as(FORMAT), entries].concat();
+    std::fs::write(folder.join(segment::segment_name(sequence)), file).unwrap();
+
+    let keys = vec![SideCarKey {
+        data_key_id: prologue.data_key_id,
+        wrapped: Vec::new(),
+        context: prologue.context.clone(),
+    }];
+    let (_, file) = SideCarAppender::new(&SideCar { segment_id, keys });
+    std::fs::write(folder.join(segment::side_car_name(sequence)), file).unwrap();
 }
 
 const KEY_VERSION: KeyVersion = KeyVersion(3);

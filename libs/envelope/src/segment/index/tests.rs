@@ -2,7 +2,7 @@
 
 use super::super::{
     CloseCause, CommitMark, Deletion, FlowClosed, FlowOpened, Gap, GapCause, IndexBuilder, Range,
-    SegmentHeader, Trailer, append,
+    SegmentHeader, Trailer, append, checksum,
 };
 use super::*;
 use crate::context::{EncryptionContext, reserved};

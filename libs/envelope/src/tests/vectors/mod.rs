@@ -3,12 +3,13 @@
 //! Each format has a file. Its test makes the file's content again from fixed keys and salts and
 //! demands the very same text; then it reads the file and opens the bytes in it, and writes again
 //! what it parsed. A second implementation in Python reads the same files
-//! (`python/check_vectors.py`).
+//! (`python/check_vectors.py`), and makes that of segments.
 
 mod blob;
 mod context;
 mod object;
 mod record;
+mod segment;
 mod stream;
 mod token;
 
