@@ -3,14 +3,14 @@
 #![no_main]
 
 use envelope::segment::{
-    self, Deletion, IndexHeader, IndexedEntry, LEDGER_ENTRY_BYTES, LedgerEntry,
-    SEGMENT_HEADER_BYTES, SegmentHeader, SideCar, SignedStatement,
+    self, Deletion, IndexHeader, IndexedItem, LEDGER_ENTRY_BYTES, LedgerEntry,
+    SEGMENT_HEADER_BYTES, SegmentHeader, SideCar, SideCarAppender, SignedStatement,
 };
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     if let Some(first) = bytes.first_chunk::<SEGMENT_HEADER_BYTES>() {
-        if let Ok(header) = SegmentHeader::parse(first) {
-            assert_eq!(&header.encode(), first);
+        if let Ok((header, format)) = SegmentHeader::parse_any(first) {
+            assert_eq!(&header.encode_as(format), first);
         }
     }
     if let Ok(Some((entry, used))) = segment::decode(bytes) {
@@ -19,7 +19,13 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         assert_eq!(again, &bytes[..used]);
     }
     if let Ok(side_car) = SideCar::decode(bytes) {
-        assert_eq!(side_car.encode(), bytes);
+        let (_, growing) = SideCarAppender::new(&side_car);
+        assert!(side_car.encode() == bytes || bytes.starts_with(&growing));
+    }
+    if let Some(salvaged) = SideCar::salvage(bytes) {
+        let (_, repaired) = SideCarAppender::new(&salvaged);
+        assert!(bytes[32..].starts_with(&repaired[32..]));
+        assert_eq!(SideCar::decode(&repaired), Ok(salvaged));
     }
     if let Ok(signed) = SignedStatement::decode(bytes) {
         assert_eq!(signed.encode().unwrap(), bytes);
@@ -45,7 +51,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         let _outline = header.outline(bytes);
     }
     let mut outline = bytes;
-    while let Ok((_, rest)) = IndexedEntry::next(outline) {
+    while let Ok((_, rest)) = IndexedItem::next(outline) {
         outline = rest;
     }
 });
