@@ -1,12 +1,12 @@
 //! The content of the archive, as far as the retention job needs it: of each closed segment its
-//! size and time, of each device its bytes.
+//! size, of each device its bytes, and of each series its dates.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use common::confirmed_time::ClockReading;
-use envelope::id::ObjectId;
-use envelope::segment::Summary;
+use envelope::segment::{Series, Summary};
 
+use super::series_catalog::{NewestSegment, SeriesCatalog, is_unknown};
 use crate::writer::{ExhaustedCapacity, RetentionRules};
 
 /// The closed segments.
@@ -17,26 +17,16 @@ pub(super) struct SegmentCatalog {
     devices: BTreeMap<String, u64>,
     /// Bytes of all their files.
     bytes: u64,
-    /// Objects that have not ended in the newest one, and in which segment each begins.
-    open: HashMap<ObjectId, u64>,
-    /// From this segment on there is the beginning of an object that was still growing in the
-    /// newest one.
-    growing_from: Option<u64>,
+    series: BTreeMap<Series, SeriesCatalog>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct CatalogEntry {
     bytes: u64,
-    begun_ms: u64,
-    last_ms: u64,
-    /// How long it stays after its last entry; `None` for ever.
-    retention_ms: Option<u64>,
     /// Whether it may have something of any device.
     unknown: bool,
     /// Whether its payloads are in a store alone.
     evicted: bool,
-    /// The last segment in which there is more of its objects.
-    until: u64,
 }
 
 impl SegmentCatalog {
@@ -45,49 +35,23 @@ impl SegmentCatalog {
         &mut self,
         sequence: u64,
         bytes: u64,
-        held: Option<&Summary>,
+        summary: Option<&Summary>,
         rules: &RetentionRules,
     ) {
-        let mut entry = CatalogEntry {
+        let entry = CatalogEntry {
             bytes,
-            begun_ms: 0,
-            last_ms: 0,
-            retention_ms: None,
-            unknown: true,
+            unknown: summary.is_none_or(is_unknown),
             evicted: false,
-            until: sequence,
         };
-        if let Some(summary) = held {
-            entry.begun_ms = summary.begun_ms;
-            entry.last_ms = summary.last_ms;
-            entry.retention_ms = retention_ms(summary, rules);
-            entry.unknown = is_unknown(summary);
-            self.extend_dependencies(sequence, summary);
-            for share in &summary.devices {
-                *self.devices.entry(share.device.clone()).or_default() += share.bytes;
-            }
-        }
-        self.bytes += bytes;
         self.segments.insert(sequence, entry);
-    }
 
-    /// Notes which earlier segments have the beginning of what ends in this one, or grows in it.
-    fn extend_dependencies(&mut self, sequence: u64, summary: &Summary) {
-        let mut before = std::mem::take(&mut self.open);
-        self.growing_from = None;
-        for open in &summary.open {
-            let begins = before.remove(&open.object).unwrap_or(sequence);
-            self.open.insert(open.object, begins);
-            if open.bytes > 0 {
-                let from = self.growing_from.map_or(begins, |from| from.min(begins));
-                self.growing_from = Some(from);
-            }
+        self.bytes += bytes;
+        for share in summary.into_iter().flat_map(|summary| &summary.devices) {
+            *self.devices.entry(share.device.clone()).or_default() += share.bytes;
         }
-        // What was open before and is not any more has ended here.
-        let from = before.into_values().chain(self.growing_from).min();
-        for (_, entry) in self.segments.range_mut(from.unwrap_or(sequence)..sequence) {
-            entry.until = sequence;
-        }
+
+        let series = self.series.entry(Series::of(sequence)).or_default();
+        series.add(sequence, summary, rules);
     }
 
     /// The segments whose payloads are here.
@@ -120,8 +84,9 @@ impl SegmentCatalog {
         if let Some(entry) = &entry {
             self.bytes = self.bytes.saturating_sub(entry.bytes);
         }
-        // Without its beginning an object cannot be read: it retains nothing else.
-        self.open.retain(|_, begins| *begins != sequence);
+        if let Some(series) = self.series.get_mut(&Series::of(sequence)) {
+            series.remove(sequence);
+        }
         if entry.is_none_or(|entry| !entry.evicted) {
             self.subtract(summary);
         }
@@ -134,17 +99,17 @@ impl SegmentCatalog {
             .is_none_or(|entry| entry.unknown)
     }
 
-    pub(super) fn newest(&self) -> Option<u64> {
-        self.segments
-            .last_key_value()
-            .map(|(sequence, _)| *sequence)
+    /// The newest closed segment of each series.
+    pub(super) fn newest(&self, now_ms: u64) -> Vec<NewestSegment> {
+        let series = self.series.values();
+        series.filter_map(|series| series.newest(now_ms)).collect()
     }
 
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// Which capacities are used up, with `open_bytes` in the open segment.
+    /// Which capacities are used up, with `open_bytes` in the open segments.
     pub(super) fn full(&self, open_bytes: u64, rules: &RetentionRules) -> ExhaustedCapacity {
         let used_up = |device: &&String| self.used_by(device, rules) >= 1.0;
         ExhaustedCapacity {
@@ -168,71 +133,24 @@ impl SegmentCatalog {
         share(bytes, rules.of(device).capacity_bytes)
     }
 
-    /// The segments of which everything has expired by confirmed time, oldest first.
+    /// The segments of which everything has expired by confirmed time, sorted by number.
     pub(super) fn expired(&self, clock: &ClockReading) -> Vec<u64> {
         self.select(clock.now_ms, |date_ms, retention_ms| {
             date_ms.saturating_add(retention_ms) <= clock.confirmed_ms(date_ms)
         })
     }
 
-    /// How many have expired by the wall clock alone.
-    pub(super) fn postponed(&self, clock: &ClockReading) -> usize {
+    /// The segments that have expired by the wall clock alone.
+    pub(super) fn postponed(&self, clock: &ClockReading) -> Vec<u64> {
         let is_postponed = |date_ms, retention_ms| clock.is_postponed(date_ms, retention_ms);
-        self.select(clock.now_ms, is_postponed).len()
+        self.select(clock.now_ms, is_postponed)
     }
 
-    /// The segments whose date and retention pass a test, oldest first.
-    ///
-    /// An object expires with its end, so a segment is as old as the last one in which there is
-    /// more of its objects. An object that nothing was added to for so long counts as ended,
-    /// although its flow is open.
     fn select(&self, now_ms: u64, test: impl Fn(u64, u64) -> bool) -> Vec<u64> {
-        let dated: Vec<(u64, Option<u64>)> = self
-            .segments
-            .keys()
-            .copied()
-            .zip(self.dated(now_ms))
-            .collect();
-        let is_over = |sequence: u64, entry: &CatalogEntry| {
-            // Of the segments up to there those that are gone had expired: the last one left
-            // counts.
-            let end = dated.partition_point(|(it, _)| *it <= entry.until);
-            let last_ms = dated[..end].last().and_then(|(_, last_ms)| *last_ms);
-            let period = last_ms.zip(entry.retention_ms);
-            // What grew in the newest one may continue in the open one.
-            let is_growing = self.growing_from.is_some_and(|from| from <= sequence);
-            !is_growing && period.is_some_and(|(last_ms, retention_ms)| test(last_ms, retention_ms))
-        };
-        let expired = self
-            .segments
-            .iter()
-            .filter(|(sequence, entry)| is_over(**sequence, entry));
-        expired.map(|(sequence, _)| *sequence).collect()
-    }
-
-    /// When each segment was written last. Dates of a wrong clock are ignored: a segment that seems
-    /// older than the one before, or is dated in the future, is as old as the next one with a right
-    /// date; `None` where there is none yet.
-    fn dated(&self, now_ms: u64) -> Vec<Option<u64>> {
-        let mut before_ms = EARLIEST_MS;
-        let mut dates: Vec<Option<(u64, u64)>> = Vec::with_capacity(self.segments.len());
-        for entry in self.segments.values() {
-            let is_right = entry.begun_ms.saturating_add(SLACK_MS) >= before_ms
-                && entry.last_ms.max(entry.begun_ms) <= now_ms;
-            dates.push(is_right.then_some((entry.begun_ms, entry.last_ms)));
-            if is_right {
-                before_ms = before_ms.max(entry.last_ms);
-            }
-        }
-        let mut next_begun = None;
-        for date in dates.iter_mut().rev() {
-            match date {
-                Some((begun, _)) => next_begun = Some(*begun),
-                None => *date = next_begun.map(|begun| (begun, begun)),
-            }
-        }
-        let last = |date: Option<(u64, u64)>| date.map(|(_, last)| last);
-        dates.into_iter().map(last).collect()
+        let series = self.series.values();
+        series
+            .flat_map(|series| series.select(now_ms, &test))
+            .collect()
     }
 }
 
@@ -240,29 +158,3 @@ impl SegmentCatalog {
 fn share(bytes: u64, capacity: Option<u64>) -> f64 {
     capacity.map_or(0.0, |capacity| bytes as f64 / capacity as f64)
 }
-
-/// Whether a segment has entries of unknown devices.
-fn is_unknown(summary: &Summary) -> bool {
-    let mut named = summary.devices.iter().map(|share| share.device.as_str());
-    summary.devices.is_empty() || named.any(str::is_empty)
-}
-
-/// The retention of a segment: the longest of the devices in it.
-fn retention_ms(summary: &Summary, rules: &RetentionRules) -> Option<u64> {
-    let of = |device: &str| rules.of(device).period;
-    let longest = if is_unknown(summary) {
-        let all = rules.devices.keys().map(|device| of(device));
-        all.chain([rules.others.period]).collect::<Option<Vec<_>>>()
-    } else {
-        let devices = summary.devices.iter();
-        devices.map(|share| of(&share.device)).collect()
-    };
-    let longest = longest?.into_iter().max()?;
-    u64::try_from(longest.as_millis()).ok()
-}
-
-/// 2025-01-01: nothing was archived before there was an archive.
-const EARLIEST_MS: u64 = 1_735_689_600_000;
-
-/// Clocks are set back by a little all the time.
-const SLACK_MS: u64 = 3_600_000;

@@ -1,4 +1,4 @@
-//! Reads the open segment for its index while a large transfer fills it, and frees the page cache
+//! Reads an open segment for its index while a large transfer fills it, and frees the page cache
 //! behind. The writer then gets the same few pages again and again, which costs far less than
 //! fresh ones, and the hashing runs beside the writer instead of after it.
 //!
@@ -7,9 +7,9 @@
 use std::io;
 use std::path::Path;
 
-use envelope::segment::{Summary, segment_name};
+use envelope::segment::{SegmentFormat, Summary, segment_name};
 
-use crate::reader::{Scanner, SegmentScan};
+use crate::reader::{ItemReader, Scanner, SegmentScan};
 
 /// Less than this is left for later, or for when the segment is closed.
 const UNREAD_BYTES_MIN: u64 = 2 * 1024 * 1024;
@@ -21,16 +21,17 @@ const TRANSFER_BYTES_MIN: u64 = 512 * 1024;
 /// So much is read in one step of the job.
 const STEP_BYTES: u64 = 8 * 1024 * 1024;
 
-/// A segment of small messages is not followed further: its index is half as large as the segment,
-/// and would stay in memory for up to an hour.
-const ENTRIES_MAX: usize = 16_384;
+/// In format 1, a segment of small messages is not followed further: its index is half as large as
+/// the segment, and would stay in memory for up to an hour.
+pub(super) const FORMAT_1_ENTRIES_MAX: usize = 16_384;
 
 /// How far one open segment was read.
 #[derive(Default)]
 pub(super) struct Follower {
     sequence: u64,
     scanner: Option<Scanner>,
-    entries: usize,
+    /// How many more entries the scanner may read while the segment is open.
+    entries_left: usize,
     /// The length of the file at the last step.
     length: u64,
     /// Its length when it last grew as in a large transfer.
@@ -71,19 +72,33 @@ impl Follower {
         self.length = length;
 
         let from = self.scanner.as_ref().map_or(0, Scanner::position);
-        if self.entries >= ENTRIES_MAX || self.transfer_end < from + UNREAD_BYTES_MIN {
+        if self.transfer_end < from + UNREAD_BYTES_MIN {
             return Ok(false);
         }
         let scanner = match &mut self.scanner {
             Some(scanner) => scanner,
-            none => none.insert(Scanner::open(dir, self.sequence, before)?),
+            none => {
+                self.entries_left = entries_max(ItemReader::open(&path)?.format());
+                none.insert(Scanner::open(dir, self.sequence, before)?)
+            }
         };
+        if self.entries_left == 0 {
+            return Ok(false);
+        }
+
         let mut has_more = true;
-        while has_more && self.entries < ENTRIES_MAX && scanner.position() < from + STEP_BYTES {
+        while has_more && self.entries_left > 0 && scanner.position() < from + STEP_BYTES {
             has_more = scanner.step()?;
-            self.entries += 1;
+            self.entries_left -= 1;
         }
         sys::page_cache::release(&path, scanner.position());
         Ok(has_more)
+    }
+}
+
+fn entries_max(format: SegmentFormat) -> usize {
+    match format {
+        SegmentFormat::V1 => FORMAT_1_ENTRIES_MAX,
+        SegmentFormat::V2(_) => usize::MAX,
     }
 }

@@ -20,23 +20,23 @@ pub(super) fn summary(
     if let Ok(Some(index)) = Index::open(dir, sequence) {
         return Some(index.summary().clone());
     }
+
+    let file = segment_name(sequence);
     let scanned = match followed.map_or_else(|| scan(dir, sequence, before), Ok) {
         Ok(scanned) => scanned,
         Err(error) => {
             tracing::error!(
                 sequence,
+                %file,
                 %error,
                 "a segment cannot be read, and never expires: restore it from a copy"
             );
             return None;
         }
     };
-    sys::page_cache::release(
-        &dir.join(segment_name(sequence)),
-        scanned.summary.segment_bytes,
-    );
+    sys::page_cache::release(&dir.join(&file), scanned.summary.segment_bytes);
     if let Some(at) = scanned.damaged_at {
-        tracing::error!(sequence, at, "a segment is damaged: restore it from a copy");
+        tracing::error!(sequence, %file, at, "a segment is damaged: restore it from a copy");
     }
     let written = scanned.index.map(|index| store(dir, sequence, &index));
     if let Some(Err(error)) = written {

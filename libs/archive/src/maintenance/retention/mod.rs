@@ -13,10 +13,13 @@
 
 mod catalog;
 mod delete;
+mod expiry;
 mod follow;
 mod index;
+mod indexer;
 mod ledger;
 mod metrics;
+mod series_catalog;
 mod sign;
 #[cfg(test)]
 pub(crate) mod tests;

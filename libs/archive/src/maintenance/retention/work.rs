@@ -3,38 +3,30 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use common::confirmed_time::{ClockReading, UNCONFIRMED};
-use envelope::segment::{
-    LedgerEvent, Summary, index_name, segment_name, side_car_name, signature_name,
-};
+use common::confirmed_time::ClockReading;
+use envelope::segment::{LedgerEvent, index_name, segment_name, side_car_name, signature_name};
 
 use super::catalog::SegmentCatalog;
 use super::delete::{CrashPoint, DeletionLog};
-use super::follow::Follower;
+use super::expiry::ExpirySearch;
+use super::indexer::Indexer;
 use super::sign::{Signer, intact_summary};
 use super::{ClockCheck, RetentionClock, index, metrics};
 use crate::maintenance::job::Worker;
 use crate::reader::{Index, holds};
-use crate::writer::SegmentFolder;
+use crate::writer::{OpenSegments, SegmentFolder};
 
 pub(super) struct RetentionWorker {
     segments: SegmentFolder,
     pub(super) clock: RetentionClock,
     /// The clock at the beginning of this step.
     pub(super) reading: ClockReading,
-    clock_is_right: ClockCheck,
+    indexer: Indexer,
     pub(super) catalog: SegmentCatalog,
-    /// Every segment below this one is in the catalog, or pending.
-    listed_to: u64,
-    /// Closed segments that are not in the catalog yet, oldest first.
-    pending: VecDeque<u64>,
-    /// The segment that was added last.
-    before: Option<(u64, Summary)>,
-    follower: Follower,
+    pub(super) search: ExpirySearch,
     deletion_log: Option<DeletionLog>,
     /// Closed segments that are to be entered into the ledger, oldest first, and when that is tried
     /// next.
@@ -44,7 +36,7 @@ pub(super) struct RetentionWorker {
     /// Segments that are to be signed, oldest first, and when that is tried next.
     unsigned: VecDeque<u64>,
     pub(super) next_signature: Option<Instant>,
-    /// Expired segments that are to be deleted, oldest first.
+    /// Expired segments that are to be deleted, sorted by number.
     expired: VecDeque<u64>,
     /// How many of them were held.
     held: usize,
@@ -63,7 +55,6 @@ pub(super) struct RetentionWorker {
 #[derive(Default)]
 struct LastReport {
     failing: bool,
-    wrong_clock: bool,
     nearly_full: bool,
     full: bool,
     unsigned: bool,
@@ -74,10 +65,10 @@ impl Worker for RetentionWorker {
         if !self.segments.is_maintainable() {
             // Its open files are of no use once the disk is mounted again.
             self.deletion_log = None;
-            self.follower = Follower::default();
+            self.indexer.close_files();
             return PAUSE;
         }
-        if self.segments.open_from() == 0 {
+        if self.segments.open_segments().is_none() {
             return RECOVERY_PAUSE;
         }
         let reading = self.clock.confirmed.read();
@@ -101,16 +92,14 @@ impl RetentionWorker {
         clock_is_right: ClockCheck,
         signer: Option<Signer>,
     ) -> Self {
+        let search = ExpirySearch::new(segments.clone(), clock_is_right);
         Self {
             segments,
             clock,
             reading: ClockReading::default(),
-            clock_is_right,
+            indexer: Indexer::default(),
             catalog: SegmentCatalog::default(),
-            listed_to: 0,
-            pending: VecDeque::new(),
-            before: None,
-            follower: Follower::default(),
+            search,
             deletion_log: None,
             unledgered: VecDeque::new(),
             next_ledger_entry: None,
@@ -130,23 +119,11 @@ impl RetentionWorker {
 
     /// Does one step, after the archive's recovery; returns whether there is more to do at once.
     pub(super) fn step(&mut self, now_ms: u64) -> bool {
-        let open_from = self.segments.open_from();
-        let result = self.add_closed(open_from).and_then(|more| {
-            if more {
-                return Ok(true);
-            }
-            let follows = self.follow(open_from);
-            // A segment is entered as closed before it is entered as deleted. But only a deletion
-            // frees space on a full disk: it does not wait for an entry that fails.
-            let entered = self.enter_next();
-            let expired = match entered {
-                Ok(true) => Ok(true),
-                Ok(false) | Err(_) => self.expire_or_wait(open_from, now_ms),
-            };
-            self.report_capacity(open_from)?;
-            let more = expired? | entered?;
-            Ok(self.sign_next() || more || follows)
-        });
+        let Some(open) = self.segments.open_segments() else {
+            return false;
+        };
+
+        let result = self.try_step(&open, now_ms);
         let failing = result.is_err();
         if let Err(error) = &result
             && !self.reported.failing
@@ -161,50 +138,59 @@ impl RetentionWorker {
         result.unwrap_or(false)
     }
 
-    /// Reads more of the open segment, once all closed ones are in the catalog.
-    fn follow(&mut self, open_from: u64) -> bool {
-        let before = self.before.as_ref();
-        let before = before.filter(|(before, _)| before + 1 == open_from);
-        let before = before.map(|(_, summary)| summary);
-        self.follower.follow(self.segments.dir(), open_from, before)
+    fn try_step(&mut self, open: &OpenSegments, now_ms: u64) -> io::Result<bool> {
+        if let Some(sequence) = self.indexer.next_closed(&self.segments, open)? {
+            self.add_closed(sequence)?;
+            // Only expiry and capacities need the whole catalog. The ledger is not opened here: if
+            // that fails, it would fail again for each segment of many years.
+            if self.deletion_log.is_some() {
+                self.enter_next()?;
+                self.sign_next();
+            }
+            return Ok(true);
+        }
+
+        let follows = self.indexer.follow(self.segments.dir());
+        // A segment is entered as closed before it is entered as deleted. But only a deletion frees
+        // space on a full disk: it does not wait for an entry that fails.
+        let entered = self.enter_next();
+        let expired = match entered {
+            Ok(true) => Ok(true),
+            Ok(false) | Err(_) => self.expire_or_wait(open, now_ms),
+        };
+        self.report_capacity(open)?;
+
+        let more = expired? | entered?;
+        Ok(self.sign_next() || more || follows)
     }
 
-    /// Adds one closed segment to the catalog; returns whether there may be more.
-    fn add_closed(&mut self, open_from: u64) -> io::Result<bool> {
-        if self.pending.is_empty() && self.listed_to < open_from {
-            let closed = self.segments.closed()?.into_iter();
-            self.pending = closed.filter(|it| *it >= self.listed_to).collect();
-            self.listed_to = open_from;
-        }
-        let Some(sequence) = self.pending.front().copied() else {
-            return Ok(false);
-        };
+    /// Indexes a closed segment, and adds it to the catalog.
+    fn add_closed(&mut self, sequence: u64) -> io::Result<()> {
         let dir = self.segments.dir();
-        let before = self
-            .before
-            .take()
-            .filter(|(before, _)| before + 1 == sequence);
-        let before = before.map(|(_, summary)| summary);
-        let followed = self.follower.finish(sequence);
-        let summary = index::summary(dir, sequence, before.as_ref(), followed);
-        let rules = self.segments.backpressure().rules();
+        let summary = self.indexer.summary(dir, sequence);
+
+        // What can fail comes first, so that another attempt counts nothing twice.
         let bytes = files_bytes(dir, sequence)?;
+        let is_evicted = bytes_of(&dir.join(segment_name(sequence)))? == 0;
+        let needs_signature =
+            self.signer.is_some() && bytes_of(&dir.join(signature_name(sequence)))? == 0;
+
+        let rules = self.segments.backpressure().rules();
         self.catalog.add(sequence, bytes, summary.as_ref(), rules);
-        if let Some(summary) = &summary
-            && bytes_of(&dir.join(segment_name(sequence)))? == 0
-        {
-            self.catalog.mark_evicted(sequence, bytes, summary);
-        }
         if let Some(summary) = &summary {
+            if is_evicted {
+                self.catalog.mark_evicted(sequence, bytes, summary);
+            }
             self.segments.note_archived_devices(summary);
         }
-        self.before = summary.map(|summary| (sequence, summary));
-        self.pending.pop_front();
+
+        self.indexer.mark_done(summary);
+        self.search.note_closed(sequence);
         self.unledgered.push_back(sequence);
-        if self.signer.is_some() && bytes_of(&dir.join(signature_name(sequence)))? == 0 {
+        if needs_signature {
             self.unsigned.push_back(sequence);
         }
-        Ok(true)
+        Ok(())
     }
 
     /// Enters one closed segment into the ledger, unless it is damaged; returns whether to enter
@@ -291,8 +277,8 @@ impl RetentionWorker {
 
     /// As [`expire_next`](Self::expire_next), but waits while another has the lock of holds: an
     /// operator's command, or the upload job, which waits for a store.
-    fn expire_or_wait(&mut self, open_from: u64, now_ms: u64) -> io::Result<bool> {
-        let done = self.expire_next(open_from, now_ms);
+    fn expire_or_wait(&mut self, open: &OpenSegments, now_ms: u64) -> io::Result<bool> {
+        let done = self.expire_next(open, now_ms);
         if !done.as_ref().is_err_and(is_locked) {
             self.locked_since = None;
             return done;
@@ -308,15 +294,16 @@ impl RetentionWorker {
 
     /// Deletes one expired segment; returns whether there may be more. One at a time, so that an
     /// order to hold a device, or the end of the process, does not wait for long.
-    fn expire_next(&mut self, open_from: u64, now_ms: u64) -> io::Result<bool> {
+    fn expire_next(&mut self, open: &OpenSegments, now_ms: u64) -> io::Result<bool> {
         if self.expired.is_empty() {
             let now = sys::clock::monotonic();
-            if self.next_expiry.is_some_and(|next| now < next) {
+            let is_due = self.next_expiry.is_none_or(|next| next <= now);
+            if !is_due && !self.search.has_new_successor() {
                 return Ok(false);
             }
             self.next_expiry = Some(now + self.expiry_pause);
             self.find_evicted()?;
-            self.expired = self.find_expired(open_from, now_ms)?;
+            self.expired = self.find_expired(open, now_ms)?;
             self.held = 0;
         }
         // Also where nothing has expired: this removes leftovers of earlier deletions.
@@ -350,36 +337,13 @@ impl RetentionWorker {
         Ok(())
     }
 
-    /// What has expired, oldest first; nothing while the clock is wrong.
-    fn find_expired(&mut self, open_from: u64, now_ms: u64) -> io::Result<VecDeque<u64>> {
-        let dir = self.segments.dir();
-        // The newest one has the last used number, and the flows that an unclean stop cut.
-        let newest = match bytes_of(&dir.join(segment_name(open_from)))? {
-            0 => self.catalog.newest(),
-            _ => None,
-        };
+    fn find_expired(&mut self, open: &OpenSegments, now_ms: u64) -> io::Result<VecDeque<u64>> {
         let reading = ClockReading {
             now_ms,
             ..self.reading.clone()
         };
-        let segments = self.catalog.postponed(&reading) as u64;
-        if self.clock.postponed.swap(segments, Ordering::Relaxed) == 0 && segments > 0 {
-            tracing::warn!(
-                segments,
-                "the deletion of segments is postponed: {UNCONFIRMED}"
-            );
-        }
-        let mut expired = VecDeque::from(self.catalog.expired(&reading));
-        expired.retain(|sequence| Some(*sequence) != newest);
-        let wrong_clock = !expired.is_empty() && !(self.clock_is_right)(now_ms);
-        if wrong_clock {
-            expired.clear();
-        }
-        if wrong_clock && !self.reported.wrong_clock {
-            tracing::warn!("the clock and the gateway's certificate disagree: nothing is deleted");
-        }
-        self.reported.wrong_clock = wrong_clock;
-        Ok(expired)
+        let postponed = &self.clock.postponed;
+        self.search.run(&self.catalog, open, &reading, postponed)
     }
 
     /// Deletes a segment, unless it is held.
@@ -417,8 +381,12 @@ impl RetentionWorker {
     }
 
     /// Reports which capacities are used up, and warns before.
-    fn report_capacity(&mut self, open_from: u64) -> io::Result<()> {
-        let open_bytes = files_bytes(self.segments.dir(), open_from)?;
+    fn report_capacity(&mut self, open: &OpenSegments) -> io::Result<()> {
+        let mut open_bytes = 0;
+        for sequence in open.iter() {
+            open_bytes += files_bytes(self.segments.dir(), sequence)?;
+        }
+
         let backpressure = self.segments.backpressure();
         let rules = backpressure.rules();
         let full = self.catalog.full(open_bytes, rules);

@@ -3,6 +3,7 @@
 use envelope::id::{FlowId, ObjectId, SegmentId};
 use envelope::segment::{DeviceShare, OpenObject, Summary};
 
+use super::series::scanner_segment;
 use super::*;
 use crate::maintenance::retention::catalog::SegmentCatalog;
 
@@ -124,4 +125,46 @@ fn a_segment_with_a_wrong_date_is_as_old_as_the_next_one() {
     assert_eq!(expired(&all, 19), [1, 2, 3, 4, 5]);
     let unknown = catalog(&segments[..1]);
     assert!(expired(&unknown, 100_000).is_empty(), "nobody knows yet");
+}
+
+/// Adds the first segment of another series, which expires after ten days too.
+fn add_to_other_series(catalog: &mut SegmentCatalog, summary: &Summary) {
+    let rules = expire_after_days(&[("mon-1", 10)]);
+    catalog.add(scanner_segment(1), 1, Some(summary), &rules);
+}
+
+// Mutation: all segments are dated in the order of their numbers.
+#[test]
+fn older_dates_in_a_higher_series_are_no_wrong_clock() {
+    let mut catalog = catalog(&[written(20, 21, &[])]);
+    add_to_other_series(&mut catalog, &written(0, 1, &[]));
+    assert_eq!(expired(&catalog, 22), [scanner_segment(1)]);
+}
+
+#[test]
+fn a_growing_object_neither_ends_in_another_series_nor_retains_it() {
+    let mut catalog = catalog(&[written(0, 1, &[(1, true)])]);
+    add_to_other_series(&mut catalog, &written(1, 2, &[]));
+    assert_eq!(expired(&catalog, 1_000), [scanner_segment(1)]);
+}
+
+#[test]
+fn confirmed_time_retains_what_a_clock_that_was_set_back_dated_in_a_new_or_idle_series() {
+    // On day 100 the clock is set to day 50, and a day later it is corrected.
+    let mut clock = ClockReading::at(BEGIN_MS + 100 * DAY_MS);
+    clock.jump(BEGIN_MS + 50 * DAY_MS);
+    clock.now_ms += DAY_MS;
+    clock.jump(BEGIN_MS + 101 * DAY_MS);
+
+    let mut catalog = catalog(&[written(0, 1, &[]), written(50, 51, &[])]);
+    add_to_other_series(&mut catalog, &written(50, 51, &[]));
+    let all = [1, 2, scanner_segment(1)];
+    assert_eq!(expired(&catalog, 101), all, "the dates alone show nothing");
+
+    clock.now_ms = BEGIN_MS + 110 * DAY_MS;
+    assert_eq!(catalog.expired(&clock), [1]);
+    assert_eq!(catalog.expired(&clock.if_confirmed()), [1]);
+
+    clock.now_ms += DAY_MS;
+    assert_eq!(catalog.expired(&clock), all);
 }

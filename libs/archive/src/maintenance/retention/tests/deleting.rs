@@ -8,7 +8,7 @@ use envelope::segment::segment_name;
 use super::*;
 use crate::reader::{Deletions, Filter, HoldLock, HoldOrder};
 
-fn order(device: &str, held: bool) -> HoldOrder {
+pub(super) fn order(device: &str, held: bool) -> HoldOrder {
     HoldOrder {
         time: "2026-11-24T12:00:00.000Z".into(),
         held,

@@ -6,7 +6,7 @@ use super::*;
 use crate::reader::Ledger;
 
 /// The segments of the ledger's entries, in their order.
-fn entered(rig: &TestArchive) -> Vec<u64> {
+pub(super) fn entered(rig: &TestArchive) -> Vec<u64> {
     let ledger = Ledger::open(&rig.path()).unwrap().unwrap();
     ledger.map(|entry| entry.unwrap().sequence).collect()
 }

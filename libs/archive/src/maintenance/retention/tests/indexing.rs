@@ -3,17 +3,18 @@
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
-use envelope::segment::{ENTRY_HEADER_BYTES, index_name, segment_name};
+use envelope::segment::{ENTRY_HEADER_BYTES, SegmentFormat, index_name, segment_name};
 
+use super::series::{FORMAT_2, scanner_segment, two_series};
 use super::*;
-use crate::maintenance::retention::follow::Follower;
-use crate::reader::{Direction, Index, SegmentReader, Step, scan};
+use crate::maintenance::retention::follow::{FORMAT_1_ENTRIES_MAX, Follower};
+use crate::reader::{Direction, Index, ItemReader, Step, scan};
 
 /// Writes zeros over the payloads of a segment, so that reading them is noticed.
 fn blank(rig: &TestArchive, sequence: u64) {
     let path = rig.path().join(segment_name(sequence));
     let mut bytes = std::fs::read(&path).unwrap();
-    let mut reader = SegmentReader::open(&path).unwrap();
+    let mut reader = ItemReader::open(&path).unwrap();
     while let Step::Entry(at) = reader.step().unwrap() {
         let length = reader.entry_bytes().len();
         bytes[at as usize + ENTRY_HEADER_BYTES..at as usize + length].fill(0);
@@ -132,6 +133,59 @@ fn a_large_transfer_is_read_once_and_gets_the_index_that_a_later_scan_makes() {
     assert!(!rig.reader().verify_structure().unwrap().is_sound());
 }
 
+/// Damages a segment near its end, so that it gets an index only if this part was read before.
+fn overwrite(rig: &TestArchive, sequence: u64) {
+    let path = rig.path().join(segment_name(sequence));
+    let file = std::fs::File::options().write(true).open(path).unwrap();
+    let at = file.metadata().unwrap().len() - (1 << 20);
+    file.write_all_at(&[0; 16], at).unwrap();
+}
+
+fn transfer(rig: &TestArchive, device: &str) {
+    let mut flow = rig.open_of(device, Protocol::Tcp);
+    flow.taps.to_service.record(&vec![2; 3 << 20]);
+    rig.close(flow);
+    rig.flush();
+}
+
+#[test]
+fn transfers_in_two_series_are_both_read_only_once() {
+    let rig = two_series(0);
+    transfer(&rig, "mon-1");
+    transfer(&rig, "ct-1");
+    let mut job = worker(&rig);
+    run_until_done(&mut job, 0);
+    rig.end_segment();
+
+    let sequences = [1, scanner_segment(1)];
+    for sequence in sequences {
+        overwrite(&rig, sequence);
+    }
+    run_until_done(&mut job, 0);
+    assert_eq!(files(&rig, ".idx"), sequences.map(index_name));
+}
+
+#[test]
+fn a_transfer_after_many_messages_is_followed_only_in_format_2() {
+    for (format, indexes) in [(SegmentFormat::V1, 0), (FORMAT_2, 1)] {
+        let rig = TestArchive::start_with(|settings| settings.format = format);
+        let mut flow = rig.open(Protocol::Hl7);
+        let messages = message(1).repeat(FORMAT_1_ENTRIES_MAX);
+        flow.taps.to_service.record(&messages);
+        rig.close(flow);
+        rig.flush();
+        transfer(&rig, "ct-1");
+
+        let mut job = worker(&rig);
+        run_until_done(&mut job, 0);
+        rig.end_segment();
+
+        overwrite(&rig, 1);
+        run_until_done(&mut job, 0);
+        assert_eq!(files(&rig, ".idx").len(), indexes, "{format:?}");
+    }
+}
+
 // Mutation: every open segment is followed, so that its index grows in memory for an hour.
 #[test]
 fn a_segment_that_fills_slowly_is_not_read_while_it_is_open() {
@@ -159,7 +213,7 @@ fn a_segment_that_was_truncated_after_it_was_read_gets_the_index_of_what_is_left
     let (rig, mut job) = followed();
     rig.end_segment();
     let path = rig.path().join(segment_name(2));
-    let mut reader = SegmentReader::open(&path).unwrap();
+    let mut reader = ItemReader::open(&path).unwrap();
     let left = loop {
         match reader.step().unwrap() {
             Step::Entry(at) if at > 1 << 20 => break at,

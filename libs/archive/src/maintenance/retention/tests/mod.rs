@@ -6,6 +6,7 @@ mod dates;
 mod deleting;
 mod entering;
 mod indexing;
+pub(crate) mod series;
 pub(crate) mod signing;
 mod syncs;
 mod vanishing;

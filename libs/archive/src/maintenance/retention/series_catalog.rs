@@ -1,0 +1,175 @@
+//! How old the closed segments of one series are, and how long they stay. Only within a series do
+//! objects continue, and do numbers follow the time.
+
+use std::collections::{BTreeMap, HashMap};
+
+use envelope::id::ObjectId;
+use envelope::segment::Summary;
+
+use crate::writer::RetentionRules;
+
+/// The closed segments of one series.
+#[derive(Debug, Default)]
+pub(super) struct SeriesCatalog {
+    segments: BTreeMap<u64, SeriesEntry>,
+    /// Objects that have not ended in the newest one, and in which segment each begins.
+    open: HashMap<ObjectId, u64>,
+    /// From this segment on there is the beginning of an object that was still growing in the
+    /// newest one.
+    growing_from: Option<u64>,
+}
+
+/// The newest closed segment of a series.
+#[derive(Debug)]
+pub(super) struct NewestSegment {
+    pub(super) sequence: u64,
+    /// Whether it has nothing of any device.
+    pub(super) is_empty: bool,
+    /// False if only a later segment can show its age: a wrong clock has dated it, or an object
+    /// was still growing in it.
+    pub(super) has_age: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct SeriesEntry {
+    begun_ms: u64,
+    last_ms: u64,
+    /// How long it stays after its last entry; `None` for ever.
+    retention_ms: Option<u64>,
+    /// The last segment in which there is more of its objects.
+    until: u64,
+    is_empty: bool,
+}
+
+impl SeriesCatalog {
+    /// Adds the next segment. One without a summary stays for ever.
+    pub(super) fn add(&mut self, sequence: u64, summary: Option<&Summary>, rules: &RetentionRules) {
+        let mut entry = SeriesEntry {
+            until: sequence,
+            ..SeriesEntry::default()
+        };
+        if let Some(summary) = summary {
+            entry.begun_ms = summary.begun_ms;
+            entry.last_ms = summary.last_ms;
+            entry.retention_ms = retention_ms(summary, rules);
+            entry.is_empty = summary.devices.is_empty();
+            self.extend_dependencies(sequence, summary);
+        }
+        self.segments.insert(sequence, entry);
+    }
+
+    /// Notes which earlier segments have the beginning of what ends in this one, or grows in it.
+    fn extend_dependencies(&mut self, sequence: u64, summary: &Summary) {
+        let mut before = std::mem::take(&mut self.open);
+        self.growing_from = None;
+        for open in &summary.open {
+            let begins = before.remove(&open.object).unwrap_or(sequence);
+            self.open.insert(open.object, begins);
+            if open.bytes > 0 {
+                let from = self.growing_from.map_or(begins, |from| from.min(begins));
+                self.growing_from = Some(from);
+            }
+        }
+        // What was open before and is not any more has ended here.
+        let from = before.into_values().chain(self.growing_from).min();
+        for (_, entry) in self.segments.range_mut(from.unwrap_or(sequence)..sequence) {
+            entry.until = sequence;
+        }
+    }
+
+    pub(super) fn remove(&mut self, sequence: u64) {
+        self.segments.remove(&sequence);
+        // Without its beginning an object cannot be read: it retains nothing else.
+        self.open.retain(|_, begins| *begins != sequence);
+    }
+
+    pub(super) fn newest(&self, now_ms: u64) -> Option<NewestSegment> {
+        let (sequence, entry) = self.segments.last_key_value()?;
+        let has_date = self.dated(now_ms).pop().flatten().is_some();
+        Some(NewestSegment {
+            sequence: *sequence,
+            is_empty: entry.is_empty,
+            has_age: has_date && self.growing_from.is_none(),
+        })
+    }
+
+    /// The segments whose date and retention pass a test, oldest first.
+    ///
+    /// An object expires with its end, so a segment is as old as the last one in which there is
+    /// more of its objects. An object that nothing was added to for so long counts as ended,
+    /// although its flow is open.
+    pub(super) fn select(&self, now_ms: u64, test: impl Fn(u64, u64) -> bool) -> Vec<u64> {
+        let dated: Vec<(u64, Option<u64>)> = self
+            .segments
+            .keys()
+            .copied()
+            .zip(self.dated(now_ms))
+            .collect();
+        let is_over = |sequence: u64, entry: &SeriesEntry| {
+            // Of the segments up to there those that are gone had expired: the last one left
+            // counts.
+            let end = dated.partition_point(|(it, _)| *it <= entry.until);
+            let last_ms = dated[..end].last().and_then(|(_, last_ms)| *last_ms);
+            let period = last_ms.zip(entry.retention_ms);
+            // What grew in the newest one may continue in the open one.
+            let is_growing = self.growing_from.is_some_and(|from| from <= sequence);
+            !is_growing && period.is_some_and(|(last_ms, retention_ms)| test(last_ms, retention_ms))
+        };
+        let expired = self
+            .segments
+            .iter()
+            .filter(|(sequence, entry)| is_over(**sequence, entry));
+        expired.map(|(sequence, _)| *sequence).collect()
+    }
+
+    /// When each segment was written last. Dates of a wrong clock are ignored: a segment that seems
+    /// older than the one before, or is dated in the future, is as old as the next one with a right
+    /// date; `None` where there is none yet.
+    fn dated(&self, now_ms: u64) -> Vec<Option<u64>> {
+        let mut before_ms = EARLIEST_MS;
+        let mut dates: Vec<Option<(u64, u64)>> = Vec::with_capacity(self.segments.len());
+        for entry in self.segments.values() {
+            let is_right = entry.begun_ms.saturating_add(SLACK_MS) >= before_ms
+                && entry.last_ms.max(entry.begun_ms) <= now_ms;
+            dates.push(is_right.then_some((entry.begun_ms, entry.last_ms)));
+            if is_right {
+                before_ms = before_ms.max(entry.last_ms);
+            }
+        }
+        let mut next_begun = None;
+        for date in dates.iter_mut().rev() {
+            match date {
+                Some((begun, _)) => next_begun = Some(*begun),
+                None => *date = next_begun.map(|begun| (begun, begun)),
+            }
+        }
+        let last = |date: Option<(u64, u64)>| date.map(|(_, last)| last);
+        dates.into_iter().map(last).collect()
+    }
+}
+
+/// Whether a segment has entries of unknown devices.
+pub(super) fn is_unknown(summary: &Summary) -> bool {
+    let mut named = summary.devices.iter().map(|share| share.device.as_str());
+    summary.devices.is_empty() || named.any(str::is_empty)
+}
+
+/// The retention of a segment: the longest of the devices in it, whatever its series.
+fn retention_ms(summary: &Summary, rules: &RetentionRules) -> Option<u64> {
+    let of = |device: &str| rules.of(device).period;
+    let longest = if is_unknown(summary) {
+        let all = rules.devices.keys().map(|device| of(device));
+        all.chain([rules.others.period]).collect::<Option<Vec<_>>>()
+    } else {
+        let devices = summary.devices.iter();
+        devices.map(|share| of(&share.device)).collect()
+    };
+    let longest = longest?.into_iter().max()?;
+    u64::try_from(longest.as_millis()).ok()
+}
+
+/// 2025-01-01: nothing was archived before there was an archive.
+const EARLIEST_MS: u64 = 1_735_689_600_000;
+
+/// Clocks are set back by a little all the time.
+const SLACK_MS: u64 = 3_600_000;
