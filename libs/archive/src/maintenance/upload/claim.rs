@@ -3,7 +3,8 @@
 //! losses of the other.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::{fs, io};
+use std::fs::{self, File};
+use std::io;
 
 use envelope::segment::{segment_name, sequence_of};
 
@@ -29,11 +30,7 @@ impl UploadWorker {
         }
         self.try_out();
         let mut deleted = None;
-        for name in &names {
-            let sequence = name.strip_suffix(SIDE_CAR).map(|it| format!("{it}.seg"));
-            let Some(sequence) = sequence.and_then(|name| sequence_of(&name)) else {
-                continue;
-            };
+        for sequence in side_car_sequences(&names) {
             if self.has_payloads(sequence) {
                 continue;
             }
@@ -68,6 +65,31 @@ impl UploadWorker {
         let path = self.segments.dir().join(STORE_FILE);
         if fs::read(&path).ok().as_deref() != Some(text.as_bytes()) {
             sys::file::write_atomic(&path, text.as_bytes(), 0o600)?;
+        }
+        Ok(())
+    }
+
+    /// Uploads the first side-car to a store that was empty. Another archive may have begun there
+    /// with another series, so that no name would collide.
+    pub(super) fn claim_with(&mut self, sequence: u64, side_car: &File) -> io::Result<()> {
+        self.check_no_other_archive()?;
+        self.put(sequence, FileKind::SideCar, side_car)?;
+        // Of two that begin at the same moment, at least one sees the other now.
+        self.check_no_other_archive()?;
+
+        self.claimed = true;
+        self.upload_records()
+    }
+
+    fn check_no_other_archive(&self) -> io::Result<()> {
+        let names = self.store.names(SIDE_CAR)?;
+        for sequence in side_car_sequences(&names) {
+            let Some(there) = self.stored_id(sequence)? else {
+                continue;
+            };
+            if !self.is_here(sequence, there)? {
+                return Err(self.foreign(sequence));
+            }
         }
         Ok(())
     }
@@ -187,13 +209,20 @@ impl UploadWorker {
     /// The error for a store that has another archive's segment, or more of a segment than is here.
     /// Nothing is written there until that was checked again.
     pub(super) fn foreign(&self, sequence: u64) -> io::Error {
+        let name = segment_name(sequence);
         let message = format!(
-            "{} has another segment {sequence} than this archive: it belongs to another one, or \
+            "{} has another segment {name} than this archive: it belongs to another one, or \
              this folder was restored from an older copy; give this one a url of its own",
             self.store
         );
         io::Error::new(io::ErrorKind::AlreadyExists, message)
     }
+}
+
+/// The numbers of the segments whose side-cars have these names.
+fn side_car_sequences(names: &[String]) -> impl Iterator<Item = u64> {
+    let stems = names.iter().filter_map(|name| name.strip_suffix(SIDE_CAR));
+    stems.filter_map(|stem| sequence_of(&format!("{stem}.seg")))
 }
 
 /// How the names of side-cars end: they come first and go last.

@@ -3,6 +3,8 @@
 use std::fs::{self, File};
 use std::io;
 
+use envelope::segment::Series;
+
 use super::metrics;
 use super::record::{FileKind, UploadRecord};
 use super::work::{Point, UploadWorker};
@@ -13,7 +15,7 @@ impl UploadWorker {
     pub(super) fn evict_local(&mut self, sequence: u64, now_ms: u64) -> io::Result<()> {
         let noted = self.noted.get(&sequence);
         let path = self.path(FileKind::Segment, sequence);
-        if self.newest == Some(sequence)
+        if self.newest.get(&Series::of(sequence)) == Some(&sequence)
             || !noted.is_some_and(UploadRecord::is_readable)
             || !path.try_exists()?
             || !self.is_over(sequence, now_ms)?

@@ -7,7 +7,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 
 use envelope::segment::{
-    SIDE_CAR_BYTES_MAX, SegmentStatement, SideCar, SideCarKey, SignedStatement,
+    SIDE_CAR_BYTES_MAX, SegmentStatement, Series, SideCar, SideCarKey, SignedStatement,
 };
 
 use super::metrics;
@@ -30,6 +30,9 @@ impl UploadWorker {
     /// Brings a file to the store, unless it has it; whether it had it. Of a segment that was not
     /// noted only length and end are compared, of everything else each byte.
     pub(super) fn put(&mut self, sequence: u64, kind: FileKind, file: &File) -> io::Result<bool> {
+        // Only a segment that needs the store takes long enough to count as a turn.
+        self.left.end_turn(Series::of(sequence));
+
         let name = kind.name(sequence);
         let version = Version::of(file)?;
         let there = match kind {

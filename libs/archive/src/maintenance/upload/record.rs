@@ -20,7 +20,8 @@ pub(super) enum FileKind {
 }
 
 /// Which version of a file it is. Side-cars and indexes end with their checksum, signatures with
-/// the signature; a closed segment does not change.
+/// the signature; a closed segment does not change. A side-car of version 2 ends with a key, but
+/// once its segment is closed, it is only ever replaced by one of version 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Version {
     pub(super) bytes: u64,

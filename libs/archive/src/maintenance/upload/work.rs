@@ -1,19 +1,22 @@
 //! The steps of the upload job: upload what the store lacks of one closed segment, and remove its
 //! local copy when that is due.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use envelope::segment::Series;
+
 use super::metrics;
 use super::record::{FileKind, FileStamp, UploadRecord, Version};
 use super::target::UploadTarget;
+use crate::maintenance::backlog::{Backlog, list_closed};
 use crate::maintenance::job::Worker;
 use crate::maintenance::retention::ClockCheck;
-use crate::writer::{SegmentFolder, UploadSettings};
+use crate::writer::{OpenSegments, SegmentFolder, UploadSettings};
 
 pub(super) struct UploadWorker {
     pub(super) segments: SegmentFolder,
@@ -26,15 +29,17 @@ pub(super) struct UploadWorker {
     pub(super) begun: bool,
     /// Whether the store has a segment of this archive's: only then its records go there.
     pub(super) claimed: bool,
-    /// The rest of this pass, oldest first.
-    left: VecDeque<u64>,
-    /// Every segment below this one is in a pass, or was.
-    listed_to: u64,
-    /// The newest closed segment stays here: its number is the last used one.
-    pub(super) newest: Option<u64>,
+    /// The rest of this pass.
+    pub(super) left: Backlog,
+    /// Every segment that is closed in this copy is in a pass, or was.
+    listed: OpenSegments,
+    /// The newest closed segment of each series stays here: its number is the last used one.
+    pub(super) newest: BTreeMap<Series, u64>,
     /// Closed segments whose payloads are not in the store.
     pub(super) waiting: BTreeSet<u64>,
     pub(super) next_pass: Option<Instant>,
+    /// When the series that have finished this pass repeat it, if another one has not.
+    pub(super) next_repetition: Option<Instant>,
     pub(super) next_removal: Option<Instant>,
     /// Whether the store was tested for replacing files that must not exist yet.
     pub(super) tried: bool,
@@ -80,11 +85,12 @@ impl UploadWorker {
             noted: BTreeMap::new(),
             begun: false,
             claimed: false,
-            left: VecDeque::new(),
-            listed_to: 0,
-            newest: None,
+            left: Backlog::default(),
+            listed: OpenSegments::default(),
+            newest: BTreeMap::new(),
             waiting: BTreeSet::new(),
             next_pass: None,
+            next_repetition: None,
             next_removal: None,
             tried: false,
             hidden: BTreeSet::new(),
@@ -98,13 +104,16 @@ impl UploadWorker {
 
     /// Does one step at this time; returns how long to pause before the next one.
     pub(super) fn run_at(&mut self, now_ms: u64) -> Duration {
-        let open_from = self.segments.open_from();
-        if open_from == 0 || !self.segments.is_maintainable() {
-            // The archive is not recovered yet, or not there.
+        let Some(open) = self.segments.open_segments() else {
+            // The archive is not recovered yet.
+            return PAUSE;
+        };
+        if !self.segments.is_maintainable() {
             return PAUSE;
         }
-        let result = self.step(open_from, now_ms);
-        metrics::waiting(self.waiting.len(), self.oldest_waits_seconds(now_ms));
+
+        let result = self.step(&open, now_ms);
+        metrics::waiting(self.waiting.len(), self.oldest_waits_seconds(&open, now_ms));
         match result {
             Ok(true) => Duration::ZERO,
             Ok(false) => PAUSE,
@@ -123,20 +132,13 @@ impl UploadWorker {
     }
 
     /// Handles one segment; returns whether there may be more.
-    fn step(&mut self, open_from: u64, now_ms: u64) -> io::Result<bool> {
+    fn step(&mut self, open: &OpenSegments, now_ms: u64) -> io::Result<bool> {
         if !self.begun {
             self.claim()?;
             self.begun = true;
         }
-        let now = sys::clock::monotonic();
-        if self.left.is_empty() && self.next_pass.is_none_or(|next| next <= now) {
-            self.next_pass = Some(now + PASS_PAUSE);
-            let closed = self.begin_pass(open_from)?;
-            self.remove_deleted(&closed)?;
-        }
-        if self.listed_to < open_from {
-            self.list_new(open_from)?;
-        }
+        self.fill_backlog(open)?;
+
         let Some(sequence) = self.left.pop_front() else {
             // Last: it names segments that are there by now.
             self.upload_ledger()?;
@@ -151,31 +153,63 @@ impl UploadWorker {
         Ok(true)
     }
 
-    /// Begins a pass over all closed segments, and returns them.
-    fn begin_pass(&mut self, open_from: u64) -> io::Result<Vec<u64>> {
+    /// Begins a pass when that is due, and otherwise adds to the present one.
+    fn fill_backlog(&mut self, open: &OpenSegments) -> io::Result<()> {
+        let now = sys::clock::monotonic();
+        let is_due = |next: Option<Instant>| next.is_none_or(|next| next <= now);
+
+        if self.left.is_empty() && is_due(self.next_pass) {
+            self.next_pass = Some(now + PASS_PAUSE);
+            self.next_repetition = self.next_pass;
+            return self.begin_pass(open);
+        }
+        if is_due(self.next_repetition) {
+            self.next_repetition = Some(now + PASS_PAUSE);
+            self.repeat_finished_series()?;
+        }
+        if self.listed != *open {
+            self.list_new(open)?;
+        }
+        Ok(())
+    }
+
+    /// Begins a pass over all closed segments.
+    fn begin_pass(&mut self, open: &OpenSegments) -> io::Result<()> {
         if !std::mem::take(&mut self.has_failed) {
             metrics::failing(false);
             self.last_error = None;
         }
-        let closed = self.segments.closed()?;
-        self.listed_to = open_from;
-        self.newest = closed.last().copied();
+
+        let closed = list_closed(&self.segments, open)?;
+        self.listed = open.clone();
+        self.newest = newest_of_each_series(&closed);
         self.waiting.clear();
-        self.enqueue(closed.iter().copied());
-        Ok(closed)
+        self.enqueue(&closed);
+        self.remove_deleted(&closed)
     }
 
-    /// Adds segments that were closed during a pass, or while none is due.
-    fn list_new(&mut self, open_from: u64) -> io::Result<()> {
-        let closed = self.segments.closed()?;
-        self.newest = closed.last().copied();
-        let from = std::mem::replace(&mut self.listed_to, open_from);
-        self.enqueue(closed.into_iter().filter(|sequence| *sequence >= from));
+    /// A backlog of images can make a pass last for hours. Failed uploads, late signatures and
+    /// rewrapped side-cars of other series do not wait for its end.
+    fn repeat_finished_series(&mut self) -> io::Result<()> {
+        let mut closed = list_closed(&self.segments, &self.listed)?;
+        closed.retain(|sequence| !self.left.has_series(Series::of(*sequence)));
+        self.enqueue(&closed);
         Ok(())
     }
 
-    fn enqueue(&mut self, closed: impl Iterator<Item = u64>) {
-        for sequence in closed {
+    /// Adds segments that were closed during a pass, or while none is due.
+    fn list_new(&mut self, open: &OpenSegments) -> io::Result<()> {
+        let mut closed = list_closed(&self.segments, open)?;
+        self.newest = newest_of_each_series(&closed);
+
+        closed.retain(|sequence| !self.listed.is_closed(*sequence));
+        self.listed = open.clone();
+        self.enqueue(&closed);
+        Ok(())
+    }
+
+    fn enqueue(&mut self, closed: &[u64]) {
+        for &sequence in closed {
             self.left.push_back(sequence);
             if !self.has_payloads(sequence) {
                 self.waiting.insert(sequence);
@@ -209,13 +243,13 @@ impl UploadWorker {
                 continue;
             }
             self.note_begun(sequence)?;
-            let was_there = self.put(sequence, kind, &file)?;
             if kind == FileKind::SideCar && !self.claimed {
-                self.claimed = true;
-                self.upload_records()?;
-            }
-            if kind == FileKind::Segment && !was_there {
-                metrics::uploaded_segment();
+                self.claim_with(sequence, &file)?;
+            } else {
+                let was_there = self.put(sequence, kind, &file)?;
+                if kind == FileKind::Segment && !was_there {
+                    metrics::uploaded_segment();
+                }
             }
             self.note(sequence, kind, version)?;
         }
@@ -270,14 +304,15 @@ impl UploadWorker {
         self.segments.dir().join(kind.name(sequence))
     }
 
-    /// For how long the oldest segment has waited since its last write.
-    fn oldest_waits_seconds(&self, now_ms: u64) -> f64 {
-        let oldest = self
-            .waiting
-            .first()
-            .map(|it| self.path(FileKind::Segment, *it));
-        let written = oldest.and_then(|path| fs::metadata(path).and_then(|it| it.modified()).ok());
-        let written = written.and_then(|written| written.duration_since(UNIX_EPOCH).ok());
+    /// For how long the oldest segment of any series has waited since its last write.
+    pub(super) fn oldest_waits_seconds(&self, open: &OpenSegments, now_ms: u64) -> f64 {
+        let oldest_write = |series: Series| {
+            let oldest = self.waiting.range(series.sequences()).next()?;
+            let metadata = fs::metadata(self.path(FileKind::Segment, *oldest)).ok()?;
+            metadata.modified().ok()?.duration_since(UNIX_EPOCH).ok()
+        };
+
+        let written = open.iter().map(Series::of).filter_map(oldest_write).min();
         let now = Duration::from_millis(now_ms);
         written.map_or(0.0, |written| now.saturating_sub(written).as_secs_f64())
     }
@@ -301,6 +336,14 @@ impl UploadWorker {
     pub(super) fn reach(&self, _: Point) -> io::Result<()> {
         Ok(())
     }
+}
+
+fn newest_of_each_series(sorted: &[u64]) -> BTreeMap<Series, u64> {
+    let mut newest = BTreeMap::new();
+    for &sequence in sorted {
+        newest.insert(Series::of(sequence), sequence);
+    }
+    newest
 }
 
 /// Between two checks for segments that were closed.

@@ -8,6 +8,7 @@ mod deleting;
 mod moving;
 mod reading;
 mod real;
+mod series;
 mod uploading;
 
 use std::collections::BTreeMap;
