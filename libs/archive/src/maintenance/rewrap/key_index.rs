@@ -1,5 +1,5 @@
-//! The key versions in the archive's side-cars: closed ones are read once and counted, the open one
-//! is read at each check. Only their numbers and the counts stay in memory.
+//! The key versions in the archive's side-cars: closed ones are read once and counted, open ones
+//! are read at each check. Only their numbers and the counts stay in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ pub(super) struct WrappedKeyIndex {
     /// Segments that the archive writes no more, and were counted.
     closed: BTreeSet<u64>,
     in_closed: Counts,
-    /// Of the segment that is written.
+    /// Of the segments that are written.
     in_open: Counts,
     /// Those that could not be read, and when to try again.
     damaged: BTreeMap<u64, Instant>,
@@ -103,17 +103,19 @@ impl WrappedKeyIndex {
         let Some(segments) = self.segments.clone() else {
             return Ok(());
         };
-        // Before looking: what is closed now stays as it is.
-        let open_from = segments.open_from();
         self.whole = false;
-        if open_from == 0 || !segments.is_available() {
+        // Before the listing: what is closed now stays as it is.
+        let Some(open) = segments.open_segments() else {
+            return Ok(());
+        };
+        if !segments.is_available() {
             return Ok(());
         }
 
         let before = self.listed.clone();
         let there = self.list(&segments)?;
         if there != before || self.next_comparison.is_none_or(|next| next <= now) {
-            self.missing = losses::missing_segments(segments.dir(), &there, open_from);
+            self.missing = losses::missing_segments(segments.dir(), &there);
             self.next_comparison = Some(again);
         }
 
@@ -137,7 +139,7 @@ impl WrappedKeyIndex {
             if is_checked {
                 continue;
             }
-            self.count(&segments, sequence, sequence < open_from, again)?;
+            self.count(&segments, sequence, open.is_closed(sequence), again)?;
         }
         // The disk may have gone during the count.
         self.whole = segments.is_available();
@@ -207,7 +209,8 @@ impl WrappedKeyIndex {
             return;
         }
         if self.damaged.insert(sequence, again).is_none() {
-            tracing::error!(sequence, "a side-car is missing or damaged: restore it");
+            let file = side_car_name(sequence);
+            tracing::error!(sequence, %file, "a side-car is missing or damaged: restore it");
         }
 
         // Its former content is in the counts, and cannot be subtracted any more.

@@ -19,7 +19,7 @@ pub(super) type FileNames = BTreeSet<String>;
 /// names. The ledger still has them, so a verification still reports them.
 pub fn accept_losses(dir: &Path) -> io::Result<BTreeSet<String>> {
     let listed: BTreeSet<_> = segments_in(dir)?.into_iter().collect();
-    let mut lost = missing_segments(dir, &listed, u64::MAX);
+    let mut lost = missing_segments(dir, &listed);
     // An accepted ledger would hide every later loss.
     lost.remove(LEDGER);
 
@@ -38,17 +38,18 @@ pub fn accept_losses(dir: &Path) -> io::Result<BTreeSet<String>> {
     Ok(lost)
 }
 
-/// The segments below `open_from` that were closed, and neither deleted nor moved to a store; or
-/// the ledger, if that is unreadable. The caller lists the folder first: a deletion is in the
-/// ledger before its files are removed, so it is never taken for a loss.
-pub(super) fn missing_segments(dir: &Path, listed: &BTreeSet<u64>, open_from: u64) -> FileNames {
+/// The segments that were closed, and neither deleted nor moved to a store; or the ledger, if that
+/// is unreadable. The ledger alone decides, since the writer may not know a series that was
+/// removed. The caller lists the folder first: a deletion is in the ledger before its files are
+/// removed, so it is never taken for a loss.
+pub(super) fn missing_segments(dir: &Path, listed: &BTreeSet<u64>) -> FileNames {
     let Ok(expected) = expected_segments(dir) else {
         return FileNames::from([LEDGER.to_owned()]);
     };
 
     let unlisted = expected.difference(listed).copied();
     unlisted
-        .filter(|it| *it < open_from && !matches!(has_segment(dir, *it), Ok(true)))
+        .filter(|it| !matches!(has_segment(dir, *it), Ok(true)))
         .map(segment_name)
         .collect()
 }

@@ -39,7 +39,7 @@ pub(super) struct RewrapWorker<K> {
     cursor: Option<u64>,
     /// When the next pass may begin.
     next_pass: Option<Instant>,
-    /// When the open segment may be closed again for a job.
+    /// When the open segments may be closed again for a job.
     next_end: Option<Instant>,
     /// Data keys that could not be moved in this pass: segment and data key.
     refused: BTreeMap<(u64, DataKeyId), KeyId>,
@@ -238,7 +238,7 @@ impl<K: Kms> RewrapWorker<K> {
         }
     }
 
-    /// Closes the open segment if a job waits for its data keys.
+    /// Closes the open segments if a job waits for their data keys.
     fn end_open(&mut self, now: Instant) {
         let waits = self.jobs.values().any(|job| self.left(job).open > 0);
         let may = self.next_end.is_none_or(|next| next <= now);

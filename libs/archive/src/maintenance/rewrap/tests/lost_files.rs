@@ -31,7 +31,7 @@ fn write_ledger(rig: &TestArchive, deleted: &[u64]) {
     fs::write(rig.path().join(LEDGER), bytes).unwrap();
 }
 
-fn move_away(rig: &TestArchive, names: &[String]) {
+pub(super) fn move_away(rig: &TestArchive, names: &[String]) {
     for name in names {
         fs::rename(rig.path().join(name), rig.path().with_file_name(name)).unwrap();
     }
@@ -44,7 +44,7 @@ fn move_back(rig: &TestArchive, names: &[String]) {
 }
 
 /// How many lost files the KMS is told of. The gateway's health must agree.
-fn reported(rig: &TestArchive, work: &mut RewrapWorker<TestKms>) -> u32 {
+pub(super) fn reported(rig: &TestArchive, work: &mut RewrapWorker<TestKms>) -> u32 {
     for _ in 0..4 {
         work.run_once();
     }

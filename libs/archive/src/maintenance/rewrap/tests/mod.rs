@@ -5,6 +5,7 @@ mod lost_files;
 mod moving;
 mod refusals;
 mod reporting;
+mod series;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -15,7 +16,7 @@ use common::reason::Reason;
 use common::signature::Signature;
 use envelope::blob::BlobHeader;
 use envelope::id::{ArchiveId, DataKeyId, KeyId, KeyVersion};
-use envelope::segment::{LedgerChain, side_car_name};
+use envelope::segment::{LedgerChain, Series, side_car_name};
 use protocols::protocol::Protocol;
 
 use super::counts::{self, Counts};
@@ -199,7 +200,8 @@ fn archived() -> (TestArchive, TestFlow, Vec<u8>) {
             let segments = rig.running().segments();
             segments.end_open();
             rig.flush();
-            assert_eq!(segments.open_from(), number as u64 + 2);
+            let open = segments.open_segments().unwrap();
+            assert_eq!(open.first_open(Series::DEFAULT), number as u64 + 2);
         }
     }
     (rig, flow, sent)
