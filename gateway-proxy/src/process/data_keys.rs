@@ -11,15 +11,14 @@ use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 use envelope::segment::SideCarKey;
 use kms_client::Client;
-use kms_client::data_keys::DataKeyCache;
+use kms_client::data_keys::{DataKeyCache, Lease, LeaseKey};
 use kms_client::model::KeySelector;
 
 /// Leases of the keys `device/<id>`. The cache takes them back when a key is rotated or disabled,
 /// and fetches the next one in time.
 pub(crate) struct KmsDataKeys {
     cache: DataKeyCache,
-    /// The wrapped form of each device's current data key, made once for all its objects.
-    wrapped: Mutex<HashMap<DeviceId, Arc<SideCarKey>>>,
+    devices: Mutex<HashMap<DeviceId, DeviceKey>>,
     /// Devices that have opened a flow, until they are taken.
     connected: Mutex<HashSet<DeviceId>>,
 }
@@ -34,7 +33,7 @@ impl KmsDataKeys {
     pub(crate) fn start(client: Client) -> Self {
         Self {
             cache: DataKeyCache::start(client),
-            wrapped: Mutex::default(),
+            devices: Mutex::default(),
             connected: Mutex::default(),
         }
     }
@@ -76,25 +75,6 @@ impl KmsDataKeys {
             format!("the KMS refuses data keys of device/{device} with {reason}; check the log")
         })
     }
-
-    fn wrapped(&self, device: &DeviceId, lease: &kms_client::data_keys::Lease) -> Arc<SideCarKey> {
-        let mut wrapped = self.wrapped.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(key) = wrapped.get(device)
-            && key.data_key_id == lease.id()
-        {
-            return Arc::clone(key);
-        }
-        if wrapped.len() >= WRAPPED_MAX {
-            wrapped.clear();
-        }
-        let key = Arc::new(SideCarKey {
-            data_key_id: lease.id(),
-            wrapped: lease.wrapped().to_vec(),
-            context: lease.context().clone(),
-        });
-        wrapped.insert(device.clone(), Arc::clone(&key));
-        key
-    }
 }
 
 impl DataKeyProvider for KmsDataKeys {
@@ -114,10 +94,50 @@ impl DataKeyProvider for KmsDataKeys {
     }
 
     fn lease(&self, device: &DeviceId, bytes_max: u64) -> Option<ObjectKey> {
-        let context = EncryptionContext::new();
-        let lease = self.cache.try_get(&key_of(device), &context, bytes_max)?;
-        let wrapped = self.wrapped(device, &lease);
+        let mut devices = self.devices.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(key) = devices.get_mut(device) {
+            return key.lease(&self.cache, bytes_max);
+        }
+
+        if devices.len() >= WRAPPED_MAX {
+            devices.clear();
+        }
+        let key = devices.entry(device.clone()).or_insert(DeviceKey {
+            lease_key: LeaseKey::new(&key_of(device), &EncryptionContext::new()),
+            wrapped: None,
+        });
+        key.lease(&self.cache, bytes_max)
+    }
+}
+
+/// What is made once for all messages of a device, so that none of them allocates.
+struct DeviceKey {
+    lease_key: LeaseKey,
+    /// The wrapped form of the data key that it used last.
+    wrapped: Option<Arc<SideCarKey>>,
+}
+
+impl DeviceKey {
+    fn lease(&mut self, cache: &DataKeyCache, bytes_max: u64) -> Option<ObjectKey> {
+        let lease = cache.try_get_by(&self.lease_key, bytes_max)?;
+        let wrapped = self.wrapped(&lease);
         Some(ObjectKey { lease, wrapped })
+    }
+
+    fn wrapped(&mut self, lease: &Lease) -> Arc<SideCarKey> {
+        if let Some(key) = &self.wrapped
+            && key.data_key_id == lease.id()
+        {
+            return Arc::clone(key);
+        }
+
+        let key = Arc::new(SideCarKey {
+            data_key_id: lease.id(),
+            wrapped: lease.wrapped().to_vec(),
+            context: lease.context().clone(),
+        });
+        self.wrapped = Some(Arc::clone(&key));
+        key
     }
 }
 

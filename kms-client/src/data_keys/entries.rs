@@ -22,14 +22,17 @@ use crate::model::{KeyChange, KeySelector, KeyState};
 
 /// The key and context that a lease is for.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct LeaseKey {
+pub struct LeaseKey {
     pub(super) key: KeySelector,
     /// In canonical form, which is one for equal contexts.
     context: Vec<u8>,
 }
 
 impl LeaseKey {
-    pub(super) fn new(key: &KeySelector, context: &EncryptionContext) -> Self {
+    /// Copies both once, for any number of calls of
+    /// [`try_get_by`](super::DataKeyCache::try_get_by).
+    #[must_use]
+    pub fn new(key: &KeySelector, context: &EncryptionContext) -> Self {
         Self {
             key: key.clone(),
             context: context.encode(),
@@ -332,10 +335,15 @@ impl Entries {
     }
 
     fn entry(&mut self, what: &LeaseKey, now: Duration) -> &mut Entry {
-        if self.map.len() >= self.capacity() && !self.map.contains_key(what) {
-            self.evict_oldest();
+        // Each archived message comes here, and `HashMap::entry` would need a copy of the key.
+        if !self.map.contains_key(what) {
+            if self.map.len() >= self.capacity() {
+                self.evict_oldest();
+            }
+            self.map.insert(what.clone(), Entry::default());
         }
-        let entry = self.map.entry(what.clone()).or_default();
+
+        let entry = self.map.get_mut(what).expect("it was inserted above");
         entry.last_used = now;
         entry
     }

@@ -21,7 +21,8 @@ use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{MissedTickBehavior, interval};
 
-use self::entries::{Entries, Fetch, FetchResult, LeaseKey, is_denial};
+pub use self::entries::LeaseKey;
+use self::entries::{Entries, Fetch, FetchResult, is_denial};
 pub use self::lease::Lease;
 use crate::client::{Client, KeyStream, Watch};
 use crate::limits::{FAULT_LINE_PERIOD, LEASE_FETCHES_MAX, LEASE_SWEEP};
@@ -117,7 +118,13 @@ impl DataKeyCache {
         context: &EncryptionContext,
         bytes_max: u64,
     ) -> Option<Arc<Lease>> {
-        self.shared.try_get(&LeaseKey::new(key, context), bytes_max)
+        self.try_get_by(&LeaseKey::new(key, context), bytes_max)
+    }
+
+    /// As [`try_get`](Self::try_get), but allocates nothing while the lease serves.
+    #[must_use]
+    pub fn try_get_by(&self, what: &LeaseKey, bytes_max: u64) -> Option<Arc<Lease>> {
+        self.shared.try_get(what, bytes_max)
     }
 
     /// Whether a lease of this key that may still be used is under an older version than this.
