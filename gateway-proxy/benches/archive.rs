@@ -15,7 +15,7 @@ use common::ids::DeviceId;
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::{DataKeyId, FlowId};
 use envelope::secret::SecretKey;
-use envelope::segment::SideCarKey;
+use envelope::segment::{RootHash, SegmentFormat, SideCarKey};
 use protocols::protocol::Protocol;
 
 const PAIRS: usize = 20_000;
@@ -145,6 +145,7 @@ fn flush(archive: &ArchiveWriter) {
 fn start() -> (ArchiveWriter, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
     let mut settings = WriterConfig::new(dir.path().join("archive"));
+    settings.format = SegmentFormat::V2(RootHash::fastest());
     settings.stop_timeout = Duration::from_secs(1);
     (
         ArchiveWriter::start(settings, Arc::new(OneKey::new())).unwrap(),

@@ -1,10 +1,10 @@
 //! The least that an archive in Ward's format can do for bulk: seal chunks with AES-256-GCM, take
-//! the CRC-32 of each entry and its SHA-256 for the segment's Merkle tree, write, and sync each
+//! the CRC-32 of each entry and hash it for the segment's root, write, and sync each
 //! commit. It has no queue, framer, index or wiping, and hashes an entry while it is in memory.
 //!
 //! It prints the rate and the CPU time of each step alone and of all together. With two threads
 //! each has files of its own, so that one computes while the other waits for the disk. The last
-//! lines are of small messages, for each of which the format derives a key.
+//! lines are of small messages, which are records of a run.
 
 #![expect(clippy::print_stdout, reason = "printing is its job")]
 
@@ -15,13 +15,12 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 
+use bench::gateway::load::MESSAGE_BYTES;
+use bench::gateway::minimal::{Records, bulk_sealer, root_hasher};
 use clap::Parser;
 use cluster_tests::statistics::median;
-use envelope::context::{EncryptionContext, reserved};
-use envelope::id::{DataKeyId, ObjectId};
-use envelope::object::{Prologue, Sealer};
-use envelope::secret::SecretKey;
-use envelope::segment::{CHECKSUM_BYTES, ENTRY_HEADER_BYTES, MerkleTree, checksum};
+use envelope::id::ObjectId;
+use envelope::segment::{CHECKSUM_BYTES, ENTRY_HEADER_BYTES, RootHash, checksum};
 use rustix::fs::OFlags;
 use rustix::time::{ClockId, clock_gettime};
 
@@ -56,7 +55,7 @@ use Step::{Checksum, Hash, Seal, WriteCached, WriteDirect};
 const ROWS: [(&str, &[Step]); 7] = [
     ("seal", &[Seal]),
     ("CRC-32", &[Checksum]),
-    ("SHA-256", &[Hash]),
+    ("root hash", &[Hash]),
     ("write and sync, page cache", &[WriteCached]),
     ("write and sync, direct", &[WriteDirect]),
     ("all, page cache", &[Seal, Checksum, Hash, WriteCached]),
@@ -88,9 +87,10 @@ fn main() -> io::Result<()> {
         let (two, two_cpu) = measure(&args, steps, 2)?;
         println!("| {name} | {one:.1} | {one_cpu:.2} | {two:.1} | {two_cpu:.2} |");
     }
-    let cost = message_us()?;
+    let cost = message_us();
     let bytes = MESSAGE_BYTES;
-    println!("\nSealing, CRC-32 and SHA-256 of a message of {bytes} bytes: {cost:.1} µs of CPU.");
+    println!("\nThe root hash is {:?}.", RootHash::fastest());
+    println!("Sealing, CRC-32 and hash of a message of {bytes} bytes: {cost:.2} µs of CPU.");
     let wait = durable_us(&args.dir)?;
     println!("Waiting until another thread has appended and synced two of them: {wait:.0} µs.");
     Ok(())
@@ -104,7 +104,7 @@ fn durable_us(dir: &Path) -> io::Result<f64> {
     let (answer, answered) = mpsc::channel();
     std::thread::spawn(move || {
         for () in requested {
-            let written = file.write_all(&[0x5a; 2 * (MESSAGE_BYTES + LABEL_BYTES)]);
+            let written = file.write_all(&[0x5a; 2 * (MESSAGE_BYTES + RECORD_OVERHEAD_BYTES)]);
             let synced = written.and_then(|()| sys::durable::sync_data(&file));
             answer.send(synced).expect("the caller waits");
         }
@@ -120,28 +120,17 @@ fn durable_us(dir: &Path) -> io::Result<f64> {
 }
 
 /// A request and its answer are two messages.
-fn message_us() -> io::Result<f64> {
-    const MESSAGES: u32 = 200_000;
-    let key = SecretKey::generate();
-    let mut prologue = prologue()?;
-    let labels = prologue.context.insert("labels", "x".repeat(LABEL_BYTES));
-    labels.map_err(io::Error::other)?;
-    let mut tree = MerkleTree::default();
-    let mut entry = Vec::new();
+fn message_us() -> f64 {
+    const COMMITS: usize = 1_000;
+    const COMMIT_MESSAGES: usize = 1_000;
+    let mut records = Records::default();
+
     let cpu_before = cpu_seconds();
-    for _ in 0..MESSAGES {
-        prologue.object_id = ObjectId::random();
-        let mut sealer = Sealer::new(&key, &prologue).map_err(io::Error::other)?;
-        entry.clear();
-        entry.extend_from_slice(sealer.header());
-        let sealed = sealer.update(&[0x5a; MESSAGE_BYTES], &mut entry);
-        let sealed = sealed.and_then(|()| sealer.finish(&mut entry));
-        sealed.map_err(io::Error::other)?;
-        black_box(checksum(&entry));
-        tree.push(&entry);
+    for _ in 0..COMMITS {
+        black_box(records.commit(COMMIT_MESSAGES));
     }
-    black_box(tree);
-    Ok((cpu_seconds() - cpu_before) * 1e6 / f64::from(MESSAGES))
+    black_box(&records);
+    (cpu_seconds() - cpu_before) * 1e6 / (COMMITS * COMMIT_MESSAGES) as f64
 }
 
 /// Returns Gbit/s and CPU-seconds a GB, both of plaintext. As for a gateway, the time of the
@@ -168,8 +157,8 @@ fn measure(args: &Args, steps: &[Step], threads: usize) -> io::Result<(f64, f64)
 /// Without [`Seal`], the other steps get the entries of the first write again and again.
 fn segment(dir: &Path, steps: &[Step]) -> io::Result<()> {
     let mut file = create(dir, steps)?;
-    let mut sealer = sealer()?;
-    let mut tree = MerkleTree::default();
+    let mut sealer = bulk_sealer();
+    let mut root = root_hasher();
     let piece = vec![0x5a; PIECE_BYTES];
     // It never grows, so `start` stays at an address that direct I/O accepts.
     let mut buffer = Vec::<u8>::with_capacity(2 * WRITE_BYTES);
@@ -191,13 +180,13 @@ fn segment(dir: &Path, steps: &[Step]) -> io::Result<()> {
                 sum.copy_from_slice(&checksum(covered).to_be_bytes());
             }
             if steps.contains(&Hash) {
-                tree.push(entry);
+                root.push(entry);
             }
             at += entry_bytes;
         }
         // An archive would write the last, partial block again instead of padding it.
         buffer.resize(start + (at - start).next_multiple_of(BLOCK_BYTES), 0);
-        black_box((&buffer, &tree));
+        black_box((&buffer, &root));
         if let Some(file) = &mut file {
             file.write_all(&buffer[start..])?;
             if write.is_multiple_of(COMMIT_BYTES / WRITE_BYTES) {
@@ -220,23 +209,6 @@ fn create(dir: &Path, steps: &[Step]) -> io::Result<Option<File>> {
     options.write(true).create_new(true).open(path).map(Some)
 }
 
-/// For whole chunks it only copies them and calls ring.
-fn sealer() -> io::Result<Sealer> {
-    Sealer::new(&SecretKey::generate(), &prologue()?).map_err(io::Error::other)
-}
-
-fn prologue() -> io::Result<Prologue> {
-    let mut context = EncryptionContext::new();
-    let data_key_id = DataKeyId::random();
-    let named = context.write_reserved(reserved::DATA_KEY, &data_key_id);
-    named.map_err(io::Error::other)?;
-    Ok(Prologue {
-        object_id: ObjectId::random(),
-        data_key_id,
-        context,
-    })
-}
-
 fn cpu_seconds() -> f64 {
     let used = clock_gettime(ClockId::ProcessCPUTime);
     used.tv_sec as f64 + used.tv_nsec as f64 / 1e9
@@ -248,9 +220,7 @@ const WRITE_BYTES: usize = 1 << 20;
 const COMMIT_BYTES: usize = 8 << 20;
 const SEGMENT_BYTES: usize = 128 << 20;
 
-/// The request of `bench_gateway`.
-const MESSAGE_BYTES: usize = 256;
-/// About what the archive's labels of an HL7 message take: device, flow, time and others.
-const LABEL_BYTES: usize = 250;
+/// Header, nonce, tag and checksum.
+const RECORD_OVERHEAD_BYTES: usize = 72;
 /// Direct I/O needs addresses, offsets and lengths that are multiples of this.
 const BLOCK_BYTES: usize = 4096;

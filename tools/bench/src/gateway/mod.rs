@@ -10,6 +10,7 @@ pub mod figures;
 pub mod handshake;
 pub mod instructions;
 pub mod load;
+pub mod minimal;
 pub mod mixed;
 pub mod observe;
 mod paced;

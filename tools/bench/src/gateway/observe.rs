@@ -9,14 +9,10 @@ use std::path::Path;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-use envelope::context::{EncryptionContext, reserved};
-use envelope::id::{DataKeyId, ObjectId};
-use envelope::object::{Prologue, Sealer};
-use envelope::secret::SecretKey;
-use envelope::segment::MerkleTree;
 use tokio::runtime::Runtime;
 
 use super::load::{self, MESSAGE_BYTES};
+use super::minimal::{Records, bulk_sealer, root_hasher};
 use super::mixed;
 use super::peers::{Pair, Peer};
 use crate::BenchArguments;
@@ -72,9 +68,6 @@ const EXCHANGE_BYTES: usize = 1_450;
 
 /// The archive's commit interval.
 const COMMIT_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Bytes of an archived HL7 message's context, without the data key's id.
-const CONTEXT_BYTES: usize = 300;
 
 /// What the archive's queue holds of a device that sends faster than the disk writes.
 const BACKLOG_MIB: usize = 24;
@@ -221,7 +214,7 @@ fn beside(
 }
 
 /// What the format demands for this many requests a second, and nothing else: each request and each
-/// answer is sealed under a key of its own, appended and synced. It is a thread of the benchmark,
+/// answer is sealed as a record, hashed, appended and synced. It is a thread of the benchmark,
 /// and shares only the processors and the disk with the gateways. It first seals, hashes and writes
 /// the backlog of a large transfer.
 fn minimal_archive(
@@ -232,40 +225,22 @@ fn minimal_archive(
 ) -> io::Result<()> {
     sys::scheduling::set_batch()?;
     let mut file = tempfile::tempfile_in(dir)?;
-    let key = SecretKey::generate();
-    let data_key_id = DataKeyId::random();
-    let mut context = EncryptionContext::new();
-    let named = context.write_reserved(reserved::DATA_KEY, &data_key_id);
-    let filled = named.and_then(|()| context.insert("other", "x".repeat(CONTEXT_BYTES)));
-    filled.map_err(io::Error::other)?;
-    let prologue = Prologue {
-        object_id: ObjectId::random(),
-        data_key_id,
-        context,
-    };
+    let mut records = Records::default();
     let mut sealed = Vec::new();
     let mut since = sys::clock::monotonic();
-    let mut bulk = Sealer::new(&key, &prologue).map_err(io::Error::other)?;
+    let mut bulk = bulk_sealer();
     let piece = vec![0; 1 << 20];
-    let mut tree = MerkleTree::default();
+    let mut root = root_hasher();
     for _ in 0..backlog_mib {
         sealed.clear();
         bulk.update(&piece, &mut sealed).map_err(io::Error::other)?;
-        tree.push(&sealed);
+        root.push(&sealed);
         file.write_all(&sealed)?;
     }
     while stopped.recv_timeout(COMMIT_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         let now = sys::clock::monotonic();
         let requests = rate * (now - std::mem::replace(&mut since, now)).as_secs_f64();
-        sealed.clear();
-        for _ in 0..2 * requests as usize {
-            let mut sealer = Sealer::new(&key, &prologue).map_err(io::Error::other)?;
-            sealed.extend_from_slice(sealer.header());
-            let ended = sealer.update(&[0; MESSAGE_BYTES], &mut sealed);
-            let ended = ended.and_then(|()| sealer.finish(&mut sealed));
-            ended.map_err(io::Error::other)?;
-        }
-        file.write_all(&sealed)?;
+        file.write_all(records.commit(2 * requests as usize))?;
         sys::durable::sync_data(&file)?;
     }
     Ok(())
