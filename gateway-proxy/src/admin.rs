@@ -125,6 +125,9 @@ pub struct Status {
     /// Empty from an older process.
     #[serde(default)]
     pub disks: Vec<common::disk::DiskReport>,
+    /// The devices of which a core is set to archive no payloads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub devices_without_payloads: Vec<String>,
 }
 
 /// An address that moves between the hosts of an edge group.

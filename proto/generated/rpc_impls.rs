@@ -601,6 +601,16 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::SetArchiveFormatRequest {
+const PATH: &'static str = "/ward.admin.v1.ClusterAdminService/SetArchiveFormat";
+type Response = crate::admin::v1::SetArchiveFormatResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::PutPolicyRequest {
 const PATH: &'static str = "/ward.admin.v1.PolicyAdminService/PutPolicy";
 type Response = crate::admin::v1::PutPolicyResponse;

@@ -76,6 +76,7 @@
     "/ward.admin.v1.GatewayAdminService/ConfirmGatewayOff",
     "/ward.admin.v1.ClusterAdminService/RemoveNode",
     "/ward.admin.v1.ClusterAdminService/TransferLeadership",
+    "/ward.admin.v1.ClusterAdminService/SetArchiveFormat",
     "/ward.admin.v1.PolicyAdminService/PutPolicy",
     "/ward.admin.v1.PolicyAdminService/DeletePolicy",
     "/ward.admin.v1.PolicyAdminService/ListPolicies",

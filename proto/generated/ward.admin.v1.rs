@@ -3873,6 +3873,25 @@ pub struct TransferLeadershipResponse {
     #[prost(message, optional, tag = "2")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
+/// Requests a newer segment format.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetArchiveFormatRequest {
+    /// Must be 2.
+    #[prost(uint32, tag = "1")]
+    pub format: u32,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The format is stored. Each core gateway follows when it next reads the cluster's status.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetArchiveFormatResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
 /// Generated client implementations.
 pub mod cluster_admin_service_client {
     #![allow(
@@ -3884,7 +3903,7 @@ pub mod cluster_admin_service_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// Changes the membership.
+    /// Changes the cluster as a whole.
     #[derive(Debug, Clone)]
     pub struct ClusterAdminServiceClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -4027,6 +4046,38 @@ pub mod cluster_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Has all core gateways write segment format 2, which programs before 0.4.0 cannot read. It
+        /// cannot be undone, and succeeds if it was done before. Fails with VERSION_NEWER until all nodes
+        /// are upgraded.
+        pub async fn set_archive_format(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetArchiveFormatRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetArchiveFormatResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.ClusterAdminService/SetArchiveFormat",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.ClusterAdminService",
+                        "SetArchiveFormat",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -4063,8 +4114,18 @@ pub mod cluster_admin_service_server {
             tonic::Response<super::TransferLeadershipResponse>,
             tonic::Status,
         >;
+        /// Has all core gateways write segment format 2, which programs before 0.4.0 cannot read. It
+        /// cannot be undone, and succeeds if it was done before. Fails with VERSION_NEWER until all nodes
+        /// are upgraded.
+        async fn set_archive_format(
+            &self,
+            request: tonic::Request<super::SetArchiveFormatRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetArchiveFormatResponse>,
+            tonic::Status,
+        >;
     }
-    /// Changes the membership.
+    /// Changes the cluster as a whole.
     #[derive(Debug)]
     pub struct ClusterAdminServiceServer<T> {
         inner: Arc<T>,
@@ -4221,6 +4282,55 @@ pub mod cluster_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = TransferLeadershipSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.ClusterAdminService/SetArchiveFormat" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetArchiveFormatSvc<T: ClusterAdminService>(pub Arc<T>);
+                    impl<
+                        T: ClusterAdminService,
+                    > tonic::server::UnaryService<super::SetArchiveFormatRequest>
+                    for SetArchiveFormatSvc<T> {
+                        type Response = super::SetArchiveFormatResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetArchiveFormatRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as ClusterAdminService>::set_archive_format(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetArchiveFormatSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -4603,6 +4603,12 @@ pub struct GatewayCondition {
     /// The floating addresses in its settings; empty for gateways of older versions.
     #[prost(message, repeated, tag = "5")]
     pub floating: ::prost::alloc::vec::Vec<FloatingAddress>,
+    /// The devices of which its archive is set to store no payloads: the first 500 by id. The status
+    /// has them for operators only.
+    #[prost(string, repeated, tag = "6")]
+    pub devices_without_payloads: ::prost::alloc::vec::Vec<
+        ::prost::alloc::string::String,
+    >,
     /// The disks that it writes to; empty for gateways of older versions.
     #[prost(message, repeated, tag = "10")]
     pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
@@ -4710,6 +4716,10 @@ pub struct GetClusterStatusResponse {
     /// Only for `addresses_only`; absent from older nodes.
     #[prost(message, optional, tag = "18")]
     pub leader_contact: ::core::option::Option<LeaderContact>,
+    /// The segment format that core gateways are to write, also for `addresses_only`. 0 from older
+    /// nodes, which means 1.
+    #[prost(uint32, tag = "19")]
+    pub archive_format: u32,
 }
 /// Shows a client whether the node that it waits for is slow, or stopped or cut off.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

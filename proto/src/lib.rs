@@ -22,6 +22,10 @@ pub const RPCS: &[&str] = include!("../generated/rpcs.rs");
 /// without knowing it.
 pub const DESCRIPTORS: &[u8] = include_bytes!("../generated/descriptors.bin");
 
+/// How many devices without payloads a gateway's condition names. Even the longest ids then fit
+/// into the request for a lease.
+pub const DEVICES_WITHOUT_PAYLOADS_MAX: usize = 500;
+
 pub mod admin {
     /// Version 1 of the operator verbs.
     #[allow(

@@ -483,6 +483,9 @@ pub struct Archive {
     pub durable: Option<bool>,
     /// The KMS key that signs closed segments; by default they are not signed.
     pub sign_with: Option<String>,
+    /// The hash that proves segments of format 2; by default the faster on this processor. FIPS
+    /// approves only SHA-256.
+    pub root_hash: Option<RootHash>,
     /// An S3-compatible store to which closed segments are uploaded.
     pub store: Option<ArchiveStore>,
     /// Rules for one device. Except for `capacity_gib`, the defaults are the values of `[archive]`.
@@ -526,6 +529,17 @@ pub struct DeviceArchive {
     pub durable: Option<bool>,
     /// The device's DICOM titles or HL7 sending applications. Another name is reported as an event.
     pub names: Option<Vec<String>>,
+    /// Default true. With false, the archive has only when and how much the device sent and
+    /// received, and the device never waits for it.
+    pub payloads: Option<bool>,
+}
+
+/// The hash of a segment's root.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq)]
+#[serde(rename_all = "lowercase")]
+pub enum RootHash {
+    Blake3,
+    Sha256,
 }
 
 /// What happens to flows while the archive cannot store what they forward.
@@ -552,6 +566,7 @@ impl Archive {
             fail_mode: None,
             durable: None,
             sign_with: None,
+            root_hash: None,
             store: None,
             devices: Vec::new(),
         }

@@ -32,6 +32,7 @@ pub use cluster::ClusterSettings;
 use common::ids::{DeviceId, GatewayId, ServiceName};
 pub use common::networks::{AllowedSources, parse_network};
 pub use diff::{ChangeKind, ConfigChange, ConfigDiff};
+use envelope::segment::RootHash;
 pub use file::CertificateFiles;
 pub use filter::rules;
 pub use floating::check_floating;
@@ -188,6 +189,8 @@ pub struct CoreConfig {
     pub archive: Option<writer::WriterConfig>,
     /// The folder in `[archive]`, also if its mode is `off`.
     pub archive_dir: Option<PathBuf>,
+    /// For its segments, once the cluster has format 2.
+    pub root_hash: RootHash,
 }
 
 #[derive(Clone, Debug)]
@@ -371,6 +374,7 @@ fn core(written: &ConfigFile) -> Result<CoreConfig, ConfigError> {
         reverse,
         archive: retention::archive(written.archive.as_ref())?,
         archive_dir: written.archive.as_ref().map(|archive| archive.dir.clone()),
+        root_hash: retention::root_hash(written.archive.as_ref()),
     })
 }
 

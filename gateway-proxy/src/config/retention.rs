@@ -8,6 +8,7 @@ use archive::writer::{
     ExpectedNames, FailMode, RetentionRule, RetentionRules, UploadSettings, WriterConfig,
 };
 use common::ids::DeviceId;
+use envelope::segment::RootHash;
 
 use super::file::{self, ArchiveMode};
 use super::{ConfigError, at_most, meaningless, parse};
@@ -42,6 +43,14 @@ pub(super) fn archive(
     Ok((written.mode == ArchiveMode::On).then_some(settings))
 }
 
+pub(super) fn root_hash(written: Option<&file::Archive>) -> RootHash {
+    match written.and_then(|archive| archive.root_hash) {
+        Some(file::RootHash::Blake3) => RootHash::Blake3,
+        Some(file::RootHash::Sha256) => RootHash::Sha256,
+        None => RootHash::fastest(),
+    }
+}
+
 fn store(written: &file::ArchiveStore) -> Result<UploadSettings, ConfigError> {
     let store = written.settings();
     if let Err(error) = store.place() {
@@ -61,6 +70,7 @@ fn rules(written: &file::Archive) -> Result<RetentionRules, ConfigError> {
         capacity_bytes: None,
         fail_mode: written.fail_mode.map_or(FailMode::Gap, fail_mode),
         durable: written.durable.unwrap_or(false),
+        omits_payloads: false,
     };
     no_gap("fail_mode", written.fail_mode, others.durable)?;
     at_most(written.devices.len(), "archive.device")?;
@@ -69,13 +79,7 @@ fn rules(written: &file::Archive) -> Result<RetentionRules, ConfigError> {
     for (at, device) in written.devices.iter().enumerate() {
         let field = |name: &str| format!("device[{at}].{name}");
         let id: DeviceId = parse(&format!("archive.{}", field("id")), &device.id)?;
-        let rule = RetentionRule {
-            period: retention(&field("keep_days"), device.retention_days)?.or(others.period),
-            capacity_bytes: capacity(&field("capacity_gib"), device.capacity_gib)?,
-            fail_mode: device.fail_mode.map_or(others.fail_mode, fail_mode),
-            durable: device.durable.unwrap_or(others.durable),
-        };
-        no_gap(&field("fail_mode"), device.fail_mode, rule.durable)?;
+        let rule = device_rule(device, &others, field)?;
         if let Some(own) = &device.names {
             if own.is_empty()
                 || own
@@ -97,6 +101,42 @@ fn rules(written: &file::Archive) -> Result<RetentionRules, ConfigError> {
         others,
         devices,
         names,
+    })
+}
+
+/// `field` gives the name of one of the device's settings below `[archive]`.
+fn device_rule(
+    device: &file::DeviceArchive,
+    others: &RetentionRule,
+    field: impl Fn(&str) -> String,
+) -> Result<RetentionRule, ConfigError> {
+    let rule = RetentionRule {
+        period: retention(&field("keep_days"), device.retention_days)?.or(others.period),
+        capacity_bytes: capacity(&field("capacity_gib"), device.capacity_gib)?,
+        fail_mode: device.fail_mode.map_or(others.fail_mode, fail_mode),
+        durable: device.durable.unwrap_or(others.durable),
+        omits_payloads: device.payloads == Some(false),
+    };
+    if !rule.omits_payloads {
+        no_gap(&field("fail_mode"), device.fail_mode, rule.durable)?;
+        return Ok(rule);
+    }
+
+    let needing_payloads = [
+        ("durable", device.durable == Some(true)),
+        ("fail_mode", device.fail_mode == Some(file::FailMode::Stop)),
+        ("names", device.names.is_some()),
+    ];
+    if let Some((name, _)) = needing_payloads.into_iter().find(|(_, is_set)| *is_set) {
+        let message = "has no effect with `payloads = false`; remove one of the two".into();
+        return meaningless(format!("archive.{}", field(name)), message);
+    }
+
+    // It has nothing to wait for, whatever `[archive]` sets for the others.
+    Ok(RetentionRule {
+        fail_mode: FailMode::Gap,
+        durable: false,
+        ..rule
     })
 }
 
@@ -188,6 +228,7 @@ fail_mode = "gap"
             capacity_bytes,
             fail_mode,
             durable: false,
+            omits_payloads: false,
         };
         assert_eq!(*rules.of("x"), rule(days(30), None, FailMode::Stop));
         assert_eq!(
@@ -195,6 +236,44 @@ fail_mode = "gap"
             rule(days(3_650), Some(10 << 30), FailMode::Stop)
         );
         assert_eq!(*rules.of("mon-1"), rule(days(30), None, FailMode::Gap));
+    }
+
+    #[test]
+    fn a_device_without_payloads_never_waits_for_the_archive() {
+        let text = "keep_days = 1\ndurable = true\nfail_mode = \"stop\"\n\
+                    [[device]]\nid = \"ct-1\"\npayloads = false\n";
+        let expected = RetentionRule {
+            period: Some(Duration::from_hours(24)),
+            omits_payloads: true,
+            ..RetentionRule::default()
+        };
+        for own in ["", "fail_mode = \"gap\"", "durable = false"] {
+            let rules = read(&format!("{text}{own}")).unwrap().unwrap().rules;
+            assert_eq!(*rules.of("ct-1"), expected, "{own}");
+            assert!(!rules.of("mon-1").omits_payloads);
+        }
+
+        for (name, value) in [
+            ("durable", "true"),
+            ("fail_mode", "\"stop\""),
+            ("names", "[\"CT\"]"),
+        ] {
+            let refused = read(&format!("{text}{name} = {value}")).unwrap_err();
+            let start = format!("archive.device[0].{name}: has no effect");
+            assert!(refused.to_string().starts_with(&start), "{refused}");
+        }
+    }
+
+    #[test]
+    fn the_root_hash_is_the_fastest_unless_it_is_set() {
+        for (line, expected) in [
+            ("", RootHash::fastest()),
+            ("root_hash = \"blake3\"", RootHash::Blake3),
+            ("root_hash = \"sha256\"", RootHash::Sha256),
+        ] {
+            let text = format!("mode = \"on\"\ndir = \"/a\"\n{line}");
+            assert_eq!(root_hash(Some(&toml::from_str(&text).unwrap())), expected);
+        }
     }
 
     #[test]

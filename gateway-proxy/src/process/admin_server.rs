@@ -189,6 +189,7 @@ impl AdminState {
             group: self.device_table.group(),
             floating: self.health.floating_addresses(),
             disks: self.health.disks(),
+            devices_without_payloads: self.health.devices_without_payloads().to_vec(),
             cluster_routes: self.routes.borrow().state(&self.health),
             reporting: self.reporting.load().as_ref().map(|it| it.status()),
         }

@@ -211,9 +211,13 @@ impl SyncTasks {
             let condition = reports_condition.then(|| self.health.condition());
             let floating = self.health.floating_reports();
             let disks = self.health.disks();
-            let renewed = self
-                .client
-                .renew_lease_with_host(condition.as_ref(), &floating, &disks);
+            let without_payloads = self.health.devices_without_payloads();
+            let renewed = self.client.renew_lease_with_host(
+                condition.as_ref(),
+                &floating,
+                &disks,
+                &without_payloads,
+            );
             let pause = match renewed.await {
                 Ok((lease, group)) => {
                     if self.device_table.set_group(group) {

@@ -21,7 +21,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use archive::writer::{Lack, SegmentFolder};
+use archive::writer::{Lack, RetentionRules, SegmentFolder};
 use common::disk::DiskMonitor;
 use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
@@ -69,6 +69,7 @@ struct Shared {
     archive: ArcSwapOption<SegmentFolder>,
     state_fault: ArcSwapOption<String>,
     archive_without_store: AtomicBool,
+    devices_without_payloads: ArcSwap<Vec<String>>,
     data_keys: ArcSwapOption<KmsDataKeys>,
     disks: DiskMonitor,
     /// Why the KMS granted no lease at the last request.
@@ -113,6 +114,7 @@ impl Health {
             archive: ArcSwapOption::empty(),
             state_fault: ArcSwapOption::empty(),
             archive_without_store: AtomicBool::new(false),
+            devices_without_payloads: ArcSwap::default(),
             data_keys: ArcSwapOption::empty(),
             disks: DiskMonitor::default(),
             no_lease: ArcSwapOption::empty(),
@@ -180,6 +182,18 @@ impl Health {
             .archive_without_store
             .store(!has_store, Ordering::Relaxed);
         self.0.archive.store(Some(Arc::new(segments)));
+    }
+
+    /// Its archive runs by these rules, until the process ends.
+    pub(crate) fn set_archive_rules(&self, rules: &RetentionRules) {
+        let omitted = rules.devices.iter().filter(|(_, rule)| rule.omits_payloads);
+        let mut devices: Vec<_> = omitted.map(|(id, _)| id.clone()).collect();
+        devices.sort_unstable();
+        self.0.devices_without_payloads.store(Arc::new(devices));
+    }
+
+    pub(crate) fn devices_without_payloads(&self) -> Arc<Vec<String>> {
+        self.0.devices_without_payloads.load_full()
     }
 
     /// Its archive gets its data keys from here.

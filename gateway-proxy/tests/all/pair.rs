@@ -463,19 +463,15 @@ fn start_core(
     });
     let config = CoreConfig {
         archive_dir: None,
+        root_hash: envelope::segment::RootHash::fastest(),
         tunnel_listen: "127.0.0.1:0".parse().unwrap(),
         services: vec![service],
         reverse: vec![Arc::clone(&reverse)],
         archive: None,
     };
-    let devices = ExpectedPeer::of(TRUST_DOMAIN, &[Role::Device]);
-    let mut tls = server_config(identity, devices, ExpiryCheck::Checked, ALPN_TUNNEL).unwrap();
-    if !setup.old[1] {
-        tls.alpn_protocols = TUNNEL_PROTOCOLS.map(<[u8]>::to_vec).into();
-    }
     let shared = CoreContext::new(
         &config,
-        Arc::new(ArcSwap::from_pointee(tls)),
+        Arc::new(ArcSwap::from_pointee(core_tls(identity, setup))),
         Arc::clone(&setup.capture),
         device_table,
         Lineage::read(identity.certificate()).unwrap(),
@@ -499,6 +495,15 @@ fn start_core(
         }
     });
     (half, listening.unwrap(), address, reverse_address)
+}
+
+fn core_tls(identity: &Identity, setup: &Setup) -> rustls::ServerConfig {
+    let devices = ExpectedPeer::of(TRUST_DOMAIN, &[Role::Device]);
+    let mut tls = server_config(identity, devices, ExpiryCheck::Checked, ALPN_TUNNEL).unwrap();
+    if !setup.old[1] {
+        tls.alpn_protocols = TUNNEL_PROTOCOLS.map(<[u8]>::to_vec).into();
+    }
+    tls
 }
 
 fn start_edge(

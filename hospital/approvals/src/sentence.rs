@@ -67,6 +67,7 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
             "authority/import-chain" => "store another CA's chain for the certificate authority",
             _ => "change the certificate authority",
         },
+        ("SetArchiveFormat", _) => "switch archives to a format that older programs cannot read",
         ("CreateJoinToken", _) => "invite into the cluster",
         ("SetOperatorEnd", _) => "change when keys of people end",
         ("SetLoginProvider", _) => "set the provider for single sign-on",

@@ -76,6 +76,8 @@ pub struct Gateway {
     pub condition: GatewayCondition,
     /// If it lacks data keys: the devices whose keys are disabled, as far as that could be read.
     pub disabled_keys: BTreeSet<String>,
+    /// The devices of which it is set to archive no payloads.
+    pub without_payloads: BTreeSet<String>,
 }
 
 impl Gateway {
@@ -103,6 +105,7 @@ impl Gateway {
             faults: faults.collect(),
             condition,
             disabled_keys: BTreeSet::new(),
+            without_payloads: BTreeSet::new(),
         }
     }
 
@@ -124,6 +127,7 @@ impl Default for Gateway {
             faults: Vec::new(),
             condition: GatewayCondition::default(),
             disabled_keys: BTreeSet::new(),
+            without_payloads: BTreeSet::new(),
         }
     }
 }
@@ -288,6 +292,9 @@ async fn gateways(client: &Client) -> Result<Vec<Gateway>, Error> {
     }
 
     for gateway in &mut gateways {
+        if let Some(devices) = report.devices_without_payloads.get(&gateway.id) {
+            gateway.without_payloads = devices.iter().cloned().collect();
+        }
         if gateway.faults.iter().any(|fault| fault == NO_DATA_KEY) {
             gateway.disabled_keys = Box::pin(disabled_keys(client)).await;
         }

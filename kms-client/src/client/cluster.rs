@@ -1,4 +1,4 @@
-//! The cluster: its status, its members, its leader.
+//! The cluster: its status, its members, its leader, and the format of its archives.
 
 use common::error::Error;
 use common::reason::Reason;
@@ -46,6 +46,34 @@ impl Client {
         let report = cluster_report_from_wire(response)?;
         self.inner.update_endpoints(&report.status).await;
         Ok(report)
+    }
+
+    /// Gets the segment format that core gateways are to write, as the node that answers knows it.
+    ///
+    /// # Errors
+    ///
+    /// As [`cluster_status`](Self::cluster_status).
+    pub async fn archive_format(&self) -> Result<u32, Error> {
+        let request = v1::GetClusterStatusRequest {
+            addresses_only: true,
+            with_security: false,
+        };
+        // Older nodes send no format.
+        Ok(self.call(request).await?.archive_format.max(1))
+    }
+
+    /// Has all core gateways write this segment format from now on. An operator verb that cannot be
+    /// undone: programs before 0.4.0 cannot read format 2.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` unless `format` is 2; `VERSION_NEWER` until all nodes are upgraded.
+    pub async fn set_archive_format(&self, format: u32) -> Result<(), Error> {
+        let request = admin::SetArchiveFormatRequest {
+            format,
+            write: None,
+        };
+        self.call(request).await.map(drop)
     }
 
     /// Removes a node from the cluster permanently and returns the voters that remain. An operator

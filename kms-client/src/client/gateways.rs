@@ -90,7 +90,8 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<Lease, Error> {
-        Ok(self.request_lease(condition, &[], &[], false).await?.0)
+        let condition = condition.map(|it| condition_to_wire(it, &[], &[], &[]));
+        Ok(self.request_lease(condition.as_ref(), false).await?.0)
     }
 
     /// As [`renew_lease_with_condition`](Self::renew_lease_with_condition), for a program that
@@ -103,11 +104,11 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<(Lease, Option<String>), Error> {
-        self.renew_lease_with_host(condition, &[], &[]).await
+        self.renew_lease_with_host(condition, &[], &[], &[]).await
     }
 
     /// As [`renew_member_lease`](Self::renew_member_lease), and reports the gateway's floating
-    /// addresses and disks with its condition.
+    /// addresses, its disks, and the devices of which it archives no payloads with its condition.
     ///
     /// # Errors
     ///
@@ -117,8 +118,11 @@ impl Client {
         condition: Option<&GatewayCondition>,
         floating: &[FloatingReport],
         disks: &[DiskReport],
+        without_payloads: &[String],
     ) -> Result<(Lease, Option<String>), Error> {
-        self.request_lease(condition, floating, disks, true).await
+        let condition =
+            condition.map(|it| condition_to_wire(it, floating, disks, without_payloads));
+        self.request_lease(condition.as_ref(), true).await
     }
 
     /// Returns the gateways that report that their host has this floating address.
@@ -133,9 +137,7 @@ impl Client {
 
     async fn request_lease(
         &self,
-        condition: Option<&GatewayCondition>,
-        floating: &[FloatingReport],
-        disks: &[DiskReport],
+        condition: Option<&v1::GatewayCondition>,
         knows_groups: bool,
     ) -> Result<(Lease, Option<String>), Error> {
         let response = self.inner.retry(Route::AnyNode, |attempt| {
@@ -143,7 +145,7 @@ impl Client {
             let sent_at = sys::clock::boottime();
             let request = v1::RenewLeaseRequest {
                 generation: attempt.generation.number(),
-                condition: condition.map(|condition| condition_to_wire(condition, floating, disks)),
+                condition: condition.cloned(),
                 knows_groups,
             };
             async move {

@@ -248,6 +248,9 @@ pub struct ClusterReport {
     pub generation_status: Option<Status>,
     /// The edge groups.
     pub groups: EdgeGroups,
+    /// By the id of a core gateway: up to 500 devices of which it is set to archive no payloads.
+    /// For operators only.
+    pub devices_without_payloads: BTreeMap<String, Vec<String>>,
     /// The assessment of all this, for Ward's own programs.
     #[doc(hidden)]
     pub health: Health,
@@ -317,6 +320,7 @@ pub(crate) fn cluster_report_from_wire(
         confirmed_time_ms: status.confirmed_time_ms,
         seal_hints: seal_hints.collect(),
         gateways: gateways_from_wire(&status.gateways),
+        devices_without_payloads: devices_without_payloads(&status.gateways),
         generation: Generation::new(status.generation),
         backups: status.backups.take().map(backup_status_from_wire),
         manual_seal: status.manual_seal.take().map(|seal| ManualSeal {
@@ -325,6 +329,15 @@ pub(crate) fn cluster_report_from_wire(
         }),
         status: status_from_wire(status)?,
     })
+}
+
+fn devices_without_payloads(gateways: &[v1::GatewayStatus]) -> BTreeMap<String, Vec<String>> {
+    let reported = gateways.iter().filter_map(|gateway| {
+        let condition = gateway.health.as_ref()?.condition.as_ref()?;
+        let devices = &condition.devices_without_payloads;
+        (!devices.is_empty()).then(|| (gateway.gateway_id.clone(), devices.clone()))
+    });
+    reported.collect()
 }
 
 pub(crate) fn status_from_wire(

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use common::disk::DiskReport;
-use ward_proto::v1;
+use ward_proto::{DEVICES_WITHOUT_PAYLOADS_MAX, v1};
 
 /// The condition of a gateway when it last got a lease.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,6 +69,7 @@ pub(crate) fn condition_to_wire(
     condition: &GatewayCondition,
     floating: &[FloatingReport],
     disks: &[DiskReport],
+    without_payloads: &[String],
 ) -> v1::GatewayCondition {
     let milliseconds = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let address = |report: &FloatingReport| v1::FloatingAddress {
@@ -81,8 +82,10 @@ pub(crate) fn condition_to_wire(
         devices: fault.devices,
         for_ms: milliseconds(fault.lasts),
     };
+    let without_payloads = without_payloads.iter().take(DEVICES_WITHOUT_PAYLOADS_MAX);
 
     v1::GatewayCondition {
+        devices_without_payloads: without_payloads.cloned().collect(),
         floating: floating.iter().map(address).collect(),
         disks: disks.iter().map(v1::DiskSpace::from).collect(),
         archive_without_store: condition.archive_without_store,

@@ -242,6 +242,8 @@ services! {
         remove_node(RemoveNodeRequest) -> RemoveNodeResponse: Write = cluster::remove_node::remove;
         transfer_leadership(TransferLeadershipRequest) -> TransferLeadershipResponse:
             Task = cluster::transfer::transfer;
+        set_archive_format(SetArchiveFormatRequest) -> SetArchiveFormatResponse:
+            Write = cluster::archive_format::set;
     }
     admin::policy_admin_service_server::{PolicyAdminService, PolicyAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {

@@ -9,6 +9,8 @@ use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::ids::DeviceId;
+use ward_proto::DEVICES_WITHOUT_PAYLOADS_MAX;
 use ward_proto::peer::v1::HeardGateway;
 use ward_proto::v1::{GatewayCondition, GatewayHealth};
 
@@ -101,6 +103,10 @@ fn bounded(mut condition: GatewayCondition) -> GatewayCondition {
 
     condition.disks.retain(|disk| is_identifier(&disk.folder));
     condition.disks.truncate(DISKS_MAX);
+
+    let devices = &mut condition.devices_without_payloads;
+    devices.retain(|id| id.parse::<DeviceId>().is_ok());
+    devices.truncate(DEVICES_WITHOUT_PAYLOADS_MAX);
     condition
 }
 
@@ -131,6 +137,7 @@ mod tests {
         let began = sys::clock::monotonic();
         let with_faults = |reasons: &[&str]| GatewayCondition {
             archive_without_store: false,
+            devices_without_payloads: Vec::new(),
             floating: Vec::new(),
             disks: Vec::new(),
             ready: false,

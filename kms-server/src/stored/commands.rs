@@ -342,6 +342,7 @@ fn archives() -> Vec<Command> {
             rate: 500,
             by: text("admin"),
         }),
+        Command::SetArchiveFormat(SetArchiveFormat { format: 2 }),
         Command::CancelRewrap(CancelRewrap { key_id: key(1) }),
         Command::ReportArchive(Box::new(report())),
         Command::AnchorArchive(AnchorArchive {

@@ -72,7 +72,7 @@ fn record_ids_keep_their_bytes() {
         super::secrets::ids(),
         super::bindings::ids(),
         super::logins::ids(),
-        vec![RecordId::LatestDate],
+        vec![RecordId::LatestDate, RecordId::ArchiveFormat],
     ];
     check("RecordId", &[&ids[..], &later.concat()].concat());
 }
@@ -105,6 +105,7 @@ fn records_keep_their_bytes() {
     records.extend(policies());
     records.extend(containment());
     records.extend(archives());
+    records.push(Record::ArchiveFormat(2));
     records.extend(super::recovery::records());
     records.extend(super::authorities::records());
     records.extend(super::groups::records());

@@ -5,7 +5,7 @@ use common::reason::Reason;
 use envelope::id::ArchiveId;
 use envelope::segment::{LEDGER_ENTRY_BYTES, LedgerChain};
 use kms_client::Client;
-use kms_client::model::GatewayRole;
+use kms_client::model::{GatewayCondition, GatewayRole};
 use net::identity::Role;
 
 use crate::harness::Cluster;
@@ -68,4 +68,20 @@ async fn the_cluster_records_a_ledger_and_reports_it_to_auditors() {
         .await
         .unwrap();
     assert!(others.archives.is_empty());
+
+    check_devices_without_payloads(&operator, &first).await;
+}
+
+/// However many there are, the core gets its lease. Only operators see them.
+async fn check_devices_without_payloads(operator: &Client, core: &Client) {
+    let mut devices: Vec<_> = (0..2_000).map(|number| format!("{number:0128}")).collect();
+    devices[0] = "not an id".to_owned();
+    let condition = GatewayCondition::default();
+    let renewed = core.renew_lease_with_host(Some(&condition), &[], &[], &devices);
+    renewed.await.unwrap();
+
+    let report = operator.cluster_report().await.unwrap();
+    assert_eq!(report.devices_without_payloads["core-1"], devices[1..500]);
+    let report = core.cluster_report().await.unwrap();
+    assert!(report.devices_without_payloads.is_empty());
 }

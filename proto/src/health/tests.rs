@@ -53,6 +53,7 @@ fn report(age_ms: u64, ready: bool, faults: &[[&str; 2]]) -> GatewayHealth {
             devices: 40,
             faults: faults.iter().map(fault).collect(),
             archive_without_store: false,
+            devices_without_payloads: Vec::new(),
             disks: Vec::new(),
             floating: Vec::new(),
         }),

@@ -531,6 +531,9 @@ fn run_cluster(global: &GlobalOptions, verb: ClusterVerb) -> Result<(), Failure>
         ClusterVerb::ConfirmTime(time) => {
             call_kms(global, cluster::confirm_time::run(global, time))
         }
+        ClusterVerb::ArchiveFormat(format) => {
+            call_kms(global, cluster::archive_format::run(global, format))
+        }
         ClusterVerb::ConfirmGatewayOff(gateway) => {
             call_kms(global, gateway_revocation::confirm_off(global, &gateway))
         }

@@ -86,6 +86,8 @@ pub enum Command {
     StoreAccept,
     #[strum(serialize = "cluster confirm-time")]
     ConfirmTime,
+    #[strum(serialize = "cluster archive-format")]
+    ArchiveFormat,
 }
 
 /// A request to the agent. Its first argument is Ward's name of the key or secret.

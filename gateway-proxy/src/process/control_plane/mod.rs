@@ -3,6 +3,7 @@
 
 mod announce;
 mod apply_config;
+mod archive_format;
 mod reports;
 mod retention_reports;
 mod settings_copy;
@@ -17,10 +18,11 @@ use archive::maintenance::retention::{ClockCheck, RetentionClock};
 use archive::maintenance::{RunningJob, anchor, retention, rewrap, upload};
 use archive::reader::S3Store;
 use archive::tap::{NullTap, TapFactory};
-use archive::writer::{self, ArchiveWriter, UploadSettings};
+use archive::writer::{self, ArchiveWriter, UploadSettings, WriterConfig};
 use common::error::Error;
 use common::ids::DeviceId;
 use common::reason::Reason;
+use envelope::segment::SegmentFormat;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, GatewayRole};
 use net::identity::{Identity, Lineage, Role as SpiffeRole};
@@ -32,6 +34,7 @@ use tokio::sync::{mpsc, watch};
 
 pub(super) use self::apply_config::PreparedConfig;
 use self::apply_config::open_routes;
+use self::archive_format::FormatSource;
 use self::reports::Reports;
 pub(super) use self::reports::SharedStatus;
 use self::retention_reports::HoldSource;
@@ -105,7 +108,7 @@ pub(super) async fn prepare(config: &Config) -> Result<ControlPlane, Error> {
     let reports = Reports::new(config, &client);
     let mut gateway = match &config.role {
         RoleConfig::Edge(_) => prepare_edge(config, &identity, client),
-        RoleConfig::Core(core) => prepare_core(config, core, identity, client)?,
+        RoleConfig::Core(core) => prepare_core(config, core, identity, client).await?,
     };
     let checks = store_checks::state_loop(stores::state(config), gateway.health().clone());
     gateway.spawn_task("state folder", checks);
@@ -410,14 +413,20 @@ fn prepare_edge(config: &Config, identity: &Identity, client: Client) -> Control
     gateway
 }
 
-fn prepare_core(
+async fn prepare_core(
     config: &Config,
     core: &CoreConfig,
     identity: Arc<Identity>,
     client: Client,
 ) -> Result<ControlPlane, Error> {
     let tls = Arc::new(ArcSwap::from_pointee(tunnel_tls(&client)?));
-    let (archive, leases) = start_archive(config, core, &client)?;
+    let formats = FormatSource::new(client.clone(), &config.identity_dir, core.root_hash);
+    let mut settings = core.archive.clone();
+    if let Some(settings) = &mut settings {
+        settings.format = Box::pin(formats.initial(&settings.dir)).await;
+    }
+
+    let (archive, leases) = start_archive(config, settings.clone(), &client)?;
     let capture: Arc<dyn TapFactory> = match &archive {
         Some(archive) => archive.sink(),
         None => Arc::new(NullTap),
@@ -456,12 +465,24 @@ fn prepare_core(
     gateway.renew_own_certificate();
     let following = follow_certificate(gateway.client.clone(), identity, tls);
     gateway.spawn_task("tunnel certificate", following);
+
+    let segments = gateway.archive.as_ref().map(ArchiveWriter::segments);
+    if let (Some(segments), Some(settings)) = (segments, settings) {
+        gateway.health().set_archive_rules(&settings.rules);
+        if settings.format == SegmentFormat::V1 {
+            gateway.spawn_task("archive format", formats.follow(segments));
+        }
+    }
     Ok(gateway)
 }
 
 /// Starts the archive where the configuration asks for one.
-fn start_archive(config: &Config, core: &CoreConfig, client: &Client) -> Result<Archived, Error> {
-    let Some(mut settings) = core.archive.clone() else {
+fn start_archive(
+    config: &Config,
+    settings: Option<WriterConfig>,
+    client: &Client,
+) -> Result<Archived, Error> {
+    let Some(mut settings) = settings else {
         return Ok((None, None));
     };
     settings.state_dir = Some(config.state_dir.clone());

@@ -3,7 +3,9 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
+use archive::reader::{ItemReader, segments_in};
 use collector_api::fact;
+use envelope::segment::{RootHash, SegmentFormat, segment_name};
 use gateway_proxy::admin::{Request, Status};
 use gateway_proxy::admission::SavedStateFile;
 
@@ -218,7 +220,7 @@ fn tls_that_passes_unchanged_has_the_version_of_its_server() {
     }
 }
 
-/// Without a KMS there is no data key.
+/// Without a KMS there is no data key, and the archive has the format that the core remembers.
 #[test]
 #[ignore = "ci: real processes"]
 fn gaps_of_the_archive_are_reported() {
@@ -226,7 +228,7 @@ fn gaps_of_the_archive_are_reported() {
     let collector = site.report("core");
     let dir = site.dir.path().join("archive");
     let archive = format!(
-        "[archive]\nmode = \"on\"\ndir = \"{}\"\n[tunnel]",
+        "[archive]\nmode = \"on\"\nroot_hash = \"sha256\"\ndir = \"{}\"\n[tunnel]",
         dir.display()
     );
     site.edit("core", "[tunnel]", &archive);
@@ -239,7 +241,18 @@ fn gaps_of_the_archive_are_reported() {
         dir.join("running").exists().then_some(())
     });
     drop(core);
+    let newest_format = || {
+        let newest = segment_name(segments_in(&dir).unwrap().pop()?);
+        Some(ItemReader::open(&dir.join(newest)).ok()?.format())
+    };
+    let first = ItemReader::open(&dir.join(segment_name(1))).unwrap();
+    assert_eq!(first.format(), SegmentFormat::V1);
+
+    std::fs::write(site.dir.path().join("core/identity/archive-format"), "2\n").unwrap();
     let _core = start(&site.config("core"), &[]);
+    poll("a segment of format 2", || {
+        newest_format().filter(|it| *it == SegmentFormat::V2(RootHash::Sha256))
+    });
     collector.until("the crash", |reported| {
         reported
             .gaps()

@@ -94,6 +94,7 @@ impl Diagnoser<'_> {
         let diagnosis = reverse::with_other_address(diagnosis, row);
         let diagnosis = self.with_blocked_bridge(diagnosis, row);
         let diagnosis = self.with_missing_backstop(diagnosis, row);
+        let diagnosis = self.with_omitted_payloads(diagnosis, row);
         let Some(edge) = self.box_without_release(row).filter(|_| unserved.is_none()) else {
             return diagnosis;
         };
@@ -134,6 +135,19 @@ impl Diagnoser<'_> {
 
         let advice = "On the box, restart ward-gateway-rules-follow, and check that `tc` works.";
         diagnosis.with_note(&format!("Also, {note}."), advice)
+    }
+
+    /// That is a setting and no fault, so the status stays.
+    fn with_omitted_payloads(&self, diagnosis: Diagnosis, row: &Row) -> Diagnosis {
+        let cores = self.cores.iter().map(|core| &core.gateway);
+        let omitting = cores.filter(|core| core.without_payloads.contains(&row.id));
+        let ids: Vec<_> = omitting.map(|core| &core.id).collect();
+        if ids.is_empty() {
+            return diagnosis;
+        }
+
+        let note = format!("It archives no payloads at {}.", first_of(&ids, 3));
+        diagnosis.with_note(&note, Advice::default())
     }
 
     /// The group of the device's routes, if all its gateways are revoked.
@@ -358,14 +372,17 @@ impl Diagnoser<'_> {
         };
         let has_gap = observed.last_seen_ms < observed.last_archive_gap_ms + ARCHIVE_GAP_RECENT_MS;
         let gateways = self.faulty.iter().map(|it| &it.gateway);
-        let (core, fault) = gateways.filter(|it| is_its_core(&it.id)).find_map(|core| {
-            let is_of_archive = |it: &&String| it.starts_with("ARCHIVE_") || *it == NO_DATA_KEY;
-            let mut faults = core.faults.iter().filter(is_of_archive);
-            Some((
-                core,
-                faults.find(|fault| !is_about_other_keys(core, fault, id))?,
-            ))
-        })?;
+        let archiving = gateways.filter(|it| !it.without_payloads.contains(id));
+        let (core, fault) = archiving
+            .filter(|it| is_its_core(&it.id))
+            .find_map(|core| {
+                let is_of_archive = |it: &&String| it.starts_with("ARCHIVE_") || *it == NO_DATA_KEY;
+                let mut faults = core.faults.iter().filter(is_of_archive);
+                Some((
+                    core,
+                    faults.find(|fault| !is_about_other_keys(core, fault, id))?,
+                ))
+            })?;
         let is_affected = has_gap || core.disabled_keys.contains(id);
         let core = &core.id;
         let mut advice = format!("Check what {core} says (ward gateway status, on its host)");

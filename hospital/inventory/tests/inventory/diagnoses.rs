@@ -5,7 +5,7 @@ use collector_api::v1;
 use common::time::DAY_MS;
 use inventory::testing::{NOW_MS, Site, conversation, refusal};
 use inventory::{AdviceStep, Cause, DeviceTask, Diagnosis, Observed, Protection, Snapshot, State};
-use kms_client::model::{ContainLevel, DeviceState};
+use kms_client::model::{ContainLevel, DeviceState, GatewayRole};
 use strum::IntoEnumIterator;
 
 /// `ct-2`, with a route and traffic.
@@ -423,6 +423,28 @@ fn a_device_that_gets_through_without_a_data_key_is_not_archived() {
         let found = diagnose(&site, &[]);
         assert_eq!(found.cause, cause);
         assert!(found.advice.to_string().contains(advice), "{found:?}");
+    }
+}
+
+#[test]
+fn a_device_without_payloads_says_so_and_is_spared_the_faults_of_the_archive() {
+    for (omitted, cause) in [("ct-2", Cause::None), ("ct-3", Cause::NotArchived)] {
+        let mut site = site();
+        site.declared.gateways.push(inventory::Gateway {
+            id: "core-9".to_owned(),
+            role: GatewayRole::Core,
+            faults: vec!["ARCHIVE_STALLED".to_owned()],
+            without_payloads: [omitted.to_owned()].into(),
+            ..inventory::Gateway::default()
+        });
+        let device = &mut site.observed.devices[0];
+        device.conversations[0].core = "core-9".to_owned();
+        device.last_archive_gap_ms = NOW_MS;
+
+        let found = diagnose(&site, &[]);
+        assert_eq!(found.cause, cause, "{found:?}");
+        let has_note = found.why.contains("archives no payloads at core-9");
+        assert_eq!(has_note, omitted == "ct-2", "{found:?}");
     }
 }
 

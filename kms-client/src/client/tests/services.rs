@@ -263,6 +263,13 @@ impl ClusterAdminService for Shared {
         Err(Status::unimplemented("not in the tests"))
     }
 
+    async fn set_archive_format(
+        &self,
+        _: Request<admin::SetArchiveFormatRequest>,
+    ) -> Result<Response<admin::SetArchiveFormatResponse>, Status> {
+        Err(Status::unimplemented("not in the tests"))
+    }
+
     /// The third leads afterwards. What is noted as the intent is whose leadership was to move.
     async fn transfer_leadership(
         &self,

@@ -157,6 +157,8 @@ actions! {
     RewrapDataKeys, Other;
     /// Records how far the ledger of a gateway's archive goes.
     AnchorArchive, Other;
+    /// Has core gateways write a newer segment format.
+    SetArchiveFormat, Change;
     /// Lists the seals, and the progress of a rotation.
     ReadSeals, Other;
     AddSeal, Change;

@@ -48,8 +48,9 @@ pub use record_path::RecordPath;
 pub use record_path::sealed_type;
 pub use records::approvals::{APPROVAL_TTL_MS, ApprovalId, ApprovalRecord, Approver, Operators};
 pub use records::archives::{
-    ARCHIVES_MAX, AnchoredArchive, AnchoredArchives, ArchiveReport, CensusRange, KeyCensus,
-    REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress, RewrapRecord, RewrapState,
+    ARCHIVE_FORMAT_SERIES, ARCHIVES_MAX, AnchoredArchive, AnchoredArchives, ArchiveReport,
+    CensusRange, KeyCensus, REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress, RewrapRecord,
+    RewrapState,
 };
 pub use records::audit::{Anchor, AuditAnchors, AuditKey};
 pub use records::authorities::{
@@ -135,6 +136,9 @@ pub const FORMAT_ACCOUNTS: u32 = 13;
 
 /// The version from which programs report which certificates they have stored.
 pub const FORMAT_STORED_CERTIFICATES: u32 = 13;
+
+/// The version from which a new cluster's archives have series.
+pub const FORMAT_SERIES: u32 = 13;
 
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;

@@ -2,6 +2,7 @@
 
 mod address_conflicts;
 pub(crate) mod announce_gateway;
+pub(crate) mod archive_format;
 mod assess;
 mod certificates;
 pub(crate) mod fitness;

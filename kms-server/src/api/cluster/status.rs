@@ -53,20 +53,7 @@ pub(crate) async fn status(
         status.gateways.retain(|it| !is_other(&it.gateway_id));
     });
     if call.caller.role != Role::Operator {
-        // They name keys, legal holds, seals and files.
-        (status.seal_status, status.generation_status) = (None, None);
-        status.lacks_automatic_seal = None;
-        for node in &mut status.nodes {
-            node.postponed.clear();
-            node.seal_trials.clear();
-            node.generation_status = None;
-            node.data_folder = None;
-            if let Some(fault) = &mut node.audit_log_fault {
-                let remedy = "run `ward store list` on its host";
-                *fault = Status::bad("its audit log has a fault", remedy).into();
-            }
-            node.backup_status = None;
-        }
+        redact(&mut status);
     } else if request.with_security && knows_policies {
         status.security = Some(security::review(call, &status.nodes).await);
     }
@@ -74,6 +61,29 @@ pub(crate) async fn status(
         backups::unsaved::name_keys(call, backups).await;
     }
     Ok(status)
+}
+
+/// Removes what only operators may see: it names keys, devices, legal holds, seals and files.
+fn redact(status: &mut GetClusterStatusResponse) {
+    (status.seal_status, status.generation_status) = (None, None);
+    status.lacks_automatic_seal = None;
+
+    for node in &mut status.nodes {
+        node.postponed.clear();
+        node.seal_trials.clear();
+        node.generation_status = None;
+        node.data_folder = None;
+        if let Some(fault) = &mut node.audit_log_fault {
+            let remedy = "run `ward store list` on its host";
+            *fault = Status::bad("its audit log has a fault", remedy).into();
+        }
+        node.backup_status = None;
+    }
+
+    let gateways = status.gateways.iter_mut();
+    for condition in gateways.filter_map(|it| it.health.as_mut()?.condition.as_mut()) {
+        condition.devices_without_payloads.clear();
+    }
 }
 
 /// The members' addresses, at a cost that does not grow with the number of gateways.
@@ -99,6 +109,7 @@ fn addresses(node: &NodeContext) -> GetClusterStatusResponse {
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
         leader_contact: Some(leader_contact(node)),
+        archive_format: node.replica.read(Index::archive_format),
         ..GetClusterStatusResponse::default()
     }
 }
@@ -151,6 +162,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         served_by: node.id.0,
         health: Some(health),
         format_version: node.replica.format_version(),
+        archive_format: node.replica.read(Index::archive_format),
         generation: node.generation().number(),
         confirmed_time_ms: documents::confirmed_time_ms(node),
         manual_seal: node.replica.read(|index| {

@@ -50,6 +50,7 @@ pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
         (None, "ward.admin.v1.DeviceAdminService") => device(row),
         (None, "ward.admin.v1.QuotaAdminService") => quota(row),
         (None, "ward.admin.v1.ApprovalAdminService") => approval(row),
+        (None, "ward.admin.v1.ClusterAdminService") => cluster(row),
         (None, "ward.peer.v1.PeerService" | "ward.peer.v1.KeyPeerService") => Vec::new(),
         (None, service) if recovery::SERVICES.iter().any(|it| service.contains(it)) => {
             recovery::request(method(row.path)).unwrap_or_else(|| unknown(row))
@@ -411,6 +412,27 @@ fn approval(row: &Row) -> Vec<u8> {
     }
 }
 
+fn cluster(row: &Row) -> Vec<u8> {
+    match method(row.path) {
+        "RemoveNode" => admin::RemoveNodeRequest {
+            node_id: 99,
+            write: None,
+        }
+        .encode_to_vec(),
+        "TransferLeadership" => admin::TransferLeadershipRequest {
+            node_id: 99,
+            from_node_id: 0,
+        }
+        .encode_to_vec(),
+        "SetArchiveFormat" => admin::SetArchiveFormatRequest {
+            format: 2,
+            write: None,
+        }
+        .encode_to_vec(),
+        _ => unknown(row),
+    }
+}
+
 fn administration(row: &Row) -> Vec<u8> {
     match method(row.path) {
         "RevokeGateway" | "ConfirmGatewayOff" => {
@@ -426,16 +448,6 @@ fn administration(row: &Row) -> Vec<u8> {
             id: "mallory".into(),
             ttl_ms: 60_000,
             ..Default::default()
-        }
-        .encode_to_vec(),
-        "RemoveNode" => admin::RemoveNodeRequest {
-            node_id: 99,
-            write: None,
-        }
-        .encode_to_vec(),
-        "TransferLeadership" => admin::TransferLeadershipRequest {
-            node_id: 99,
-            from_node_id: 0,
         }
         .encode_to_vec(),
         "PutPolicy" if row.variant == "plain" => admin::PutPolicyRequest {

@@ -1,5 +1,6 @@
 //! `ward cluster …`.
 
+pub(crate) mod archive_format;
 pub(crate) mod backups;
 pub(crate) mod confirm_time;
 mod disks;
@@ -27,6 +28,12 @@ pub(crate) enum ClusterVerb {
     ///
     /// Asks for confirmation at a terminal.
     ConfirmTime(confirm_time::ConfirmTimeArguments),
+    /// Show the format in which core gateways archive, or switch to format 2.
+    ///
+    /// Format 2 takes less space, and stores devices with different retention apart. Programs
+    /// before 0.4.0 cannot read it, and the switch cannot be undone. Asks for confirmation at a
+    /// terminal.
+    ArchiveFormat(archive_format::ArchiveFormatArguments),
     /// Revoke a gateway that is lost, stolen or taken out of use. Orders wait for it until its last
     /// lease and the offline allowances have expired.
     ///

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use common::error::Error;
-use common::text::counted;
+use common::text::{counted, first_of};
 use gateway_proxy::admin::{
     self, AdminResponse, Fault, MemoryState, ReportingStatus, Request, RoutesState, Status,
 };
@@ -245,6 +245,7 @@ impl Output for StatusView {
         );
         text += &disk_lines("", &self.now.disks);
         text += &group_lines(&self.now);
+        text += &payloads_line(&self.now.devices_without_payloads);
         if *plain_flows > 0 {
             text += &format!("PLAIN TEXT: {plain_flows} flows bypass the cores, under an order\n");
         }
@@ -281,6 +282,13 @@ fn group_lines(status: &Status) -> String {
     let group = status.group.iter().map(|name| format!("group: {name}\n"));
     let floating = status.floating.iter().map(|it| it.line() + "\n");
     group.chain(floating).collect()
+}
+
+fn payloads_line(devices: &[String]) -> String {
+    if devices.is_empty() {
+        return String::new();
+    }
+    format!("archives no payloads of: {}\n", first_of(devices, 10))
 }
 
 /// How the reports to the collector are doing.

@@ -151,7 +151,7 @@ fn command_weight(command: Command) -> usize {
         Command::BackupRestore | Command::SecretErase | Command::StoreAccept => 2,
         Command::KeyAdd | Command::KeyEdit | Command::ArchiveRelease => 1,
         Command::SecretAdd | Command::SecretConfirm | Command::SecretEdit => 1,
-        Command::BackupSave | Command::BackupRemove => 1,
+        Command::BackupSave | Command::BackupRemove | Command::ArchiveFormat => 1,
     }
 }
 

@@ -83,6 +83,7 @@ impl<'a> Arguments<'a> {
 
             Command::ArchiveHold => self.hold(false),
             Command::ArchiveRelease => self.hold(true),
+            Command::ArchiveFormat => Some("2".to_owned()),
             Command::BackupSave | Command::BackupRestore => Some(String::new()),
             Command::BackupRemove => self.one_of(["oldest", "newest"]),
             Command::StoreAccept => self.one_of(&model.hosts.unmounted),

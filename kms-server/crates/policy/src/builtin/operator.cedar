@@ -215,6 +215,13 @@ permit (
   resource
 );
 
+@id("ward:operator-sets-the-archive-format")
+permit (
+  principal in Ward::Role::"administrator",
+  action == Ward::Action::"SetArchiveFormat",
+  resource
+);
+
 @id("ward:operator-manages-seals")
 permit (
   principal in Ward::Role::"administrator",

@@ -220,7 +220,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::DocumentBytes | RecordId::Secret(_) | RecordId::SecretValue(..)
         | RecordId::SecretDetails(_) | RecordId::HiddenVersion(..) | RecordId::SecretErasure
         | RecordId::SecretBytes | RecordId::LatestDate | RecordId::VersionFloor
-        | RecordId::LoginProvider | RecordId::PersonLink(_)
+        | RecordId::LoginProvider | RecordId::PersonLink(_) | RecordId::ArchiveFormat
         | RecordId::StoredCertificates(..) | RecordId::CancelledSteps
         | RecordId::Authorities | RecordId::NextAuthority | RecordId::Renewals(..)
         | RecordId::RouteReport(_) | RecordId::TokenRoles(_) | RecordId::ReverseRoute(_) => None,

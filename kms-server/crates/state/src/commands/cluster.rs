@@ -1,4 +1,4 @@
-//! The cluster itself: its beginning, its format, and the removal of nodes.
+//! The cluster itself: its beginning, its formats, and the removal of nodes.
 
 use envelope::id::ClusterId;
 use serde::{Deserialize, Serialize};
@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use super::{PutPolicy, sealed};
 use crate::context::ApplyContext;
 use crate::{
-    ClusterRecord, DepartedNode, FORMAT_BACKUPS, IdentityKey, IdentityRecord, IdentityState,
-    NodeId, NodeRecord, Outcome, Record, RecordId, RecordPath, Refusal, Role, SealWrap, SpkiHash,
+    ARCHIVE_FORMAT_SERIES, ClusterRecord, DepartedNode, FORMAT_BACKUPS, FORMAT_SERIES, IdentityKey,
+    IdentityRecord, IdentityState, NodeId, NodeRecord, Outcome, Record, RecordId, RecordPath,
+    Refusal, Role, SealWrap, SpkiHash,
 };
 
 /// Everything a new cluster starts from.
@@ -88,6 +89,12 @@ impl Genesis {
         for policy in &self.policies {
             policy.apply(context)?;
         }
+
+        // Only a new cluster is known to have no applications that read with an earlier release.
+        if self.format_version >= FORMAT_SERIES {
+            let format = Record::ArchiveFormat(ARCHIVE_FORMAT_SERIES);
+            context.writes.put(RecordId::ArchiveFormat, format);
+        }
         Ok(Outcome::Begun)
     }
 }
@@ -126,6 +133,23 @@ impl RaiseFormat {
         let record = Record::Cluster(Box::new(cluster));
         context.writes.put(RecordId::Cluster, record);
         Ok(Outcome::FormatRaised)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetArchiveFormat {
+    pub format: u32,
+}
+
+impl SetArchiveFormat {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        if self.format < context.index.archive_format() {
+            return Err(Refusal::Conflict);
+        }
+
+        let format = Record::ArchiveFormat(self.format);
+        context.writes.put(RecordId::ArchiveFormat, format);
+        Ok(Outcome::Stored)
     }
 }
 

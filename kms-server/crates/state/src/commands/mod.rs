@@ -73,7 +73,7 @@ pub use authorities::{AuthorityChange, CancelRotation, ChangeAuthority};
 pub use backups::ChangeBackups;
 #[cfg(feature = "rehearse-upgrade")]
 pub use cluster::Rehearsal;
-pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode};
+pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode, SetArchiveFormat};
 pub use containment::SERVICES_MAX;
 pub use containment::{
     AcknowledgeContainment, OrderContainment, SetOfflineAllowance, SettleContainment,
@@ -326,9 +326,11 @@ commands! {
     /// Sets the authority's rotation back by one stage.
     83 cancel_rotation: CancelRotation(CancelRotation), 13, waits,
         |_, index| index.authority_steps();
+    /// Raises the segment format that core gateways write.
+    84 set_archive_format: SetArchiveFormat(SetArchiveFormat), 13, waits, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    84 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    85 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {

@@ -10,6 +10,14 @@ use crate::{
 };
 
 impl Index {
+    /// The segment format that core gateways are to write.
+    pub fn archive_format(&self) -> u32 {
+        match self.get(&RecordId::ArchiveFormat) {
+            Some(Record::ArchiveFormat(format)) => *format,
+            Some(_) | None => 1,
+        }
+    }
+
     /// The last job of a key.
     pub fn rewrap(&self, key_id: &KeyId) -> Option<&RewrapRecord> {
         let Record::Rewrap(found) = self.get(&RecordId::Rewrap(*key_id))? else {

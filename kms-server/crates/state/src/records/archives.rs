@@ -27,6 +27,9 @@ pub struct AnchoredArchive {
 /// Archives that a gateway can have in its life: it begins one when its disk is lost.
 pub const ARCHIVES_MAX: usize = 16;
 
+/// The segment format with runs and series (ADR 0099).
+pub const ARCHIVE_FORMAT_SERIES: u32 = 2;
+
 /// How many data keys are wrapped under these versions of a key. If a key has very many versions,
 /// the newest are reported together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -207,6 +207,8 @@ pub enum RecordId {
     StoredCertificates(Role, String),
     /// The steps of the authority's rotations that a cancellation has followed.
     CancelledSteps,
+    /// The segment format that core gateways write; none while it is the first.
+    ArchiveFormat,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -332,6 +334,7 @@ pub enum Record {
     PersonLink(Box<logins::PersonLink>),
     StoredCertificates(Vec<authorities::StoredCertificate>),
     CancelledSteps(Vec<u64>),
+    ArchiveFormat(u32),
 }
 
 impl RecordId {
@@ -396,7 +399,7 @@ macro_rules! sealed_field {
             | Record::Binding(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)
-            | Record::Authorities(_) | Record::Renewals(_)
+            | Record::Authorities(_) | Record::Renewals(_) | Record::ArchiveFormat(_)
             | Record::SecretDetails(_) | Record::HiddenVersion(_) | Record::SecretErasure(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
             | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,

@@ -72,7 +72,7 @@ impl Model {
             Command::ArchiveHold => self.held.extend([key_of(name)]),
             Command::ArchiveRelease => self.held.retain(|key| *key != key_of(name)),
             Command::BackupSave => self.saved = kms.clone(),
-            Command::BackupRemove => {}
+            Command::BackupRemove | Command::ArchiveFormat => {}
             Command::BackupRestore => self.restore(),
             Command::StoreAccept => self.accept(step.parsed(0)),
             Command::ConfirmTime => self.confirmed_day = self.today,

@@ -91,6 +91,7 @@ impl World {
             | Command::SecretErase
             | Command::ArchiveHold
             | Command::ArchiveRelease
+            | Command::ArchiveFormat
             | Command::ConfirmTime => self.run(&step.to_string()),
         };
 
