@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use archive::reader::{DELETIONS, Index, LEDGER, SegmentReader, Step};
-use envelope::segment::{Deletion, Entry, append, index_name, segment_name};
+use archive::reader::{DELETIONS, Index, ItemReader, LEDGER, Step};
+use envelope::segment::{Deletion, Entry, Item, index_name, segment_name};
 use serde_json::{Value, json};
 
 use crate::archive::{listed, message, send_messages};
@@ -71,12 +71,11 @@ fn copy(stack: &Stack, name: &str) -> PathBuf {
 /// Removes the messages from a segment, leaving every checksum valid.
 fn shorten(dir: &Path, sequence: u64) {
     let path = dir.join(segment_name(sequence));
-    let mut reader = SegmentReader::open(&path).unwrap();
-    let mut bytes = reader.header().encode().to_vec();
+    let mut reader = ItemReader::open(&path).unwrap();
+    let mut bytes = reader.header().encode_as(reader.format()).to_vec();
     while let Step::Entry(_) = reader.step().unwrap() {
-        let entry = reader.entry();
-        if matches!(entry, Entry::Mark(_)) {
-            append(&mut bytes, &entry);
+        if matches!(reader.item(), Item::Entry(Entry::Mark(_))) {
+            bytes.extend_from_slice(reader.entry_bytes());
         }
     }
     std::fs::write(path, bytes).unwrap();

@@ -5,7 +5,9 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
+use archive::reader::ItemReader;
 use common::reason::Reason;
+use envelope::segment::{RootHash, SegmentFormat, segment_name};
 use serde_json::{Value, json};
 
 use crate::harness::{Stack, WARD, files_below, free_address, refused, skip, succeeded, wait_for};
@@ -91,6 +93,7 @@ fn both_directions_of_two_routes_are_archived() {
         );
     }
     refuses_and_verifies(&stack);
+    has_format_2_from_the_start(&stack);
 
     stack.stop();
     let stopped = listed(&stack).len();
@@ -140,6 +143,18 @@ fn refuses_and_verifies(stack: &Stack) {
     let unknown = "00000000000000000000000000000000";
     let reason = stack.reason(&["archive", "get", unknown]);
     assert_eq!(reason, "OBJECT_NOT_FOUND");
+}
+
+fn has_format_2_from_the_start(stack: &Stack) {
+    let first = stack.dir().join("core/archive").join(segment_name(1));
+    let format = ItemReader::open(&first).unwrap().format();
+    assert_eq!(format, SegmentFormat::V2(RootHash::fastest()));
+
+    let back = stack.ward(&["cluster", "archive-format", "1"]);
+    assert_refused(&back, "INVALID_ARGUMENT", "never back");
+    let unchanged = json!({"archive_format": 2, "changed": false});
+    assert_eq!(stack.json(&["cluster", "archive-format"]), unchanged);
+    assert_eq!(stack.json(&["cluster", "archive-format", "2"]), unchanged);
 }
 
 fn verify_without_kms(stack: &Stack) {
@@ -254,7 +269,7 @@ fn objects_begun_a_second_after_a_rotation_use_the_new_version() {
     let hl7 = Server::hl7();
     let monitor = free_address();
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);
-    let stack = Stack::up(&["--nodes", "1", "--route", &route]);
+    let mut stack = Stack::up(&["--nodes", "1", "--route", &route]);
     let mut device = TcpStream::connect(monitor).unwrap();
     let mut exchange = |number| {
         device.write_all(&message(number)).unwrap();
@@ -286,6 +301,38 @@ fn objects_begun_a_second_after_a_rotation_use_the_new_version() {
         "all versions open"
     );
     a_restore_names_the_rotation_and_its_objects_as_lost(&stack);
+
+    drop(device);
+    a_device_without_payloads_is_named_and_adds_no_object(&mut stack, monitor);
+}
+
+fn a_device_without_payloads_is_named_and_adds_no_object(stack: &mut Stack, monitor: SocketAddr) {
+    stack.stop();
+    let objects = listed(stack).len();
+    let config = stack.dir().join("core/gateway.toml");
+    let settings = std::fs::read_to_string(&config).unwrap();
+    let rule = "\n[[archive.device]]\nid = \"mon-1\"\npayloads = false\n";
+    std::fs::write(&config, settings + rule).unwrap();
+    stack.start();
+    send_messages(monitor, &[message(4)]);
+
+    let commands: [&[&str]; 4] = [
+        &["gateway", "status", "--config", config.to_str().unwrap()],
+        &["device", "show", "mon-1"],
+        &["device", "diagnose", "mon-1"],
+        &["archive", "list", "--device", "mon-1"],
+    ];
+    for command in commands {
+        wait_for(&command.join(" "), || {
+            let output = stack.ward(command);
+            let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+            printed.contains("archives no payloads").then_some(())
+        });
+    }
+    assert_eq!(stack.json(&["archive", "verify"])["sound"], true);
+
+    stack.stop();
+    assert_eq!(listed(stack).len(), objects);
 }
 
 fn a_restore_names_the_rotation_and_its_objects_as_lost(stack: &Stack) {
@@ -302,6 +349,8 @@ fn a_restore_names_the_rotation_and_its_objects_as_lost(stack: &Stack) {
     assert_prints(restored, &["undid 1 change", "RotateKey device/mon-1"]);
     new.start(101, Path::new(WARD));
     new.until_healthy(1, 0);
+    let format = new.json(&["cluster", "archive-format"]);
+    assert_eq!(format["archive_format"], 2, "the backup has it");
     let verified = new.ward(&["--archive-dir", &archive, "archive", "verify"]);
     assert_refused(&verified, "KEY_NOT_FOUND", "no damage was found");
     let report = String::from_utf8_lossy(&verified.stdout);

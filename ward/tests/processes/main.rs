@@ -68,6 +68,7 @@ mod readers;
 mod readiness;
 mod refusals;
 mod released;
+mod released_readers;
 mod replace;
 mod replaced_edge;
 mod replay;

@@ -3,9 +3,8 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use archive::reader::{Archive, Direction, Filter, GapInfo, ObjectInfo, Query};
+use archive::reader::{Archive, Direction, Filter, GapInfo, Query};
 use envelope::segment::GapCause;
-use futures::{StreamExt, stream};
 use kms_client::Client;
 
 use super::devices::Sent;
@@ -42,13 +41,21 @@ impl Archived {
     /// When something cannot be read.
     pub(super) async fn read(folder: &Path, client: &Client) -> Self {
         let archive = Archive::open(folder).expect("the archive");
-        let objects = archive.list(Filter::default()).expect("the archive");
-        let objects = objects.map(|object| object.expect("a sound archive"));
-        let complete = objects.filter(|it| it.complete && it.direction == Direction::ToService);
-        let opened = stream::iter(complete).map(|object| open(&archive, client, object));
+        let mut opener = archive.opener(client);
+        let mut complete = HashSet::new();
+        for object in archive.list(Filter::default()).expect("the archive") {
+            let object = object.expect("a sound archive");
+            if object.complete && object.direction == Direction::ToService {
+                let mut bytes = Vec::new();
+                let opened = opener.open(&object, &mut bytes).await;
+                opened.expect("the object opens");
+                complete.insert(bytes);
+            }
+        }
+
         let gaps = archive.gaps().expect("the archive");
         Self {
-            complete: opened.buffer_unordered(OBJECTS_AT_ONCE).collect().await,
+            complete,
             gaps: gaps
                 .map(|gap| Missing::from(gap.expect("a sound archive")))
                 .collect(),
@@ -112,15 +119,6 @@ pub(super) fn messages_since(folder: &Path, from_ms: u64) -> usize {
     objects.filter(|object| object.complete).count()
 }
 
-async fn open(archive: &Archive, client: &Client, object: ObjectInfo) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let got = archive.get(object.object_id, client, &mut bytes).await;
-    got.expect("the object opens");
-    bytes
-}
-
 /// A device's bytes wait up to 5 s for a data key while others are archived, and the gap begins
 /// with them. A gateway that serves again has recorded its gaps sooner.
 const AROUND_MS: u64 = 10_000;
-/// The KMS writes one audit record for many concurrent requests.
-const OBJECTS_AT_ONCE: usize = 32;

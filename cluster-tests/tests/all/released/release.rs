@@ -95,6 +95,8 @@ impl Release {
         for key in ["later-a", "later-b"] {
             assert_eq!(tool.json(&["key", "describe", key])["state"], "enabled");
         }
+        let format = tool.json(&["cluster", "archive-format"]);
+        assert_eq!(format["archive_format"], 1, "a restore does not switch");
 
         let mut decrypt = tool.command();
         decrypt.args(["decrypt", "--context", "purpose=test"]);

@@ -1,12 +1,16 @@
 //! A released data directory opens: this version starts on it, every key still works, and every
-//! archived object is read. Its certificates are long over, which must not matter.
+//! archived object is read, also after the switch to archive format 2. Its certificates are long
+//! over, which must not matter.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use archive::reader::{ItemReader, segments_in};
 use cluster_tests::peers::hl7::{AckServer, exchange, message};
+use cluster_tests::process::wait;
 use cluster_tests::stack::{Plan, Stack};
+use envelope::segment::{RootHash, SegmentFormat, segment_name};
 
 use crate::released::{WARD, file};
 
@@ -21,13 +25,24 @@ fn a_released_directory_is_served() {
     let stack = plan.start();
     keys_work(&stack);
 
-    let before = stack.objects();
-    assert_eq!(before.len(), OBJECTS);
-    exchange(monitor, &message("9", "4711")).expect("an acknowledgement");
-    let objects = cluster_tests::process::wait::until("two more objects", || {
-        let objects = stack.objects();
-        (objects.len() == before.len() + 2).then_some(objects)
-    });
+    let send = |expected: usize| {
+        exchange(monitor, &message("9", "4711")).expect("an acknowledgement");
+        wait::until("two more objects", || {
+            let objects = stack.objects();
+            (objects.len() == expected).then_some(objects)
+        })
+    };
+    assert_eq!(stack.objects().len(), OBJECTS);
+    send(OBJECTS + 2);
+    assert_eq!(newest_format(&stack), SegmentFormat::V1);
+
+    switch_format(&stack);
+    let objects = send(OBJECTS + 4);
+    assert_eq!(
+        newest_format(&stack),
+        SegmentFormat::V2(RootHash::fastest())
+    );
+
     for object in objects {
         let id = object["object_id"].as_str().expect("an id");
         let bytes = succeeded(&stack, &["archive", "get", id], b"");
@@ -40,6 +55,32 @@ fn a_released_directory_is_served() {
 
 /// How many objects the release archived.
 const OBJECTS: usize = 28;
+
+fn newest_format(stack: &Stack) -> SegmentFormat {
+    let dir = stack.dir().join("core/archive");
+    let newest = segments_in(&dir).expect("the archive").pop();
+    let path = dir.join(segment_name(newest.expect("a segment")));
+    ItemReader::open(&path).expect("a segment").format()
+}
+
+fn switch_format(stack: &Stack) {
+    let switched = wait::until("the state format that allows the switch", || {
+        let output = stack.ward(&["cluster", "archive-format", "2"]);
+        output.status.success().then_some(output)
+    });
+    let warning = String::from_utf8_lossy(&switched.stderr);
+    assert!(warning.contains("cannot be undone"), "{warning}");
+
+    let records = succeeded(
+        stack,
+        &["audit", "tail", "--action", "SetArchiveFormat"],
+        b"",
+    );
+    assert!(String::from_utf8_lossy(&records).contains("allowed"));
+
+    let marker = stack.dir().join("core/identity/archive-format");
+    wait::until("the core has switched", || marker.exists().then_some(()));
+}
 
 fn keys_work(stack: &Stack) {
     for name in [
