@@ -110,6 +110,7 @@ impl Backpressure {
     /// Why payloads of this device cannot be archived now, and whether that blocks its flows.
     pub fn lack(&self, device: &DeviceId) -> Option<(Lack, bool)> {
         let lack = match () {
+            () if self.omits_payloads(device.as_str()) => return None,
             () if self.is_late() => Lack::Disk,
             () if self.is_full(device.as_str()) => Lack::Space,
             () if self.keyless.load().contains(device.as_str()) => Lack::DataKey,
@@ -146,7 +147,12 @@ impl Backpressure {
 
     /// Whether flows of this device are blocked rather than lose anything.
     pub(super) fn blocks(&self, device: &str) -> bool {
-        self.rules.of(device).fail_mode == FailMode::Stop || self.is_durable(device)
+        let rule = self.rules.of(device);
+        (rule.fail_mode == FailMode::Stop || rule.durable) && !rule.omits_payloads
+    }
+
+    pub(super) fn omits_payloads(&self, device: &str) -> bool {
+        self.rules.of(device).omits_payloads
     }
 
     /// Whether replies to this device wait for the commit of its requests.

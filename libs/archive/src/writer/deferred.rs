@@ -53,8 +53,9 @@ impl DeferredEvents {
                 piece.device_backlog_bytes() >= DEFERRED_BACKLOG_BYTES
                     || (overtakes && age > DEFERRED_AGE_MAX)
             }
-            Event::Flush(_) | Event::EndSegment => overtakes,
+            Event::Flush(_) | Event::Segments(_) => overtakes,
             Event::Opened { .. }
+            | Event::Omitted { .. }
             | Event::Ended { .. }
             | Event::Closed { .. }
             | Event::Commit(_) => false,
@@ -94,9 +95,10 @@ fn sources(event: &Event) -> impl Iterator<Item = Source> + use<> {
     let (flow, device) = match event {
         Event::Piece(piece) => (Some(piece.flow), Some(piece.device_key())),
         Event::Opened { info, .. } => (Some(info.flow), None),
+        Event::Omitted { bytes, .. } => (Some(bytes.flow), None),
         Event::Ended { flow, .. } | Event::Closed { flow, .. } => (Some(*flow), None),
         Event::Commit(request) => (Some(request.flow), None),
-        Event::Flush(_) | Event::EndSegment => (None, None),
+        Event::Flush(_) | Event::Segments(_) => (None, None),
     };
     let sources = [flow.map(Source::Flow), device.map(Source::Device)];
     sources.into_iter().flatten()
@@ -165,7 +167,10 @@ mod tests {
                 Event::Commit(request) => name("commit", request.flow),
                 Event::Ended { flow, .. } => name("end", flow),
                 Event::Flush(_) => "flush".to_owned(),
-                Event::Opened { .. } | Event::Closed { .. } | Event::EndSegment => unreachable!(),
+                Event::Opened { .. }
+                | Event::Omitted { .. }
+                | Event::Closed { .. }
+                | Event::Segments(_) => unreachable!(),
             });
             names.collect::<Vec<_>>().join(", ")
         }

@@ -8,40 +8,44 @@
 //! ```
 
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use std::{fs, io};
 
 use arc_swap::ArcSwapOption;
-use common::known_store::{KnownStore, StoreFault, unless_absent};
+use common::known_store::{StoreFault, unless_absent};
+use envelope::segment::Series;
 use sys::file::Lock;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use super::gap_log::GapListener;
 use super::limits::{DESTINATION_CHECK_INTERVAL, SPOOL_SEGMENT_BYTES};
-use super::segment::{OpenFlows, SegmentWriter};
-use super::segments::{FirstOpenSegment, LOCK};
+use super::open_segments::SharedOpenSegments;
+use super::segment::{OpenFlows, OutputFolder, SegmentWriter};
+use super::segments::LOCK;
 use super::spool::{Spool, spool_dir};
+use super::writers::{NewestSegments, SeriesWriters};
 use super::{WriterConfig, hold_copy, recovery, unclean_stop};
-use crate::reader::segments_in;
+use crate::reader::{note_series, segments_in};
 
 /// Owned by the archive's thread.
 pub(super) struct Destination {
-    dir: PathBuf,
-    segment_bytes: u64,
-    known: Option<KnownStore>,
+    settings: WriterConfig,
     spool: Spool,
     is_spooling: bool,
     is_spool_full: bool,
     archive: Option<LockedArchive>,
     /// The name of the archive that the maintenance jobs have in memory.
     maintained: Option<ArchiveName>,
-    /// While the spool is being moved: the archive's last segment.
-    moved_to: Option<u64>,
+    /// While the spool is being moved: the archive's last segments.
+    moved_to: Option<NewestSegments>,
+    /// How many series are known to be in the archive's list of them.
+    noted_series: usize,
     next_check: Instant,
     on_gap: GapListener,
-    pub(super) open_from: FirstOpenSegment,
+    pub(super) open: SharedOpenSegments,
     /// Why the archive is not written, with what to do.
     pub(super) fault: Arc<ArcSwapOption<String>>,
     /// Whether the archive is back, and only lacks the space for the spool.
@@ -63,23 +67,22 @@ struct ArchiveName {
 
 impl Destination {
     pub(super) fn new(settings: &WriterConfig, on_gap: GapListener) -> Self {
-        let known = settings.known.clone();
-        let home = known.as_ref().map_or(&settings.dir, |known| &known.home);
+        let known = settings.known.as_ref();
+        let home = known.map_or(&settings.dir, |known| &known.home);
         Self {
-            dir: settings.dir.clone(),
-            segment_bytes: settings.segment_bytes,
+            settings: settings.clone(),
             spool: Spool {
                 dir: spool_dir(home),
             },
-            known,
             is_spooling: false,
             is_spool_full: false,
             archive: None,
             maintained: None,
             moved_to: None,
+            noted_series: 0,
             next_check: sys::clock::monotonic(),
             on_gap,
-            open_from: FirstOpenSegment::default(),
+            open: SharedOpenSegments::default(),
             fault: Arc::default(),
             awaits_space: Arc::default(),
         }
@@ -98,7 +101,7 @@ impl Destination {
             Ok(_) if self.is_spooling => self.report(MOVING),
             Ok(id) => {
                 self.fault.store(None);
-                sys::file::create_dirs(&self.dir, 0o700)?;
+                sys::file::create_dirs(&self.settings.dir, 0o700)?;
                 self.maintained = Some(self.lock(id)?);
             }
         }
@@ -110,28 +113,53 @@ impl Destination {
         if self.is_spooling {
             &self.spool.dir
         } else {
-            &self.dir
+            &self.settings.dir
         }
     }
 
-    /// Makes a writer without an open segment continue in that folder.
-    pub(super) fn direct(&self, writer: &mut SegmentWriter, next_sequence: u64) {
-        if self.is_spooling {
-            writer.continue_in(self.dir(), next_sequence, SPOOL_SEGMENT_BYTES);
+    pub(super) fn is_spooling(&self) -> bool {
+        self.is_spooling
+    }
+
+    /// That folder, as the writers need it.
+    pub(super) fn folder(&self) -> OutputFolder {
+        let (segment_bytes, open) = if self.is_spooling {
             // The maintenance jobs do not work on the spool.
-            writer.publish_open_from(FirstOpenSegment::default());
+            (SPOOL_SEGMENT_BYTES, SharedOpenSegments::default())
         } else {
-            writer.continue_in(self.dir(), next_sequence, self.segment_bytes);
-            writer.publish_open_from(self.open_from.clone());
+            (self.settings.segment_bytes, self.open.clone())
+        };
+        OutputFolder {
+            dir: self.dir().to_owned(),
+            segment_bytes,
+            open,
+        }
+    }
+
+    /// Adds new series to the archive's list, by which the gateway notices the loss of one. A
+    /// failure stops nothing, and the next call tries again.
+    pub(super) fn note_series(&mut self, writers: &SeriesWriters) {
+        let count = writers.further_series().count();
+        if self.is_spooling || count == self.noted_series || self.is_replaced() {
+            return;
+        }
+
+        let Err(error) = note_series(&self.settings.dir, writers.further_series()) else {
+            self.noted_series = count;
+            return;
+        };
+        static FAILED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
+        if let Some(Line { left_out }) = FAILED.next(()) {
+            tracing::warn!(%error, left_out, "cannot list a series of segments; it is tried again");
         }
     }
 
     /// Called before each write. Fails if there is no folder that may take it.
-    pub(super) fn prepare(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
-        if self.known.is_some() && !self.is_spooling && self.is_replaced() {
+    pub(super) fn prepare(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
+        if self.settings.known.is_some() && !self.is_spooling && self.is_replaced() {
             let cause = self.check().err().map(|error| error.to_string());
             self.report(cause.as_deref().unwrap_or(COPY));
-            self.begin_spool(writer)?;
+            self.begin_spool(writers)?;
         }
 
         if self.is_spooling && self.is_spool_full {
@@ -143,22 +171,22 @@ impl Destination {
 
     /// Checks the archive if that is due, and moves one segment of the spool if it is back. Returns
     /// whether there is more to move.
-    pub(super) fn follow(&mut self, writer: &mut SegmentWriter) -> bool {
+    pub(super) fn follow(&mut self, writers: &mut SeriesWriters) -> bool {
         let now = sys::clock::monotonic();
-        if self.known.is_none() || (now < self.next_check && self.moved_to.is_none()) {
+        if self.settings.known.is_none() || (now < self.next_check && self.moved_to.is_none()) {
             return false;
         }
         self.next_check = now + DESTINATION_CHECK_INTERVAL;
 
         let followed = if self.is_spooling {
             self.is_spool_full = self.spool.is_full().unwrap_or(false);
-            let moved = self.move_one(writer);
+            let moved = self.move_one(writers);
             let is_full = matches!(&moved, Err(it) if it.kind() == io::ErrorKind::StorageFull);
             let awaits_space = is_full && self.release_to_jobs().is_some();
             self.awaits_space.store(awaits_space, Ordering::Release);
             moved
         } else {
-            self.watch(writer)
+            self.watch(writers)
         };
         if let Err(error) = followed {
             self.moved_to = None;
@@ -168,18 +196,18 @@ impl Destination {
     }
 
     /// Marks the stop as clean, after everything is written.
-    pub(super) fn close(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
+    pub(super) fn close(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         // Records the last segments and holds.
         self.next_check = sys::clock::monotonic();
-        self.follow(writer);
+        self.follow(writers);
 
-        self.prepare(writer)?;
+        self.prepare(writers)?;
         unclean_stop::clear(self.dir())
     }
 
     /// Returns the id of the archive, if it is the known one.
     fn check(&self) -> io::Result<Option<String>> {
-        let Some(known) = &self.known else {
+        let Some(known) = &self.settings.known else {
             return Ok(None);
         };
         match known.update() {
@@ -189,9 +217,9 @@ impl Destination {
     }
 
     /// Records what the archive has by now, or leaves it if it has lost something.
-    fn watch(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
-        self.prepare(writer)?;
-        let Some(known) = self.known.as_ref().filter(|_| !self.is_spooling) else {
+    fn watch(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
+        self.prepare(writers)?;
+        let Some(known) = self.settings.known.as_ref().filter(|_| !self.is_spooling) else {
             return Ok(());
         };
 
@@ -206,7 +234,7 @@ impl Destination {
             Err(fault @ StoreFault::Unreadable(_)) => self.report(known.sentence(&fault)),
             Err(fault) => {
                 self.report(known.sentence(&fault));
-                self.begin_spool(writer)?;
+                self.begin_spool(writers)?;
             }
         }
         Ok(())
@@ -218,7 +246,7 @@ impl Destination {
             return true;
         };
         let locked = (archive.device, archive.name.lock_inode);
-        let found = unless_absent(fs::metadata(self.dir.join(LOCK)));
+        let found = unless_absent(fs::metadata(self.settings.dir.join(LOCK)));
         found.is_ok_and(|file| file.map(|file| (file.dev(), file.ino())) != Some(locked))
     }
 
@@ -226,7 +254,7 @@ impl Destination {
         // This process may have the lock already.
         self.archive = None;
 
-        let path = self.dir.join(LOCK);
+        let path = self.settings.dir.join(LOCK);
         let lock = Lock::acquire(&path)?;
         let file = fs::metadata(&path)?;
         let name = ArchiveName {
@@ -241,9 +269,9 @@ impl Destination {
         Ok(name)
     }
 
-    fn begin_spool(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
-        writer.leave_segment()?;
-        let next_sequence = recovery::recover(&self.spool.dir)?.next_sequence;
+    fn begin_spool(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
+        writers.leave_segments()?;
+        let newest = recovery::recover(&self.spool.dir, &self.settings.rules)?.newest();
         unclean_stop::set(&self.spool.dir, sys::clock::wall_ms())?;
         if let Some(name) = &self.maintained {
             self.spool.set_predecessor(&name.text())?;
@@ -252,47 +280,60 @@ impl Destination {
         self.archive = None;
         self.is_spooling = true;
         self.is_spool_full = false;
-        self.direct(writer, next_sequence);
+        writers.continue_in(self.folder(), newest);
+
+        // After a crash only the spool is recovered, so it needs the open flows of idle series too.
+        writers.for_each(SegmentWriter::request_segment);
         Ok(())
     }
 
-    fn move_one(&mut self, writer: &mut SegmentWriter) -> io::Result<()> {
+    fn move_one(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         let id = self.check()?;
-        let mut last = match self.moved_to {
-            Some(last) if !self.is_replaced() => last,
-            Some(_) | None => self.begin_move(id)?,
+        let mut newest = match self.moved_to.take() {
+            Some(newest) if !self.is_replaced() => newest,
+            Some(_) | None => self.begin_move(id, writers)?,
         };
 
         let spooled = unless_absent(segments_in(&self.spool.dir))?.unwrap_or_default();
-        let is_last_step = spooled.len() <= 1;
-        if is_last_step {
-            writer.leave_segment()?;
+        let series = Series::group(spooled.iter().copied());
+        if let Some(several) = series.values().find(|sequences| sequences.len() > 1) {
+            let moved = self
+                .spool
+                .move_segments(&several[..1], &self.settings.dir, &mut newest);
+            self.moved_to = Some(newest);
+            return moved.map_err(unwritable);
         }
-        if let Some(oldest) = spooled.first() {
-            let moved = self.spool.move_segment(*oldest, &self.dir, last);
-            last = moved.map_err(unwritable)?;
-        }
-        self.moved_to = Some(last);
 
-        if is_last_step {
-            self.end_spool(writer, last + 1).map_err(unwritable)?;
-        }
-        Ok(())
+        // The last segments move together, or busy series would always have new ones.
+        writers.leave_segments()?;
+        let moved = self
+            .spool
+            .move_segments(&spooled, &self.settings.dir, &mut newest);
+        moved
+            .and_then(|()| self.end_spool(writers, newest))
+            .map_err(unwritable)
     }
 
-    /// Lets the jobs that free space work on the archive, except on its last segment, which may
-    /// be copied again.
+    /// Lets the jobs that free space work on the archive, except on the last segment of each
+    /// series, which may be copied again.
     fn release_to_jobs(&mut self) -> Option<()> {
         let name = &self.archive.as_ref()?.name;
-        let last = segments_in(&self.dir).ok()?.pop()?;
+        let segments = segments_in(&self.settings.dir)
+            .ok()
+            .filter(|it| !it.is_empty())?;
 
         self.maintained = Some(name.clone());
-        self.open_from.release_before(last);
+        self.open
+            .release_before(NewestSegments::from_iter(segments).sequences());
         Some(())
     }
 
-    /// Prepares the archive for the spool's segments, and returns the number of its last one.
-    fn begin_move(&mut self, id: Option<String>) -> io::Result<u64> {
+    /// Prepares the archive for the spool's segments, and returns its last ones.
+    fn begin_move(
+        &mut self,
+        id: Option<String>,
+        writers: &mut SeriesWriters,
+    ) -> io::Result<NewestSegments> {
         let name = self.lock(id).map_err(unwritable)?;
         if let Some(id) = &name.id
             && self.spool.follows_original_of(id, &name.text())
@@ -304,34 +345,51 @@ impl Destination {
         }
 
         if !self.spool.follows(&name.text()) {
-            self.recover_archive().map_err(unwritable)?;
+            self.recover_archive(writers).map_err(unwritable)?;
             self.spool.set_predecessor(&name.text())?;
         }
         self.report(MOVING);
-        Ok(segments_in(&self.dir)?.pop().unwrap_or(0))
+        Ok(segments_in(&self.settings.dir)?.into_iter().collect())
     }
 
     /// Records the gaps of an unclean stop before the spool began, as a start does.
-    fn recover_archive(&self) -> io::Result<()> {
-        let recovered = recovery::recover(&self.dir)?;
+    fn recover_archive(&self, spooling: &mut SeriesWriters) -> io::Result<()> {
+        let recovered = recovery::recover(&self.settings.dir, &self.settings.rules)?;
         let until_ms = self.spool.since_ms().unwrap_or_else(sys::clock::wall_ms);
 
-        let mut writer = SegmentWriter::new(&self.dir, recovered.next_sequence, 0, Duration::ZERO);
-        recovered.write(&mut writer, until_ms);
-        writer.commit(until_ms, until_ms, OpenFlows::default)?;
+        let folder = OutputFolder {
+            dir: self.settings.dir.clone(),
+            segment_bytes: 0,
+            open: SharedOpenSegments::default(),
+        };
+        let mut writers = SeriesWriters::new(&self.settings, folder, recovered.newest(), until_ms);
+        writers.set_format(spooling.format());
+        recovered.write(&mut writers, until_ms);
+        // The archive may have a later format than this run has known so far.
+        spooling.set_format(writers.format());
+
+        let written: Vec<_> = writers.uncommitted().map(|(series, _)| series).collect();
+        for series in written {
+            writers.commit(series, until_ms, until_ms, OpenFlows::default)?;
+        }
         recovered.announce_gaps(self.on_gap);
         Ok(())
     }
 
-    fn end_spool(&mut self, writer: &mut SegmentWriter, next_sequence: u64) -> io::Result<()> {
+    fn end_spool(&mut self, writers: &mut SeriesWriters, newest: NewestSegments) -> io::Result<()> {
         let since_ms = unclean_stop::since(&self.spool.dir)?;
-        unclean_stop::set(&self.dir, since_ms.unwrap_or_else(sys::clock::wall_ms))?;
+        unclean_stop::set(
+            &self.settings.dir,
+            since_ms.unwrap_or_else(sys::clock::wall_ms),
+        )?;
         unless_absent(self.spool.remove())?;
 
         self.is_spooling = false;
-        self.moved_to = None;
         self.maintained = self.archive.as_ref().map(|archive| archive.name.clone());
-        self.direct(writer, next_sequence);
+        writers.continue_in(self.folder(), newest);
+        self.noted_series = 0;
+        self.note_series(writers);
+
         self.fault.store(None);
         tracing::info!("the archive is written again, and has what was spooled");
         Ok(())

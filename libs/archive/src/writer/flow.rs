@@ -1,20 +1,22 @@
 //! One flow in the archive: its two lanes and its end. Owned by the archive's thread.
 
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
-use envelope::segment::{CloseCause, Entry, FlowClosed, FlowOpened, SideCarKey};
+use envelope::segment::{CloseCause, Entry, FlowClosed, FlowOpened, Series, SideCarKey};
 use protocols::framer::IDLE_TIMEOUT;
 use protocols::message_framer::MessageFramer;
 
-use super::queue::CapturedBytes;
+use super::origin::index;
+use super::queue::{CapturedBytes, OmittedBytes};
 use super::stream::{ArchivedStream, WriteContext};
 use crate::tap::{Direction, FlowInfo};
-use crate::writer::stream::index;
 
 /// A flow from its first byte until its end is written.
 pub(super) struct ArchivedFlow {
-    info: FlowInfo,
+    info: Rc<FlowInfo>,
+    series: Series,
     streams: [ArchivedStream; 2],
     closing: Option<Closing>,
     /// Whether a timer of this flow is running.
@@ -33,6 +35,13 @@ pub(super) enum StreamEvent {
 }
 
 impl StreamEvent {
+    fn direction(&self) -> Direction {
+        match self {
+            Self::Piece(piece, _) => piece.direction,
+            Self::Ended { direction, .. } => *direction,
+        }
+    }
+
     /// When its bytes were recorded, if it has any.
     pub(super) fn recorded_ms(&self) -> Option<u64> {
         match self {
@@ -49,14 +58,24 @@ struct Closing {
 
 impl ArchivedFlow {
     /// Begins a flow and writes that it did.
-    pub(super) fn open(info: FlowInfo, at_ms: u64, context: &mut WriteContext<'_>) -> Self {
+    pub(super) fn open(
+        info: FlowInfo,
+        series: Series,
+        at_ms: u64,
+        context: &mut WriteContext<'_>,
+    ) -> Self {
         let [to_service, to_device] = MessageFramer::both_directions(info.protocol);
+        let info = Rc::new(info);
+        let stream = |direction, framer| {
+            ArchivedStream::new(Rc::clone(&info), direction, framer, context.now, at_ms)
+        };
         let streams = [
-            ArchivedStream::new(Direction::ToService, to_service, context.now, at_ms),
-            ArchivedStream::new(Direction::ToDevice, to_device, context.now, at_ms),
+            stream(Direction::ToService, to_service),
+            stream(Direction::ToDevice, to_device),
         ];
         let flow = Self {
             info,
+            series,
             streams,
             closing: None,
             timer: false,
@@ -75,6 +94,33 @@ impl ArchivedFlow {
         &self.info
     }
 
+    pub(super) fn series(&self) -> Series {
+        self.series
+    }
+
+    /// When the oldest byte was recorded of the messages that have no entry yet.
+    pub(super) fn buffered_ms(&self) -> Option<u64> {
+        self.streams
+            .iter()
+            .filter_map(ArchivedStream::buffered_ms)
+            .min()
+    }
+
+    /// Makes objects of the messages that wait to become records.
+    pub(super) fn stop_buffering(&mut self, context: &mut WriteContext<'_>) {
+        self.with_streams(context, ArchivedStream::stop_buffering);
+    }
+
+    /// Counts what a device without payloads has forwarded since `at_ms`.
+    pub(super) fn omit(
+        &mut self,
+        bytes: &OmittedBytes,
+        at_ms: u64,
+        context: &mut WriteContext<'_>,
+    ) {
+        self.streams[index(bytes.direction)].omit(bytes.take_offset(), at_ms, context);
+    }
+
     /// Whether the next commit has all that the device has sent, without ending an object early.
     pub(super) fn is_between_requests(&self) -> bool {
         self.streams[index(Direction::ToService)].is_between_objects()
@@ -84,18 +130,14 @@ impl ArchivedFlow {
     /// commit.
     pub(super) fn end_now(&mut self, context: &mut WriteContext<'_>) {
         let [to_service, to_device] = &mut self.streams;
-        to_service.end_now(context);
-        to_device.check_other_direction(context);
+        to_service.end_now(&mut context.opposite(to_device));
+        to_device.check_other_direction(&mut context.opposite(to_service));
     }
 
     pub(super) fn handle_timeout(&mut self, context: &mut WriteContext<'_>) {
         self.timer = false;
-        for stream in &mut self.streams {
-            stream.handle_timeout(&self.info, context);
-        }
-        for stream in &mut self.streams {
-            stream.check_other_direction(context);
-        }
+        self.with_streams(context, ArchivedStream::handle_timeout);
+        self.with_streams(context, ArchivedStream::check_other_direction);
     }
 
     /// Both directions have ended, or never will.
@@ -122,9 +164,7 @@ impl ArchivedFlow {
 
     /// Ends a flow that is still open when the gateway stops.
     pub(super) fn stop(&mut self, context: &mut WriteContext<'_>) {
-        for stream in &mut self.streams {
-            stream.stop(&self.info, context);
-        }
+        self.with_streams(context, ArchivedStream::stop);
         if self.try_finish(context) {
             return;
         }
@@ -133,9 +173,8 @@ impl ArchivedFlow {
 
     /// The state of the flow, for a new segment.
     pub(super) fn continued(&self, at_ms: u64) -> FlowOpened {
-        let covered = self.streams.each_ref().map(|stream| stream.covered().0);
-        let begun =
-            |stream: &ArchivedStream| Some(stream.covered().1.filter(|open| open.is_begun())?.id());
+        let covered = self.streams.each_ref().map(ArchivedStream::covered);
+        let begun = |stream: &ArchivedStream| stream.message()?.written_id();
         FlowOpened {
             continued: true,
             at_ms,
@@ -147,11 +186,11 @@ impl ArchivedFlow {
         }
     }
 
-    /// The data keys of the objects that are open.
+    /// The data keys of the messages that are open.
     pub(super) fn keys(&self) -> impl Iterator<Item = Arc<SideCarKey>> {
         self.streams
             .iter()
-            .filter_map(|stream| Some(stream.covered().1?.wrapped().clone()))
+            .filter_map(|stream| Some(stream.message()?.wrapped().clone()))
     }
 
     /// The next timeout of the flow, if no timer of it runs.
@@ -176,7 +215,8 @@ impl ArchivedFlow {
         context: &mut WriteContext<'_>,
     ) -> Option<StreamEvent> {
         if let StreamEvent::Piece(piece, 0) = &event {
-            self.streams[index(piece.direction)].end_if_idle_before(piece.at_ms, context);
+            let [stream, other] = self.streams_from(piece.direction);
+            stream.end_if_idle_before(piece.at_ms, &mut context.opposite(other));
         }
         self.take(event, context)
     }
@@ -188,25 +228,41 @@ impl ArchivedFlow {
         event: StreamEvent,
         context: &mut WriteContext<'_>,
     ) -> Option<StreamEvent> {
-        let (side, rest) = match event {
+        let [stream, other] = self.streams_from(event.direction());
+        let rest = match event {
             StreamEvent::Piece(piece, from) => {
-                let side = index(piece.direction);
-                let taken = self.streams[side].take(&self.info, &piece, from, context);
+                let taken = stream.take(&piece, from, &mut context.opposite(other));
                 let waits = taken < piece.bytes().len();
-                (side, waits.then_some(StreamEvent::Piece(piece, taken)))
+                waits.then_some(StreamEvent::Piece(piece, taken))
             }
             StreamEvent::Ended {
-                direction,
-                offset,
-                finished,
+                offset, finished, ..
             } => {
-                let side = index(direction);
-                let is_done = self.streams[side].finish(&self.info, offset, finished, context);
-                (side, (!is_done).then_some(event))
+                let is_done = stream.finish(offset, finished, &mut context.opposite(other));
+                (!is_done).then_some(event)
             }
         };
-        self.streams[1 - side].check_other_direction(context);
+        other.check_other_direction(&mut context.opposite(stream));
         rest
+    }
+
+    /// The stream of this direction, and then the other one.
+    fn streams_from(&mut self, direction: Direction) -> [&mut ArchivedStream; 2] {
+        let [to_service, to_device] = &mut self.streams;
+        match direction {
+            Direction::ToService => [to_service, to_device],
+            Direction::ToDevice => [to_device, to_service],
+        }
+    }
+
+    fn with_streams(
+        &mut self,
+        context: &mut WriteContext<'_>,
+        work: impl Fn(&mut ArchivedStream, &mut WriteContext<'_>),
+    ) {
+        let [to_service, to_device] = &mut self.streams;
+        work(to_service, &mut context.opposite(to_device));
+        work(to_device, &mut context.opposite(to_service));
     }
 
     fn write_end(&self, cause: CloseCause, at_ms: u64, context: &mut WriteContext<'_>) {

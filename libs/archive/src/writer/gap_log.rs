@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use envelope::segment::GapCause;
 
 use super::metrics;
-use super::object::name_of;
+use super::origin::name_of;
 use crate::tap::{Direction, FlowInfo};
 
 /// So many lines a minute at most: a disk that fails makes a gap of each connection.

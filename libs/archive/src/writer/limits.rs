@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use envelope::limits::CHUNK_BYTES;
 use envelope::object::{HEADER_MAX, SEALED_CHUNK_BYTES};
-use envelope::segment::{FRAGMENT_BYTES_MAX, SIDE_CAR_KEYS_MAX};
+use envelope::segment::{FRAGMENT_BYTES_MAX, RECORD_BYTES_MAX, SIDE_CAR_KEYS_MAX};
 use protocols::framer::{IDLE_TIMEOUT, OPAQUE_BYTES_MAX};
 
 /// Payload bytes that wait to be sealed. One device may have half of them. As many again may wait
@@ -84,7 +84,7 @@ pub(super) const DESTINATION_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A segment older than this is followed by another.
 pub(super) const SEGMENT_AGE: Duration = Duration::from_secs(3_600);
 
-/// So many new data keys are committed at once: each commit replaces the side-car.
+/// So many new data keys are committed at once: in format 1, each commit replaces the side-car.
 pub(super) const COMMIT_KEYS: usize = 4_096;
 
 /// A segment that got so many new data keys is followed by another, to limit the size of its
@@ -97,6 +97,13 @@ pub const WRAPPED_MAX: usize = 16_384;
 /// So many bytes of an object wait for its label, which is otherwise what is known by then. As many
 /// as the sealer of an open object holds.
 pub(super) const LABEL_BYTES_MAX: usize = CHUNK_BYTES;
+
+/// A message that takes longer from its first byte to its end becomes an object, not a record. It
+/// holds its data key that long, which a rewrap has to wait for.
+pub(super) const RECORD_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// How often runs of ended leases are wiped, and unused buffers freed.
+pub(super) const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often a data key that is on its way is looked for, and capacity for a slowed device.
 pub(super) const RECHECK_INTERVAL: Duration = Duration::from_millis(5);
@@ -121,11 +128,10 @@ pub(super) const GAP_LOG_INTERVAL: Duration = Duration::from_secs(60);
 const _: () = assert!(
     HEADER_MAX + (PIECE_BYTES_MAX / CHUNK_BYTES + 2) * SEALED_CHUNK_BYTES <= FRAGMENT_BYTES_MAX
 );
-// So does what waited for a label, with the piece that ended the wait.
-const _: () = assert!(
-    HEADER_MAX + ((LABEL_BYTES_MAX + PIECE_BYTES_MAX) / CHUNK_BYTES + 1) * SEALED_CHUNK_BYTES
-        <= FRAGMENT_BYTES_MAX
-);
+// So does what was buffered.
+const _: () = assert!(LABEL_BYTES_MAX <= PIECE_BYTES_MAX && RECORD_BYTES_MAX <= PIECE_BYTES_MAX);
+// A message that only a pause ends can be a record.
+const _: () = assert!(IDLE_TIMEOUT.as_millis() < RECORD_TIMEOUT.as_millis());
 const _: () = assert!(WRITE_BYTES <= COMMIT_BYTES && COMMIT_BYTES < SEGMENT_BYTES as usize);
 const _: () = assert!(QUEUE_WAKE_BYTES >= PIECE_BYTES_MAX && QUEUE_BYTES_MAX > QUEUE_WAKE_BYTES);
 const _: () = assert!(QUEUE_FLOWS_MAX * 2 + SEGMENT_KEYS + COMMIT_KEYS < SIDE_CAR_KEYS_MAX);

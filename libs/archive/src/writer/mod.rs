@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! data threads            archive thread, one                                 disk
-//! pump ─▶ tap ─▶ queue ─▶ stream: framer cuts, object seals ─▶ writer ─▶ segment, side-car
-//!                bounded         │                               group commit: one fdatasync
+//! pump ─▶ tap ─▶ queue ─▶ stream: framer cuts, message seals ─▶ writer ─▶ segment, side-car
+//!                bounded         │                               one for each series; group commit
 //!                                └─ data key: leased ahead by a control task
 //! ```
 //!
@@ -25,15 +25,23 @@ mod gap_log;
 mod hold_copy;
 mod key_wait;
 pub mod limits;
+mod message;
 mod metrics;
 mod missing_keys;
 mod object;
+mod omitting_tap;
+mod open_segments;
+mod origin;
 mod pace;
 mod queue;
 mod recovery;
 mod retention;
+mod runs;
 mod segment;
+mod segment_file;
 mod segments;
+mod series;
+mod side_car;
 mod spool;
 mod stream;
 mod taps;
@@ -41,10 +49,11 @@ mod taps;
 pub(crate) mod tests;
 mod unclean_stop;
 mod worker;
+mod writers;
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -53,8 +62,10 @@ use common::ids::DeviceId;
 use common::known_store::KnownStore;
 pub use data_keys::{DataKeyProvider, Lease, ObjectKey};
 pub use device_names::ExpectedNames;
+use envelope::segment::SegmentFormat;
 pub use gap_log::GapListener;
 pub use hold_copy::accept_archive;
+pub use open_segments::OpenSegments;
 use queue::{QueueReceiver, QueueSender, queue};
 pub use retention::{FailMode, RetentionRule, RetentionRules};
 pub use segments::SegmentFolder;
@@ -66,8 +77,8 @@ use worker::{Worker, WorkerResources};
 use self::destination::Destination;
 use self::failed_start::FailedStart;
 use self::recovery::Recovered;
-use self::segment::SegmentWriter;
 use self::taps::ArchiveTaps;
+use self::writers::SeriesWriters;
 use crate::reader::StoreSettings;
 use crate::tap::TapFactory;
 
@@ -79,6 +90,8 @@ pub struct WriterConfig {
     pub known: Option<KnownStore>,
     /// Another folder, which records a run that cannot write to `dir`.
     pub state_dir: Option<PathBuf>,
+    /// The format of new segments, unless the folder has a later one already.
+    pub format: SegmentFormat,
     /// Most payload bytes that wait to be sealed.
     pub queue_bytes: usize,
     /// A segment that has grown beyond this is followed by another.
@@ -111,6 +124,7 @@ impl WriterConfig {
             dir: dir.into(),
             known: None,
             state_dir: None,
+            format: SegmentFormat::V1,
             queue_bytes: limits::QUEUE_BYTES_MAX,
             segment_bytes: limits::SEGMENT_BYTES,
             segment_age: limits::SEGMENT_AGE,
@@ -176,7 +190,8 @@ impl ArchiveWriter {
         ));
         let segments = SegmentFolder {
             dir: settings.dir.clone(),
-            open_from: destination.open_from.clone(),
+            open: destination.open.clone(),
+            format: Arc::new(Mutex::new(settings.format)),
             damage: Arc::default(),
             archived_devices: Arc::default(),
             known: settings.known.clone(),
@@ -261,18 +276,14 @@ fn run(
     let Some(recovered) = recover(&mut destination, opened, settings, &receiver) else {
         return;
     };
-    let WriterConfig {
-        dir,
-        segment_bytes,
-        segment_age,
-        stop_timeout,
-        ..
-    } = settings;
-    let mut writer = SegmentWriter::new(dir, recovered.next_sequence, *segment_bytes, *segment_age);
-    destination.direct(&mut writer, recovered.next_sequence);
-    recovered.write(&mut writer, sys::clock::wall_ms());
+
+    let folder = destination.folder();
+    let since_ms = receiver.taken_until_ms();
+    let mut writers = SeriesWriters::new(settings, folder, recovered.newest(), since_ms);
+    recovered.write(&mut writers, sys::clock::wall_ms());
     recovered.announce_gaps(resources.on_gap);
-    Worker::new(receiver, writer, destination, resources).run(*stop_timeout);
+
+    Worker::new(receiver, writers, destination, resources).run(settings.stop_timeout);
 }
 
 /// Tries until the archive or the spool can be written; `None` if the gateway stops before.
@@ -287,7 +298,7 @@ fn recover(
     loop {
         let dir = destination.dir();
         let recovered = opened.and_then(|()| {
-            let mut recovered = recovery::recover(dir)?;
+            let mut recovered = recovery::recover(dir, &settings.rules)?;
             if failed_start.happened_before() {
                 recovered.note_missing_flows();
             }

@@ -6,13 +6,14 @@
 //! its own, and none of theirs.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::thread::Thread;
 
 use common::ids::{DeviceId, ServiceName};
 use envelope::id::FlowId;
+use envelope::segment::SegmentFormat;
 use tokio::sync::oneshot;
 
 use super::limits::{
@@ -28,6 +29,11 @@ pub(super) enum Event {
         at_ms: u64,
     },
     Piece(CapturedBytes),
+    /// From this time on, a device that archives no payloads has forwarded more.
+    Omitted {
+        bytes: Arc<OmittedBytes>,
+        at_ms: u64,
+    },
     /// A direction ended at this offset.
     Ended {
         flow: FlowId,
@@ -44,8 +50,23 @@ pub(super) enum Event {
     /// Answered when everything before it is durable.
     Flush(oneshot::Sender<()>),
     Commit(CommitRequest),
-    /// The segment that is written is to be followed by another.
-    EndSegment,
+    Segments(SegmentRequest),
+}
+
+/// What the gateway and its jobs request of the segments.
+pub(super) enum SegmentRequest {
+    EndOpen,
+    BeginNext { after: u64 },
+    SetFormat(SegmentFormat),
+}
+
+/// How far a direction without payloads has come. It has at most one event in the queue, however
+/// long that waits.
+pub(super) struct OmittedBytes {
+    pub(super) flow: FlowId,
+    pub(super) direction: Direction,
+    offset: AtomicU64,
+    is_queued: AtomicBool,
 }
 
 /// Answered when everything that a flow sent to its service before is durable, or known to be
@@ -243,6 +264,17 @@ impl QueueSender {
         sent
     }
 
+    /// Reports that a direction without payloads has reached `offset`.
+    pub(super) fn omit(&self, bytes: &Arc<OmittedBytes>, offset: u64) {
+        bytes.offset.store(offset, Ordering::SeqCst);
+        if !bytes.is_queued.swap(true, Ordering::SeqCst) {
+            self.send(Event::Omitted {
+                bytes: Arc::clone(bytes),
+                at_ms: sys::clock::wall_ms(),
+            });
+        }
+    }
+
     /// Whether so much waits that this flow, if it must lose nothing, should read no more.
     pub(super) fn is_congested(&self, source: &StreamHandle) -> bool {
         let [all, own] = [&self.shared.budget.all, &*source.load].map(QueueUsage::now);
@@ -292,8 +324,8 @@ impl QueueSender {
         self.wake();
     }
 
-    pub(super) fn end_segment(&self) {
-        self.send(Event::EndSegment);
+    pub(super) fn request(&self, request: SegmentRequest) {
+        self.send(Event::Segments(request));
         self.wake();
     }
 
@@ -444,6 +476,23 @@ impl QueueUsage {
     }
 }
 
+impl OmittedBytes {
+    pub(super) fn new(flow: FlowId, direction: Direction) -> Self {
+        Self {
+            flow,
+            direction,
+            offset: AtomicU64::new(0),
+            is_queued: AtomicBool::new(false),
+        }
+    }
+
+    /// The offset by now. Any bytes beyond it cause another event.
+    pub(super) fn take_offset(&self) -> u64 {
+        self.is_queued.store(false, Ordering::SeqCst);
+        self.offset.load(Ordering::SeqCst)
+    }
+}
+
 impl CapturedBytes {
     pub(super) fn bytes(&self) -> &[u8] {
         &self.bytes
@@ -501,6 +550,18 @@ mod tests {
         assert!(queue.shared.abandoned.load(Ordering::Relaxed));
         assert_eq!(queue.shared.budget.all.now(), (0, 0));
         assert_eq!(queue.shared.flows.load(Ordering::Relaxed), 0);
+    }
+
+    #[test]
+    fn omitted_bytes_need_no_capacity_and_one_event_at_a_time() {
+        let (queue, mut receiver) = queue(0);
+        let bytes = Arc::new(OmittedBytes::new(FlowId::random(), Direction::ToService));
+
+        for last in [100, 200] {
+            (last - 99..=last).for_each(|offset| queue.omit(&bytes, offset));
+            assert_eq!(std::iter::from_fn(|| receiver.next()).count(), 1);
+            assert_eq!(bytes.take_offset(), last);
+        }
     }
 
     #[test]

@@ -26,6 +26,9 @@ pub struct RetentionRule {
     pub fail_mode: FailMode,
     /// Whether a service's reply waits until the request is durable.
     pub durable: bool,
+    /// Whether only flows and the number of their bytes are archived. Neither `fail_mode` nor
+    /// `durable` applies then.
+    pub omits_payloads: bool,
 }
 
 /// What happens to a device's flows when they cannot be archived: a capacity is used up, the disk

@@ -5,7 +5,7 @@
 use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
@@ -13,44 +13,20 @@ use arc_swap::ArcSwapOption;
 use common::known_store::KnownStore;
 
 use common::ids::DeviceId;
-use envelope::segment::Summary;
+use envelope::segment::{SegmentFormat, Summary};
 
 use super::backpressure::Backpressure;
-use super::queue::QueueSender;
+use super::open_segments::{OpenSegments, SharedOpenSegments};
+use super::queue::{QueueSender, SegmentRequest};
 use crate::reader::{has_segment, segments_in};
-
-/// The number of the first segment that the archive's thread may still write; 0 until it knows.
-#[derive(Clone, Default)]
-pub(super) struct FirstOpenSegment {
-    sequence: Arc<AtomicU64>,
-    /// Wakes the job that reads this segment while it grows.
-    follower: Arc<Mutex<Weak<SyncSender<()>>>>,
-}
-
-impl FirstOpenSegment {
-    /// Closes every segment before `sequence`. The number never decreases.
-    pub(super) fn release_before(&self, sequence: u64) {
-        self.sequence.fetch_max(sequence, Ordering::AcqRel);
-    }
-
-    pub(super) fn first(&self) -> u64 {
-        self.sequence.load(Ordering::Acquire)
-    }
-
-    /// Never waits: a job that has not yet taken the last message needs no other.
-    pub(super) fn wake_follower(&self) {
-        let follower = self.follower.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(follower) = follower.upgrade() {
-            follower.try_send(()).ok();
-        }
-    }
-}
 
 /// The segments of a running archive.
 #[derive(Clone)]
 pub struct SegmentFolder {
     pub(super) dir: PathBuf,
-    pub(super) open_from: FirstOpenSegment,
+    pub(super) open: SharedOpenSegments,
+    /// The format that was last requested, so that repetitions do not fill the queue.
+    pub(super) format: Arc<Mutex<SegmentFormat>>,
     pub(super) known: Option<KnownStore>,
     pub(super) fault: Arc<ArcSwapOption<String>>,
     pub(super) damage: Arc<ArcSwapOption<String>>,
@@ -101,14 +77,13 @@ impl SegmentFolder {
         known.is_none_or(|known| known.check().is_ok())
     }
 
-    /// The first number that the archive's thread may still write. Segments below it, and their
-    /// side-cars, it touches no more.
+    /// Which segments the archive's thread may still write; `None` until it has read the folder.
     #[must_use]
-    pub fn open_from(&self) -> u64 {
-        self.open_from.first()
+    pub fn open_segments(&self) -> Option<OpenSegments> {
+        self.open.current()
     }
 
-    /// The numbers of all segments, oldest first, with those that were moved to a store; none where
+    /// The numbers of all segments, ascending, with those that were moved to a store; none where
     /// there is no folder yet.
     pub fn all(&self) -> io::Result<Vec<u64>> {
         match segments_in(&self.dir) {
@@ -122,16 +97,16 @@ impl SegmentFolder {
         has_segment(&self.dir, sequence)
     }
 
-    /// The numbers of the segments that the archive's thread touches no more, oldest first.
+    /// The numbers of the segments that the archive's thread touches no more, ascending.
     pub fn closed(&self) -> io::Result<Vec<u64>> {
-        let open_from = self.open_from();
+        let open = self.open_segments().unwrap_or_default();
         let mut closed = self.all()?;
-        closed.retain(|sequence| *sequence < open_from);
+        closed.retain(|sequence| open.is_closed(*sequence));
         Ok(closed)
     }
 
     /// The devices in the closed segments that the retention job has read since the last call.
-    /// After a start it reads all of them.
+    /// After a start it reads all of them. Those that archive no payloads are left out.
     #[must_use]
     pub fn take_archived_devices(&self) -> HashSet<DeviceId> {
         let devices = self.archived_devices.lock();
@@ -140,7 +115,9 @@ impl SegmentFolder {
 
     pub(crate) fn note_archived_devices(&self, summary: &Summary) {
         let shares = summary.devices.iter();
-        let found = shares.filter_map(|share| share.device.parse::<DeviceId>().ok());
+        let found = shares
+            .filter(|share| !self.backpressure.omits_payloads(&share.device))
+            .filter_map(|share| share.device.parse::<DeviceId>().ok());
 
         let devices = self.archived_devices.lock();
         devices
@@ -156,13 +133,27 @@ impl SegmentFolder {
 
     /// Has the archive's thread send a message after each commit of a large transfer.
     pub(crate) fn wake_after_large_commits(&self, job: Weak<SyncSender<()>>) {
-        let follower = self.open_from.follower.lock();
-        *follower.unwrap_or_else(PoisonError::into_inner) = job;
+        self.open.set_follower(job);
     }
 
-    /// Makes the archive's thread close the segment that it writes.
+    /// Makes the archive's thread close the segments that it writes.
     pub fn end_open(&self) {
-        self.queue.end_segment();
+        self.queue.request(SegmentRequest::EndOpen);
+    }
+
+    /// Has a successor begun without payloads, if `after` is closed and still the newest segment of
+    /// its series. Does nothing in format 1, or while the spool is written.
+    pub fn begin_next(&self, after: u64) {
+        self.queue.request(SegmentRequest::BeginNext { after });
+    }
+
+    /// Has further segments written in this format, without waiting for that. Format 1 is ignored
+    /// after format 2.
+    pub fn set_format(&self, format: SegmentFormat) {
+        let mut requested = self.format.lock().unwrap_or_else(PoisonError::into_inner);
+        if std::mem::replace(&mut *requested, format) != format {
+            self.queue.request(SegmentRequest::SetFormat(format));
+        }
     }
 }
 

@@ -1,16 +1,17 @@
 //! The folder that takes segments while the archive is missing, and their move into the archive.
 //!
-//! A segment's number is only in the names of its files, so it can follow any other segment.
+//! A segment's number is only in the names of its files, so it can follow any other of its series.
 
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use envelope::segment::{segment_name, side_car_name};
+use envelope::segment::{Series, segment_name, side_car_name};
 
-use super::segment::{NEW_FILES, UNFINISHED, check_headroom};
-use crate::reader::{SPOOL, SegmentReader, segments_in};
+use super::segment_file::{NEW_FILES, UNFINISHED, check_headroom};
+use super::writers::NewestSegments;
+use crate::reader::{ItemReader, SPOOL, segments_in};
 
 /// Where the gateway that has its identity in `identity_dir` writes while its archive is missing.
 /// Its state folder may be on the missing disk too.
@@ -52,9 +53,12 @@ impl Spool {
 
     /// When its oldest segment was begun.
     pub(super) fn since_ms(&self) -> Option<u64> {
-        let oldest = *segments_in(&self.dir).ok()?.first()?;
-        let reader = SegmentReader::open(&self.dir.join(segment_name(oldest))).ok()?;
-        Some(reader.header().created_ms)
+        let begun_ms = |sequences: &Vec<u64>| {
+            let oldest = self.dir.join(segment_name(*sequences.first()?));
+            Some(ItemReader::open(&oldest).ok()?.header().created_ms)
+        };
+        let series = Series::group(segments_in(&self.dir).ok()?);
+        series.values().filter_map(begun_ms).min()
     }
 
     /// Whether it has taken half of the space that its disk had for it. The gateway needs that disk
@@ -69,16 +73,46 @@ impl Spool {
         Ok(bytes >= disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
-    /// Moves a segment behind the segment `last` of `archive`, and returns its number there. After
-    /// an error or a crash it can be called again.
-    pub(super) fn move_segment(&self, sequence: u64, archive: &Path, last: u64) -> io::Result<u64> {
+    /// Moves segments of different series behind the `newest` ones of `archive`, and updates those.
+    /// After an error or a crash it can be called again.
+    pub(super) fn move_segments(
+        &self,
+        sequences: &[u64],
+        archive: &Path,
+        newest: &mut NewestSegments,
+    ) -> io::Result<()> {
+        // All stay until all are copied: after a crash, only the spool is searched for open flows.
+        for sequence in sequences {
+            let number = self.copy_segment(*sequence, archive, newest)?;
+            newest.add(number);
+        }
+        for sequence in sequences {
+            fs::remove_file(self.dir.join(segment_name(*sequence)))?;
+            sys::file::sync_dir(&self.dir)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the segment's number in the archive.
+    fn copy_segment(
+        &self,
+        sequence: u64,
+        archive: &Path,
+        newest: &NewestSegments,
+    ) -> io::Result<u64> {
         let segment = self.dir.join(segment_name(sequence));
         let side_car = self.dir.join(side_car_name(sequence));
 
-        let id_of = |path: &Path| Some(SegmentReader::open(path).ok()?.header().segment_id);
-        let last_id = id_of(&archive.join(segment_name(last)));
-        let was_copied = last_id.is_some() && last_id == id_of(&segment);
-        let number = if was_copied { last } else { last + 1 };
+        let id_of = |path: &Path| Some(ItemReader::open(path).ok()?.header().segment_id);
+        let is_copy = |last: &u64| {
+            let last_id = id_of(&archive.join(segment_name(*last)));
+            last_id.is_some() && last_id == id_of(&segment)
+        };
+        let series = Series::of(sequence);
+        let number = newest
+            .of(series)
+            .filter(is_copy)
+            .unwrap_or(newest.next(series));
 
         let bytes = fs::metadata(&segment)?.size() + fs::metadata(&side_car)?.size();
         check_headroom(archive, bytes as usize, NEW_FILES)?;
@@ -86,9 +120,6 @@ impl Spool {
         // The side-car comes first, as when a segment is begun.
         copy(&side_car, archive, &side_car_name(number))?;
         copy(&segment, archive, &segment_name(number))?;
-
-        fs::remove_file(segment)?;
-        sys::file::sync_dir(&self.dir)?;
         Ok(number)
     }
 

@@ -1,32 +1,39 @@
 //! One direction of one flow in the archive: pieces come in, objects and gaps go out.
 //!
 //! ```text
-//! pieces ──▶ observer ──▶ open object ──▶ fragments
+//! pieces ──▶ framer ──▶ open message ──▶ a record, or fragments
 //!    │                         │
-//!    └─ hole ──▶ gap ◀─────────┘ bytes missing: the object ends
+//!    └─ hole ──▶ gap ◀─────────┘ bytes missing: the message ends
 //! ```
 //!
 //! `position` only moves forward, and whatever it moves over is in an object or in a gap.
 
+mod buffering;
+mod gap;
+
 use std::borrow::Cow;
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use envelope::segment::{Entry, Gap, GapCause, Range, UNKNOWN_OFFSET};
-use protocols::framer::{Anomalies, Completeness, Framed, IDLE_TIMEOUT};
+use envelope::id::DataKeyId;
+use envelope::segment::{GapCause, UNKNOWN_OFFSET};
+use protocols::framer::{Anomalies, Completeness, Framed};
 use protocols::message_framer::MessageFramer;
 
+use self::gap::OpenGap;
 use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
 use super::gap_log::GapLog;
-use super::limits::{GAP_LOG_INTERVAL, GAP_REPORT_INTERVAL};
+use super::message::MessageWriter;
 use super::metrics;
-use super::object::ObjectWriter;
+use super::origin::Origin;
 use super::queue::CapturedBytes;
 use super::segment::SegmentWriter;
 use crate::tap::{Direction, FlowInfo};
 
 /// What a stream needs to be written.
 pub(super) struct WriteContext<'a> {
+    /// The writer of the flow's series.
     pub(super) writer: &'a mut SegmentWriter,
     pub(super) gap_log: &'a mut GapLog,
     pub(super) keys: &'a dyn DataKeyProvider,
@@ -36,6 +43,8 @@ pub(super) struct WriteContext<'a> {
     /// Why bytes that the queue dropped are missing.
     pub(super) loss: GapCause,
     pub(super) without_key: WithoutKey,
+    /// The flow's other direction, whose message may have to be written first.
+    other: Option<&'a mut ArchivedStream>,
 }
 
 /// What becomes of bytes for which there is no data key.
@@ -61,19 +70,42 @@ impl<'a> WriteContext<'a> {
             now_ms: sys::clock::wall_ms(),
             loss,
             without_key: WithoutKey::Wait,
+            other: None,
+        }
+    }
+
+    /// The same for the stream opposite to `other`.
+    pub(super) fn opposite<'b>(&'b mut self, other: &'b mut ArchivedStream) -> WriteContext<'b> {
+        WriteContext {
+            writer: self.writer,
+            gap_log: self.gap_log,
+            keys: self.keys,
+            backpressure: self.backpressure,
+            now: self.now,
+            now_ms: self.now_ms,
+            loss: self.loss,
+            without_key: self.without_key,
+            other: Some(other),
         }
     }
 }
 
 /// One direction of one flow.
 pub(super) struct ArchivedStream {
+    info: Rc<FlowInfo>,
     direction: Direction,
     framer: MessageFramer,
     /// Offset of the next byte that is in an object or in a gap.
     position: u64,
     /// The bytes behind it that [wait](MessageFramer::waits) for more; a kilobyte at most.
     waiting: Vec<u8>,
-    object: Option<ObjectWriter>,
+    message: Option<MessageWriter>,
+    /// Until when that message is buffered to become a record.
+    record_until: Option<Instant>,
+    /// Whether the flow's latest message is of this direction.
+    began_last: bool,
+    /// The last data key that was found usable, so that not each message costs a check.
+    checked_key: Option<DataKeyId>,
     gap: Option<OpenGap>,
     /// Everything up to the end is in objects and gaps.
     done: bool,
@@ -88,17 +120,22 @@ pub(super) struct ArchivedStream {
 
 impl ArchivedStream {
     pub(super) fn new(
+        info: Rc<FlowInfo>,
         direction: Direction,
         framer: MessageFramer,
         now: Instant,
         opened_ms: u64,
     ) -> Self {
         Self {
+            info,
             direction,
             framer,
             position: 0,
             waiting: Vec::new(),
-            object: None,
+            message: None,
+            record_until: None,
+            began_last: false,
+            checked_key: None,
             gap: None,
             done: false,
             last_byte: now,
@@ -112,7 +149,6 @@ impl ArchivedStream {
     /// to wait for a data key; what exceeds a capacity is missing.
     pub(super) fn take(
         &mut self,
-        info: &FlowInfo,
         piece: &CapturedBytes,
         from: usize,
         context: &mut WriteContext<'_>,
@@ -120,29 +156,23 @@ impl ArchivedStream {
         if self.position == piece.offset + from as u64 {
             self.recorded_from_ms = piece.at_ms;
         }
-        let taken = self.cut(info, piece, from, context);
+        let taken = self.cut(piece, from, context);
         if self.position > piece.offset {
             self.recorded_from_ms = piece.at_ms;
         }
         taken
     }
 
-    fn cut(
-        &mut self,
-        info: &FlowInfo,
-        piece: &CapturedBytes,
-        from: usize,
-        context: &mut WriteContext<'_>,
-    ) -> usize {
+    fn cut(&mut self, piece: &CapturedBytes, from: usize, context: &mut WriteContext<'_>) -> usize {
         let end = piece.offset + piece.bytes().len() as u64;
-        if context.backpressure.drops(info.device.as_str()) {
-            self.miss(info, end, GapCause::Storage, context);
+        if context.backpressure.drops(self.info.device.as_str()) {
+            self.miss(end, GapCause::Storage, context);
             return piece.bytes().len();
         }
         let begins = piece.offset + from as u64;
         if begins > self.position + self.waiting.len() as u64 {
             let loss = context.loss;
-            self.miss(info, begins, loss, context);
+            self.miss(begins, loss, context);
         }
         self.last_byte = context.now;
         let waiting = std::mem::take(&mut self.waiting);
@@ -153,15 +183,15 @@ impl ArchivedStream {
         };
         let mut at = 0;
         while at < bytes.len() && !self.framer.waits(&bytes[at..]) {
-            if self.object.is_none() && !self.begin(info, piece.at_ms, context) {
+            if self.message.is_none() && !self.begin(piece.at_ms, context) {
                 if context.without_key == WithoutKey::Wait {
                     self.waiting = waiting[at.min(waiting.len())..].to_vec();
                     return from + at.saturating_sub(waiting.len());
                 }
-                self.miss(info, end, GapCause::NoDataKey, context);
+                self.miss(end, GapCause::NoDataKey, context);
                 return piece.bytes().len();
             }
-            let cut = if info.protocol.is_udp() {
+            let cut = if self.info.protocol.is_udp() {
                 // Each datagram is recorded by itself, and is shorter than a piece may be.
                 Framed {
                     used: bytes.len() - at,
@@ -171,13 +201,11 @@ impl ArchivedStream {
                 self.framer.cut(&bytes[at..])
             };
             at += self.put(&bytes[at..], cut, context);
-            self.check_name(info, context);
+            self.check_name(context);
         }
         self.waiting = bytes[at..].to_vec();
         // Objects are listed in the order of their first fragments, so none comes late.
-        if let Some(object) = &mut self.object {
-            object.write_header(context.writer);
-        }
+        self.write_header(context);
         self.count();
         piece.bytes().len()
     }
@@ -186,42 +214,41 @@ impl ArchivedStream {
     /// data key.
     pub(super) fn finish(
         &mut self,
-        info: &FlowInfo,
         offset: u64,
         finished: bool,
         context: &mut WriteContext<'_>,
     ) -> bool {
         if offset > self.position + self.waiting.len() as u64 {
             let loss = context.loss;
-            self.miss(info, offset, loss, context);
+            self.miss(offset, loss, context);
         }
-        if !self.wait_for_nothing(info, context) {
+        if !self.wait_for_nothing(context) {
             return false;
         }
-        if self.object.is_some() {
+        if self.message.is_some() {
             let end = self.framer.ended(finished);
-            self.end_object(&[], end, context);
+            self.end_message(&[], end, context);
         }
-        self.close_gap(info, context);
+        self.close_gap(context);
         self.count();
         self.done = true;
         true
     }
 
-    /// Ends the open object if the pause before a piece of this time would have ended it.
+    /// Ends the open message if the pause before a piece of this time would have ended it.
     pub(super) fn end_if_idle_before(&mut self, at_ms: u64, context: &mut WriteContext<'_>) {
         let pause = Duration::from_millis(at_ms.saturating_sub(self.recorded_from_ms));
 
         if self.framer.idle_timeout().is_some_and(|it| it <= pause) {
             let end = self.framer.end_idle();
-            self.end_object(&[], end, context);
+            self.end_message(&[], end, context);
         }
     }
 
     /// Bytes of the other direction may have ended what is open here.
     pub(super) fn check_other_direction(&mut self, context: &mut WriteContext<'_>) {
         if let Some(end) = self.framer.ended_by_other() {
-            self.end_object(&[], end, context);
+            self.end_message(&[], end, context);
         }
     }
 
@@ -232,7 +259,7 @@ impl ArchivedStream {
 
     /// Whether all that it has taken is in objects that have ended, or in gaps.
     pub(super) fn is_between_objects(&self) -> bool {
-        self.object.is_none() && self.waiting.is_empty()
+        self.message.is_none() && self.waiting.is_empty()
     }
 
     /// Bytes of the direction so far.
@@ -240,89 +267,117 @@ impl ArchivedStream {
         self.position
     }
 
-    /// Where what is not whole yet begins, and the open object that begins there.
-    pub(super) fn covered(&self) -> (u64, Option<&ObjectWriter>) {
-        let open = self.object.as_ref();
+    pub(super) fn message(&self) -> Option<&MessageWriter> {
+        self.message.as_ref()
+    }
+
+    /// Where what is not whole yet begins.
+    pub(super) fn covered(&self) -> u64 {
+        let message = self.message().map(|message| message.origin().offset);
         let gap = self.gap.as_ref().map(OpenGap::begins);
-        (
-            open.map(ObjectWriter::begins)
-                .or(gap)
-                .unwrap_or(self.position),
-            open,
-        )
+        message.or(gap).unwrap_or(self.position)
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
-        let unlabelled = self
-            .object
-            .as_ref()
-            .is_some_and(ObjectWriter::is_unlabelled);
-        let idle = self
-            .framer
-            .idle_timeout()
-            .or(unlabelled.then_some(IDLE_TIMEOUT))
-            .map(|timeout| self.last_byte + timeout);
+        let idle = self.idle_deadline().filter(|_| self.message.is_some());
         let report = self.gap.as_ref().map(OpenGap::due);
-        idle.filter(|_| self.object.is_some())
+        [idle, self.buffer_deadline(), report]
             .into_iter()
-            .chain(report)
+            .flatten()
             .min()
     }
 
     /// Ends what only a timeout would end, since an answer waits for its commit.
     pub(super) fn end_now(&mut self, context: &mut WriteContext<'_>) {
         if let Some(end) = self.framer.end_now() {
-            self.end_object(&[], end, context);
+            self.end_message(&[], end, context);
             self.count();
         }
     }
 
-    pub(super) fn handle_timeout(&mut self, info: &FlowInfo, context: &mut WriteContext<'_>) {
-        let timeout = self.framer.idle_timeout();
-        if timeout.is_some_and(|timeout| self.last_byte + timeout <= context.now) {
-            let end = self.framer.end_idle();
-            self.end_object(&[], end, context);
-            self.count();
-        } else if self.last_byte + IDLE_TIMEOUT <= context.now {
-            // Long enough for the rest of a header. A data key stays no longer in memory for it.
-            self.label_now(context);
-        }
+    pub(super) fn handle_timeout(&mut self, context: &mut WriteContext<'_>) {
+        self.end_if_idle(context);
+        self.handle_buffer_timeout(context);
+
         if self
             .gap
             .as_ref()
             .is_some_and(|gap| gap.due() <= context.now)
         {
-            self.report_gap(info, context);
+            self.gap.take_if(|gap| gap.is_idle_omission());
+            self.report_gap(context);
+        }
+    }
+
+    /// Since `at_ms`, a device that archives no payloads has forwarded the bytes up to offset `to`.
+    pub(super) fn omit(&mut self, to: u64, at_ms: u64, context: &mut WriteContext<'_>) {
+        if to <= self.position || self.done {
+            return;
+        }
+        let follows_pause = self.gap.is_none();
+        self.recorded_from_ms = at_ms;
+        self.lose(to, OMISSION_CAUSE, context);
+        self.position = to;
+
+        // Further bytes are written when the gap is due.
+        if follows_pause {
+            self.report_gap(context);
         }
     }
 
     /// The gateway stops: what is open ends, and whatever may still be forwarded is a gap.
-    pub(super) fn stop(&mut self, info: &FlowInfo, context: &mut WriteContext<'_>) {
+    pub(super) fn stop(&mut self, context: &mut WriteContext<'_>) {
         if self.done {
             return;
         }
         context.without_key = WithoutKey::Gap;
-        self.wait_for_nothing(info, context);
-        self.end_object(&[], Completeness::Incomplete, context);
+        self.wait_for_nothing(context);
+        self.end_message(&[], Completeness::Incomplete, context);
+
+        let cause = if self.omits_payloads(context) {
+            // Its known bytes are counted apart from the rest.
+            self.close_gap(context);
+            OMISSION_CAUSE
+        } else {
+            GapCause::Shutdown
+        };
         self.recorded_from_ms = context.now_ms;
-        self.lose(info, UNKNOWN_OFFSET, GapCause::Shutdown, context);
-        self.close_gap(info, context);
+        self.lose(UNKNOWN_OFFSET, cause, context);
+        self.close_gap(context);
         self.done = true;
     }
 
-    /// Nothing follows what waits for more: it is the end of the open object, or one of its own.
+    fn omits_payloads(&self, context: &WriteContext<'_>) -> bool {
+        context
+            .backpressure
+            .omits_payloads(self.info.device.as_str())
+    }
+
+    fn idle_deadline(&self) -> Option<Instant> {
+        Some(self.last_byte + self.framer.idle_timeout()?)
+    }
+
+    fn end_if_idle(&mut self, context: &mut WriteContext<'_>) {
+        if self.idle_deadline().is_some_and(|it| it <= context.now) {
+            let end = self.framer.end_idle();
+            self.end_message(&[], end, context);
+            self.count();
+        }
+    }
+
+    /// Nothing follows what waits for more: it is the end of the open message, or one of its own.
     /// Answers `false` while that has to wait for a data key.
-    fn wait_for_nothing(&mut self, info: &FlowInfo, context: &mut WriteContext<'_>) -> bool {
+    fn wait_for_nothing(&mut self, context: &mut WriteContext<'_>) -> bool {
         let waiting = std::mem::take(&mut self.waiting);
         let mut at = 0;
         while at < waiting.len() {
-            if self.object.is_none() && !self.begin(info, context.now_ms, context) {
+            if self.message.is_none() && !self.begin(context.now_ms, context) {
                 if context.without_key == WithoutKey::Wait {
                     self.waiting = waiting[at..].to_vec();
                     return false;
                 }
                 let end = self.position + (waiting.len() - at) as u64;
-                self.miss(info, end, GapCause::NoDataKey, context);
+                self.miss(end, GapCause::NoDataKey, context);
                 return true;
             }
             let cut = self.framer.cut_last(&waiting[at..]);
@@ -331,106 +386,94 @@ impl ArchivedStream {
         true
     }
 
-    /// Gives the open object its part of `bytes`; answers how much that was.
+    /// Gives the open message its part of `bytes`; answers how much that was.
     fn put(&mut self, bytes: &[u8], cut: Framed, context: &mut WriteContext<'_>) -> usize {
         let part = &bytes[..cut.used];
         self.position += part.len() as u64;
         let is_all = part.len() == bytes.len();
         let settled = is_all.then(|| self.framer.settle()).flatten();
         if let Some(end) = cut.end.or(settled) {
-            self.end_object(part, end, context);
-        } else if let Some(object) = &mut self.object {
-            if let Some(label) = self.framer.label() {
-                object.label(label, context.writer);
-            }
-            if !object.append(part, context.writer) {
-                self.label_now(context);
-            }
+            self.end_message(part, end, context);
+        } else {
+            self.append(part, context);
         }
         cut.used
     }
 
-    /// Begins an object at the position; `false` without a data key.
-    fn begin(&mut self, info: &FlowInfo, at_ms: u64, context: &mut WriteContext<'_>) -> bool {
+    /// Begins a message at the position; `false` without a data key.
+    fn begin(&mut self, at_ms: u64, context: &mut WriteContext<'_>) -> bool {
         let reserved = self.framer.object_bytes_max();
-        let Some(leased) = context.keys.lease(&info.device, reserved) else {
+        let Some(leased) = context.keys.lease(&self.info.device, reserved) else {
             return false;
         };
-        match ObjectWriter::begin(leased, reserved, info, self.direction, self.position, at_ms) {
-            Ok(object) => {
-                self.close_gap(info, context);
-                context.backpressure.has_data_key(&info.device);
-                self.object = Some(object);
-                true
-            }
-            Err(error) => {
-                tracing::error!(device = %info.device, %error, "a data key cannot be used");
-                false
-            }
-        }
-    }
-
-    fn end_object(&mut self, last: &[u8], end: Completeness, context: &mut WriteContext<'_>) {
-        let Some(object) = self.object.take() else {
-            return;
+        let origin = Origin {
+            info: Rc::clone(&self.info),
+            direction: self.direction,
+            offset: self.position,
+            at_ms,
         };
-        let bytes = object.bytes() + last.len() as u64;
-        let label = self.framer.label_so_far();
-        object.end(last, end, label, context.now_ms, context.writer);
-        metrics::object(bytes);
-    }
 
-    /// The open object has waited for its label long enough.
-    fn label_now(&mut self, context: &mut WriteContext<'_>) {
-        if let Some(object) = &mut self.object {
-            object.label(self.framer.label_so_far(), context.writer);
-            object.write_header(context.writer);
+        let key_id = Some(leased.wrapped.data_key_id);
+        if self.checked_key != key_id
+            && let Err(error) = origin.check_key(&leased.wrapped)
+        {
+            tracing::error!(device = %self.info.device, %error, "a data key cannot be used");
+            return false;
         }
+        self.checked_key = key_id;
+
+        self.close_gap(context);
+        context.backpressure.has_data_key(&self.info.device);
+        self.open_message(MessageWriter::begin(leased, reserved, origin), context);
+        true
     }
 
     /// The bytes up to offset `to` are missing: what was open is only a part.
-    fn miss(&mut self, info: &FlowInfo, to: u64, cause: GapCause, context: &mut WriteContext<'_>) {
+    fn miss(&mut self, to: u64, cause: GapCause, context: &mut WriteContext<'_>) {
         if cause == GapCause::NoDataKey {
-            context.backpressure.lacks_data_key(&info.device);
+            context.backpressure.lacks_data_key(&self.info.device);
         }
         // They mean nothing without the missing bytes.
         self.waiting.clear();
         let end = self.framer.resynchronize();
-        self.end_object(&[], end, context);
-        self.lose(info, to, cause, context);
+        self.end_message(&[], end, context);
+        self.lose(to, cause, context);
         self.position = to;
     }
 
     /// Adds the bytes from the position up to `to` to the open gap.
-    fn lose(&mut self, info: &FlowInfo, to: u64, cause: GapCause, context: &mut WriteContext<'_>) {
+    fn lose(&mut self, to: u64, cause: GapCause, context: &mut WriteContext<'_>) {
         if self
             .gap
             .as_ref()
             .is_some_and(|gap| !gap.continues(cause, self.position))
         {
-            self.close_gap(info, context);
+            self.close_gap(context);
         }
-        let begin = || OpenGap::begin(cause, self.position, self.recorded_from_ms, context);
+
+        let is_omission = cause == OMISSION_CAUSE && self.omits_payloads(context);
+        let from_ms = self.recorded_from_ms;
+        let begin = || OpenGap::begin(cause, is_omission, self.position, from_ms, context);
         self.gap.get_or_insert_with(begin).grow(to);
     }
 
-    fn close_gap(&mut self, info: &FlowInfo, context: &mut WriteContext<'_>) {
-        self.report_gap(info, context);
+    fn close_gap(&mut self, context: &mut WriteContext<'_>) {
+        self.report_gap(context);
         if let Some(mut gap) = self.gap.take() {
-            gap.log(info, self.direction, context);
+            gap.log(&self.info, self.direction, context);
         }
     }
 
-    fn report_gap(&mut self, info: &FlowInfo, context: &mut WriteContext<'_>) {
+    fn report_gap(&mut self, context: &mut WriteContext<'_>) {
         if let Some(gap) = &mut self.gap {
-            gap.report(info, self.direction, context);
+            gap.report(&self.info, self.direction, context);
         }
     }
 
     /// Reports a device that gives another name than its own. That name is in the archive,
     /// and not in the log.
-    fn check_name(&mut self, info: &FlowInfo, context: &WriteContext<'_>) {
-        let device = info.device.as_str();
+    fn check_name(&mut self, context: &WriteContext<'_>) {
+        let device = self.info.device.as_str();
         if self.name_reported || self.framer.label().is_none() {
             return;
         }
@@ -444,7 +487,7 @@ impl ArchivedStream {
         {
             self.name_reported = true;
             metrics::unexpected_name();
-            tracing::warn!(flow = %info.flow, device, protocol = %info.protocol,
+            tracing::warn!(flow = %self.info.flow, device, protocol = %self.info.protocol,
                 "a device gives an unexpected name; the archive has it");
         }
     }
@@ -456,112 +499,5 @@ impl ArchivedStream {
     }
 }
 
-/// The part of a gap that is not written yet.
-pub(super) struct OpenGap {
-    cause: GapCause,
-    range: Range,
-    from_ms: u64,
-    reported: Instant,
-    /// Missing bytes since the last line in the log.
-    unlogged_bytes: u64,
-    last_logged: Instant,
-}
-
-impl OpenGap {
-    /// Begins at offset `from` and at the time `from_ms`, without a byte yet.
-    pub(super) fn begin(
-        cause: GapCause,
-        from: u64,
-        from_ms: u64,
-        context: &WriteContext<'_>,
-    ) -> Self {
-        Self {
-            cause,
-            range: Range { from, to: from },
-            from_ms: from_ms.min(context.now_ms),
-            reported: context.now,
-            unlogged_bytes: 0,
-            last_logged: context.now,
-        }
-    }
-
-    /// Whether bytes that are missing for `cause` from offset `from` on belong to it.
-    pub(super) fn continues(&self, cause: GapCause, from: u64) -> bool {
-        self.cause == cause && self.range.to == from
-    }
-
-    /// Takes the bytes up to offset `to`.
-    pub(super) fn grow(&mut self, to: u64) {
-        self.range.to = to;
-    }
-
-    /// The first offset that is not written.
-    pub(super) fn begins(&self) -> u64 {
-        self.range.from
-    }
-
-    /// When it is to be written although it grows.
-    pub(super) fn due(&self) -> Instant {
-        self.reported + GAP_REPORT_INTERVAL
-    }
-
-    /// Writes the missing range; the gap continues behind that.
-    pub(super) fn report(
-        &mut self,
-        info: &FlowInfo,
-        direction: Direction,
-        context: &mut WriteContext<'_>,
-    ) {
-        self.reported = context.now;
-        if self.range.is_empty() {
-            return;
-        }
-        let mut ranges = [Range::EMPTY; 2];
-        ranges[index(direction)] = self.range;
-        let to_ms = context.now_ms.max(self.from_ms);
-        let entry = Gap {
-            cause: self.cause,
-            from_ms: self.from_ms,
-            to_ms,
-            ranges,
-            flows: 0,
-            device: info.device.as_str().to_owned(),
-        };
-        context.writer.append(&Entry::Gap(info.flow, entry));
-        let is_known = self.range.to != UNKNOWN_OFFSET;
-        let bytes = if is_known {
-            self.range.to - self.range.from
-        } else {
-            0
-        };
-        metrics::gap(self.cause, bytes);
-        self.range.from = self.range.to;
-        self.from_ms = to_ms;
-        self.unlogged_bytes += bytes;
-        if context.now >= self.last_logged + GAP_LOG_INTERVAL {
-            self.log(info, direction, context);
-        }
-    }
-
-    /// Logs how much is missing since the last line.
-    pub(super) fn log(
-        &mut self,
-        info: &FlowInfo,
-        direction: Direction,
-        context: &mut WriteContext<'_>,
-    ) {
-        let bytes = std::mem::take(&mut self.unlogged_bytes);
-        self.last_logged = context.now;
-        if bytes > 0 {
-            context.gap_log.bytes(info, direction, bytes, self.cause);
-        }
-    }
-}
-
-/// The index of a direction in the pairs of the segment format.
-pub(super) fn index(direction: Direction) -> usize {
-    match direction {
-        Direction::ToService => 0,
-        Direction::ToDevice => 1,
-    }
-}
+/// The cause that earlier releases show for the bytes of a device that archives no payloads.
+pub(super) const OMISSION_CAUSE: GapCause = GapCause::NoDataKey;

@@ -12,6 +12,7 @@ use super::data_keys::DataKeyProvider;
 use super::durable_reply::ReplyGate;
 use super::limits::PIECE_BYTES_MAX;
 use super::metrics;
+use super::omitting_tap::OmittingTap;
 use super::pace::Pace;
 use super::queue::{QueueSender, StreamHandle};
 use crate::tap::{Direction, FlowInfo, FlowTaps, NullTap, PollReadable, Tap, TapFactory};
@@ -96,7 +97,11 @@ impl ArchiveTaps {
 
 impl TapFactory for ArchiveTaps {
     fn flow_opened(&self, info: &FlowInfo) -> FlowTaps {
-        self.keys.prefetch(&info.device);
+        let omits_payloads = self.backpressure.omits_payloads(info.device.as_str());
+        if !omits_payloads {
+            self.keys.prefetch(&info.device);
+        }
+
         let at_ms = sys::clock::wall_ms();
         let admitted = self.queue.open(info, at_ms);
         // A flow that must lose nothing is accepted later, and reads nothing until then.
@@ -108,6 +113,15 @@ impl TapFactory for ArchiveTaps {
                 to_device: Box::new(NullTap),
             };
         }
+
+        if omits_payloads {
+            let tap = |direction| OmittingTap::new(self.queue.clone(), info.flow, direction);
+            return FlowTaps {
+                to_service: Box::new(tap(Direction::ToService)),
+                to_device: Box::new(tap(Direction::ToDevice)),
+            };
+        }
+
         let is_durable = self.backpressure.is_durable(info.device.as_str());
         let requested = is_durable.then(Arc::default);
         let admission = Arc::new(QueueAdmission {

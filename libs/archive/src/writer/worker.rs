@@ -3,17 +3,17 @@
 //! One loop, in this order: a stalled disk is tried again and nothing else happens until it takes
 //! the commit; then the queue, flows that wait for a data key, timers, the commit, and sleep.
 
+mod commits;
 mod waiting;
 
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
-use std::io;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use envelope::id::FlowId;
-use envelope::segment::{Entry, Gap, GapCause, Range};
+use envelope::segment::{Entry, Gap, GapCause, Range, Series};
+use protocols::protocol::Protocol;
 use tokio::sync::oneshot;
 
 use super::backpressure::Backpressure;
@@ -23,16 +23,18 @@ use super::destination::Destination;
 use super::flow::{ArchivedFlow, StreamEvent};
 use super::gap_log::{GapListener, GapLog};
 use super::key_wait::KeyWait;
-use super::limits::{AWAITED_COMMIT_BYTES, DESTINATION_CHECK_INTERVAL, QUEUE_POLL_INTERVAL, RETRY};
+use super::limits::{DESTINATION_CHECK_INTERVAL, QUEUE_POLL_INTERVAL, RETRY, SWEEP_INTERVAL};
 use super::metrics;
-use super::queue::{CommitRequest, Event, QueueReceiver};
-use super::segment::{OpenFlows, SegmentWriter};
+use super::queue::{CommitRequest, Event, QueueReceiver, SegmentRequest};
+use super::segment::SegmentWriter;
 use super::stream::WriteContext;
+use super::writers::SeriesWriters;
+use crate::tap::FlowInfo;
 
 pub(super) struct Worker {
     receiver: QueueReceiver,
     deferred: DeferredEvents,
-    writer: SegmentWriter,
+    writers: SeriesWriters,
     destination: Destination,
     gap_log: GapLog,
     keys: Arc<dyn DataKeyProvider>,
@@ -41,11 +43,18 @@ pub(super) struct Worker {
     /// At most one for each flow.
     timers: BinaryHeap<Reverse<(Instant, FlowId)>>,
     waiting: KeyWait,
-    /// Waiting for the next commit.
+    /// The flows that buffer a message, by the time of its first byte.
+    buffering: BTreeSet<(u64, FlowId)>,
+    /// Waiting for the next commit of one series.
+    answers: BTreeMap<Series, Vec<oneshot::Sender<()>>>,
+    /// Waiting for the next commit of all series.
     flushes: Vec<oneshot::Sender<()>>,
     /// Answers that wait for the commit of what their flow sent to its service; it is the next one,
     /// unless the flow still waits for a data key.
     commits: Vec<CommitRequest>,
+    /// What the last commit left pending, in series that were not due.
+    left_pending_bytes: usize,
+    next_sweep: Instant,
     /// Set while the disk does not take what is written.
     stalled: bool,
     /// What the queue dropped until this is past was dropped because of the disk.
@@ -62,7 +71,7 @@ pub(super) struct WorkerResources {
 impl Worker {
     pub(super) fn new(
         receiver: QueueReceiver,
-        writer: SegmentWriter,
+        writers: SeriesWriters,
         destination: Destination,
         resources: WorkerResources,
     ) -> Self {
@@ -75,15 +84,19 @@ impl Worker {
             waiting: KeyWait::new(receiver.bytes_max()),
             receiver,
             deferred: DeferredEvents::default(),
-            writer,
+            writers,
             destination,
             gap_log: GapLog::new(on_gap),
             keys,
             backpressure,
             flows: HashMap::new(),
             timers: BinaryHeap::new(),
+            buffering: BTreeSet::new(),
+            answers: BTreeMap::new(),
             flushes: Vec::new(),
             commits: Vec::new(),
+            left_pending_bytes: 0,
+            next_sweep: sys::clock::monotonic(),
             stalled: false,
             storage_loss: false,
         }
@@ -97,10 +110,12 @@ impl Worker {
                 // From here on the disk may block this thread, which is then no longer idle.
                 self.backpressure.record_progress();
             }
-            let is_moving = self.destination.follow(&mut self.writer);
+            self.sweep();
+            let is_moving = self.destination.follow(&mut self.writers);
             if self.stalled {
+                self.stop_buffering();
                 std::thread::park_timeout(RETRY);
-                self.commit();
+                self.commit_all();
                 continue;
             }
             let busy = self.drain();
@@ -108,13 +123,13 @@ impl Worker {
             self.end_awaited();
             self.fire_timers();
             self.commit_if_due();
-            self.writer.end_old();
+            self.writers.for_each(SegmentWriter::end_old);
             if !busy && !is_moving {
                 self.sleep();
             }
         }
         if self.stop(timeout)
-            && let Err(error) = self.destination.close(&mut self.writer)
+            && let Err(error) = self.destination.close(&mut self.writers)
         {
             tracing::error!(%error, "cannot mark the stop as clean: the next start records a gap");
         }
@@ -125,7 +140,7 @@ impl Worker {
         metrics::waiting(self.receiver.waiting_bytes());
         let mut busy = false;
         let mut is_empty = false;
-        while !self.writer.is_full() && !self.stalled {
+        while !self.writers.is_full() && !self.stalled {
             let Some(event) = self.deferred.next(&mut self.receiver) else {
                 self.storage_loss = false;
                 is_empty = true;
@@ -146,26 +161,17 @@ impl Worker {
         busy
     }
 
-    /// Whether durable devices wait for a commit that is large enough, and no other is about to
-    /// join them. A stop takes all events first.
-    fn delays_answers(&self) -> bool {
-        let has_key = |request: &CommitRequest| !self.is_waiting(request.flow);
-        self.commits.last().is_some_and(has_key)
-            && self.writer.pending_bytes() >= AWAITED_COMMIT_BYTES
-            && !self.receiver.has_commit()
-            && !self.receiver.stopping()
-    }
-
     fn event(&mut self, event: Event) {
         match event {
-            Event::Opened { info, at_ms } => {
-                let id = info.flow;
-                let flow = ArchivedFlow::open(info, at_ms, &mut self.context());
-                self.flows.insert(id, flow);
+            Event::Opened { info, at_ms } => self.open(info, at_ms),
+            Event::Omitted { bytes, at_ms } => {
+                self.with_flow(bytes.flow, |flow, context| {
+                    flow.omit(&bytes, at_ms, context)
+                });
             }
             Event::Flush(done) => self.flushes.push(done),
             Event::Commit(request) => self.commits.push(request),
-            Event::EndSegment => self.writer.end_segment(),
+            Event::Segments(request) => self.change_segments(request),
             Event::Piece(piece) => self.write_or_hold(piece.flow, StreamEvent::Piece(piece, 0)),
             Event::Ended {
                 flow,
@@ -190,6 +196,24 @@ impl Worker {
         }
     }
 
+    fn open(&mut self, info: FlowInfo, at_ms: u64) {
+        let is_imaging = info.protocol == Protocol::Dicom;
+        let series = self.writers.series_for(info.device.as_str(), is_imaging);
+
+        let flow = ArchivedFlow::open(info, series, at_ms, &mut self.context(series));
+        self.flows.insert(flow.info().flow, flow);
+    }
+
+    fn change_segments(&mut self, request: SegmentRequest) {
+        match request {
+            SegmentRequest::EndOpen => self.writers.for_each(SegmentWriter::end_segment),
+            // The number is one of the archive, and the spool has its own.
+            SegmentRequest::BeginNext { .. } if self.destination.is_spooling() => {}
+            SegmentRequest::BeginNext { after } => self.writers.begin_next(after),
+            SegmentRequest::SetFormat(format) => self.writers.set_format(format),
+        }
+    }
+
     /// Works on a flow, if it is still there; then sees to its timer and its end.
     fn with_flow<T>(
         &mut self,
@@ -199,10 +223,16 @@ impl Worker {
         let loss = self.loss();
         let flow = self.flows.get_mut(&id)?;
         let resources = (self.keys.as_ref(), self.backpressure.as_ref());
-        let out = (&mut self.writer, &mut self.gap_log);
+        let out = (self.writers.of(flow.series()), &mut self.gap_log);
         let mut context = WriteContext::new(out, resources, loss);
 
+        if let Some(at_ms) = flow.buffered_ms() {
+            self.buffering.remove(&(at_ms, id));
+        }
         let result = work(flow, &mut context);
+        if let Some(at_ms) = flow.buffered_ms() {
+            self.buffering.insert((at_ms, id));
+        }
 
         if let Some(deadline) = flow.arm(context.now) {
             self.timers.push(Reverse((deadline, id)));
@@ -214,10 +244,10 @@ impl Worker {
         Some(result)
     }
 
-    fn context(&mut self) -> WriteContext<'_> {
+    fn context(&mut self, series: Series) -> WriteContext<'_> {
         let loss = self.loss();
         let resources = (self.keys.as_ref(), self.backpressure.as_ref());
-        let out = (&mut self.writer, &mut self.gap_log);
+        let out = (self.writers.of(series), &mut self.gap_log);
         WriteContext::new(out, resources, loss)
     }
 
@@ -227,25 +257,6 @@ impl Worker {
             GapCause::Storage
         } else {
             GapCause::QueueFull
-        }
-    }
-
-    /// Ends the objects whose commit an answer waits for. Before the answer, a commit is of use
-    /// only to a message that has ended.
-    fn end_awaited(&mut self) {
-        for request in std::mem::take(&mut self.commits) {
-            if !request.has_answer.load(Ordering::Relaxed) {
-                let flow = self.flows.get(&request.flow);
-                let has_ended = flow.is_some_and(ArchivedFlow::is_between_requests);
-                if has_ended && !self.is_waiting(request.flow) {
-                    self.flushes.push(request.done);
-                }
-            } else if self.is_waiting(request.flow) {
-                self.commits.push(request);
-            } else {
-                self.with_flow(request.flow, ArchivedFlow::end_now);
-                self.flushes.push(request.done);
-            }
         }
     }
 
@@ -260,82 +271,23 @@ impl Worker {
         }
     }
 
-    fn write_ahead(&mut self) {
-        let written = if self.writer.is_write_due() {
-            let prepared = self.destination.prepare(&mut self.writer);
-            prepared.and_then(|()| self.writer.write_ahead())
-        } else {
-            Ok(())
-        };
-        self.disk_answered(written);
+    /// No timer fires during a stall, and a buffered message would hold its data key throughout.
+    fn stop_buffering(&mut self) {
+        for (_, id) in self.buffering.clone() {
+            self.with_flow(id, ArchivedFlow::stop_buffering);
+        }
     }
 
-    fn commit_if_due(&mut self) {
-        if self.stalled {
-            return;
-        }
-        self.note_missed();
+    /// Does what is due each second, also while idle or stalled.
+    fn sweep(&mut self) {
         let now = sys::clock::monotonic();
-        let due = self.writer.due_at().is_some_and(|due| due <= now);
-        if due || self.writer.is_full() || !self.flushes.is_empty() {
-            self.commit();
-        }
-    }
-
-    fn commit(&mut self) {
-        if let Err(error) = self.destination.prepare(&mut self.writer) {
-            self.disk_answered(Err(error));
+        if now < self.next_sweep {
             return;
         }
+        self.next_sweep = now + SWEEP_INTERVAL;
 
-        let now_ms = sys::clock::wall_ms();
-        let until_ms = self.written_until_ms();
-        let flows = &self.flows;
-        let committed = self.writer.commit(now_ms, until_ms, || OpenFlows {
-            flows: flows
-                .values()
-                .map(|flow| (flow.info().flow, flow.continued(now_ms)))
-                .collect(),
-            keys: flows.values().flat_map(ArchivedFlow::keys).collect(),
-        });
-        if self.disk_answered(committed) {
-            for done in self.flushes.drain(..) {
-                if done.send(()).is_err() {
-                    tracing::trace!("the caller of this flush has stopped waiting");
-                }
-            }
-        }
-    }
-
-    /// Everything that was recorded before then is written: in the queue, or without a data key,
-    /// waits only what came later.
-    fn written_until_ms(&self) -> u64 {
-        let waiting = self.waiting.oldest_ms().into_iter();
-        waiting.fold(self.receiver.taken_until_ms(), u64::min)
-    }
-
-    /// Notes whether the disk took what was written.
-    fn disk_answered(&mut self, answer: io::Result<()>) -> bool {
-        match answer {
-            Ok(()) => {
-                if self.stalled {
-                    tracing::info!("the archive can be written again");
-                }
-                self.stalled = false;
-                // A disk that hangs returns no error, and takes the bytes in the end.
-                self.storage_loss |= self.backpressure.is_late();
-                true
-            }
-            Err(error) => {
-                if !self.stalled {
-                    tracing::error!(%error, "the archive cannot be written; it is tried again");
-                }
-                self.stalled = true;
-                self.storage_loss = true;
-                self.backpressure.record_failure();
-                false
-            }
-        }
+        self.writers.for_each(SegmentWriter::sweep);
+        self.destination.note_series(&self.writers);
     }
 
     /// Writes of which devices whole flows were missed.
@@ -350,7 +302,9 @@ impl Worker {
                 flows: missed.flows,
                 device: device.as_str().to_owned(),
             };
-            self.writer
+            let series = self.writers.series_for(device.as_str(), false);
+            self.writers
+                .of(series)
                 .append(&Entry::Gap(FlowId::from_bytes([0; 16]), gap));
             metrics::gap(cause, 0);
             self.gap_log.flows(device.as_str(), missed.flows, cause);
@@ -360,16 +314,16 @@ impl Worker {
 
     /// Sleeps until the next thing to do; recording does not wake below a threshold.
     fn sleep(&self) {
-        if !self.receiver.has_flows() && self.writer.is_clean() && self.waiting.is_empty() {
+        if !self.receiver.has_flows() && self.writers.is_clean() && self.waiting.is_empty() {
             self.backpressure.mark_idle();
-            let until_old = self.writer.old_in().unwrap_or(Duration::MAX);
+            let until_old = self.writers.old_in().unwrap_or(Duration::MAX);
             std::thread::park_timeout(until_old.min(DESTINATION_CHECK_INTERVAL));
             return;
         }
         let now = sys::clock::monotonic();
         let timer = self.timers.peek().map(|Reverse((deadline, _))| *deadline);
         let retry = self.waiting.next_check();
-        let due = [timer, retry, self.writer.due_at()];
+        let due = [timer, retry, self.writers.due_at()];
         let due = due.into_iter().flatten().min();
         let until_due = due.map_or(QUEUE_POLL_INTERVAL, |due| {
             due.saturating_duration_since(now)
@@ -383,8 +337,8 @@ impl Worker {
         let deadline = sys::clock::monotonic() + timeout;
         loop {
             self.drain();
-            if self.writer.is_full() || self.stalled {
-                self.commit();
+            if self.writers.is_full() || self.stalled {
+                self.commit_all();
                 if !self.stalled {
                     continue;
                 }
@@ -399,7 +353,7 @@ impl Worker {
         self.end_flows();
         loop {
             self.note_missed();
-            self.commit();
+            self.commit_all();
             if !self.stalled {
                 return true;
             }
@@ -414,12 +368,12 @@ impl Worker {
     }
 
     fn end_flows(&mut self) {
-        let resources = (self.keys.as_ref(), self.backpressure.as_ref());
-        let out = (&mut self.writer, &mut self.gap_log);
-        let mut context = WriteContext::new(out, resources, GapCause::Shutdown);
-        for (_, mut flow) in self.flows.drain() {
+        for mut flow in std::mem::take(&mut self.flows).into_values() {
+            let mut context = self.context(flow.series());
+            context.loss = GapCause::Shutdown;
             flow.stop(&mut context);
             self.receiver.flow_done();
         }
+        self.buffering.clear();
     }
 }

@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 use std::fmt::Debug;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -14,12 +16,15 @@ use envelope::blob::{self, BlobHeader, Purpose};
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::{DataKeyId, FlowId, KeyId, KeyVersion};
 use envelope::secret::{SecretBytes, SecretKey};
-use envelope::segment::SideCarKey;
+use envelope::segment::{Item, RootHash, SegmentFormat, Series, SideCarKey};
 use protocols::protocol::Protocol;
 pub(crate) use testkit::wait::until;
 
-use crate::reader::{self, DataKeySource, Direction, Filter, GapInfo, ObjectInfo};
-use crate::tap::{FlowInfo, FlowTaps};
+use crate::reader::{
+    self, DataKeySource, Direction, Filter, GapInfo, ItemReader, ObjectInfo, Step,
+};
+use crate::tap::{self, FlowInfo, FlowTaps};
+use crate::writer::origin::Origin;
 use crate::writer::{ArchiveWriter, DataKeyProvider, Lease, ObjectKey, WriterConfig};
 
 /// A folder, an archive that may run in it, and the keys of both sides.
@@ -53,6 +58,9 @@ pub(crate) type CrashHook<P> = Box<dyn FnMut(P) -> io::Result<()> + Send>;
 
 /// The key that wraps all data keys.
 pub(crate) const KEY: KeyId = KeyId::from_bytes([7; 16]);
+
+pub(crate) const FORMAT_2: SegmentFormat = SegmentFormat::V2(RootHash::Blake3);
+pub(crate) const FORMATS: [SegmentFormat; 2] = [SegmentFormat::V1, FORMAT_2];
 
 struct Current {
     version: KeyVersion,
@@ -111,7 +119,7 @@ impl TestKeys {
         self.minimum.store(version, Ordering::SeqCst);
     }
 
-    /// How often an object's own key was derived.
+    /// How often the key of an object or a run was derived.
     pub(crate) fn uses(&self) -> u32 {
         self.uses.load(Ordering::SeqCst)
     }
@@ -243,6 +251,10 @@ impl TestArchive {
         Self::start_with(|_| {})
     }
 
+    pub(crate) fn start_in(format: SegmentFormat) -> Self {
+        Self::start_with(|settings| settings.format = format)
+    }
+
     /// Lets the segment that is written be followed by another.
     pub(crate) fn end_segment(&self) {
         self.running().segments().end_open();
@@ -255,6 +267,7 @@ impl TestArchive {
         let mut settings = WriterConfig::new(dir.path().join("archive"));
         settings.stop_timeout = Duration::from_millis(100);
         change(&mut settings);
+        println!("an archive in the format {:?}", settings.format);
         let keys = Arc::new(TestKeys::new());
         let mut rig = Self {
             dir,
@@ -317,13 +330,7 @@ impl TestArchive {
     }
 
     pub(crate) fn open_of(&self, device: &str, protocol: Protocol) -> TestFlow {
-        let info = FlowInfo {
-            flow: FlowId::random(),
-            device: device.parse().unwrap(),
-            protocol,
-            service: "hl7@127.0.0.1:6661".parse().unwrap(),
-            incarnations: None,
-        };
+        let info = flow_info(device, protocol);
         let taps = self.running().sink().flow_opened(&info);
         TestFlow { info, taps }
     }
@@ -338,6 +345,35 @@ impl TestArchive {
 
     pub(crate) fn flush(&self) {
         self.running().flush().blocking_recv().unwrap();
+    }
+
+    /// Archives a whole flow in which the device sends these bytes.
+    pub(crate) fn send(&self, device: &str, protocol: Protocol, bytes: &[u8]) {
+        let mut flow = self.open_of(device, protocol);
+        flow.taps.to_service.record(bytes);
+        self.close(flow);
+        self.flush();
+    }
+
+    pub(crate) fn wait_until_stalled(&self) {
+        let segments = self.running().segments();
+        until("a stall", || {
+            segments.backpressure().is_stalled().then_some(())
+        });
+    }
+
+    /// Checks the structure, and opens every object.
+    pub(crate) fn assert_intact(&self) {
+        let verified = block_on(self.reader().verify_all(&*self.keys, |_, _| false));
+        let (structure, objects) = verified.unwrap();
+        assert!(structure.is_sound(), "{structure:?}");
+        assert!(objects.is_sound(), "{objects:?}");
+    }
+
+    /// The plaintext of each object, in the order of the list.
+    pub(crate) fn payloads(&self) -> Vec<Vec<u8>> {
+        let objects = self.objects();
+        objects.iter().map(|it| self.get(it).unwrap()).collect()
     }
 
     pub(crate) fn reader(&self) -> reader::Archive {
@@ -382,6 +418,54 @@ impl Drop for TestArchive {
     fn drop(&mut self) {
         self.stop();
     }
+}
+
+fn flow_info(device: &str, protocol: Protocol) -> FlowInfo {
+    FlowInfo {
+        flow: FlowId::random(),
+        device: device.parse().unwrap(),
+        protocol,
+        service: "hl7@127.0.0.1:6661".parse().unwrap(),
+        incarnations: None,
+    }
+}
+
+/// What a flow's first message begins with.
+pub(in crate::writer) fn leased_origin(keys: &TestKeys) -> (ObjectKey, Origin) {
+    let origin = Origin {
+        info: Rc::new(flow_info("mon-1", Protocol::Hl7)),
+        direction: tap::Direction::ToService,
+        offset: 0,
+        at_ms: 1,
+    };
+    (keys.lease(&origin.info.device, 1).unwrap(), origin)
+}
+
+/// The series of images under the default rules.
+pub(crate) fn images() -> Series {
+    Series::new(None, true)
+}
+
+/// Where the selected entries of a segment begin and end.
+pub(crate) fn positions(path: &Path, selects: impl Fn(&Item<'_>) -> bool) -> Vec<Range<usize>> {
+    let mut reader = ItemReader::open(path).unwrap();
+    let mut found = Vec::new();
+    loop {
+        match reader.step().unwrap() {
+            Step::Entry(at) if selects(&reader.item()) => {
+                let at = usize::try_from(at).unwrap();
+                found.push(at..at + reader.entry_bytes().len());
+            }
+            Step::Entry(_) | Step::Damaged(_) => {}
+            Step::End(_) => return found,
+        }
+    }
+}
+
+pub(crate) fn wait_until_after(at_ms: u64) {
+    until("a later time", || {
+        (sys::clock::wall_ms() > at_ms).then_some(())
+    });
 }
 
 pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {

@@ -8,7 +8,7 @@ use envelope::secret::SecretKey;
 use protocols::protocol::Protocol;
 
 use super::TestArchive;
-use super::fixture::{TestFlow, block_on, message, until};
+use super::fixture::{FORMATS, TestFlow, block_on, message, until};
 use crate::reader::DataKeySource;
 
 fn send(rig: &TestArchive, flow: &mut TestFlow, number: usize) {
@@ -21,19 +21,21 @@ fn send(rig: &TestArchive, flow: &mut TestFlow, number: usize) {
 
 #[test]
 fn objects_that_begin_after_a_rotation_use_the_new_version() {
-    let rig = TestArchive::start();
-    let mut flow = rig.open(Protocol::Hl7);
-    send(&rig, &mut flow, 1);
-    rig.keys.rotate();
-    send(&rig, &mut flow, 2);
-    let versions: Vec<_> = rig
-        .objects()
-        .iter()
-        .map(|o| o.key_version.unwrap().0)
-        .collect();
-    assert_eq!(versions, [1, 2]);
-    for (object, number) in rig.objects().iter().zip([1, 2]) {
-        assert_eq!(rig.get(object).unwrap(), message(number));
+    for format in FORMATS {
+        let rig = TestArchive::start_in(format);
+        let mut flow = rig.open(Protocol::Hl7);
+        send(&rig, &mut flow, 1);
+        rig.keys.rotate();
+        send(&rig, &mut flow, 2);
+        let versions: Vec<_> = rig
+            .objects()
+            .iter()
+            .map(|o| o.key_version.unwrap().0)
+            .collect();
+        assert_eq!(versions, [1, 2]);
+        for (object, number) in rig.objects().iter().zip([1, 2]) {
+            assert_eq!(rig.get(object).unwrap(), message(number));
+        }
     }
 }
 
@@ -132,38 +134,40 @@ fn an_unknown_object_is_not_found() {
 
 #[test]
 fn the_files_contain_no_plaintext() {
-    let rig = TestArchive::start();
-    let canary = b"CANARY^PATIENT^NAME";
-    let mut flow = rig.open(Protocol::Hl7);
-    for _ in 0..50 {
-        let message = [b"\x0bPID|", &canary[..], b"\x1c\r"].concat();
-        flow.taps.to_service.record(&message);
-        flow.taps.to_device.record(&canary.repeat(5_000));
-    }
-    rig.close(flow);
-    rig.flush();
-    let found = |needle: &[u8]| {
-        let files = std::fs::read_dir(rig.path()).unwrap();
-        let holds = |path| {
-            std::fs::read(path)
-                .unwrap()
-                .windows(needle.len())
-                .any(|w| w == needle)
+    for format in FORMATS {
+        let rig = TestArchive::start_in(format);
+        let canary = b"CANARY^PATIENT^NAME";
+        let mut flow = rig.open(Protocol::Hl7);
+        for _ in 0..50 {
+            let message = [b"\x0bPID|", &canary[..], b"\x1c\r"].concat();
+            flow.taps.to_service.record(&message);
+            flow.taps.to_device.record(&canary.repeat(5_000));
+        }
+        rig.close(flow);
+        rig.flush();
+        let found = |needle: &[u8]| {
+            let files = std::fs::read_dir(rig.path()).unwrap();
+            let holds = |path| {
+                std::fs::read(path)
+                    .unwrap()
+                    .windows(needle.len())
+                    .any(|w| w == needle)
+            };
+            files
+                .filter(|file| holds(file.as_ref().unwrap().path()))
+                .count()
         };
-        files
-            .filter(|file| holds(file.as_ref().unwrap().path()))
-            .count()
-    };
-    assert_eq!(found(canary), 0);
-    assert!(
-        found(b"mon-1") > 0,
-        "positive control: what is in clear is found"
-    );
-    let object = &rig.objects()[0];
-    assert!(
-        rig.get(object)
-            .unwrap()
-            .windows(canary.len())
-            .any(|window| window == canary)
-    );
+        assert_eq!(found(canary), 0);
+        assert!(
+            found(b"mon-1") > 0,
+            "positive control: what is in clear is found"
+        );
+        let object = &rig.objects()[0];
+        assert!(
+            rig.get(object)
+                .unwrap()
+                .windows(canary.len())
+                .any(|window| window == canary)
+        );
+    }
 }

@@ -10,9 +10,13 @@ mod gaps;
 mod keys;
 mod labels;
 mod missing;
+mod omissions;
 mod pace;
 mod partition;
+mod records;
+mod series;
 mod starts;
+mod tampering;
 mod verifying;
 mod waiting;
 

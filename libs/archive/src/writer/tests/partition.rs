@@ -5,41 +5,43 @@ use protocols::protocol::Protocol;
 use protocols::testing::{associate, store};
 
 use super::TestArchive;
-use super::fixture::{block_on, message, until};
+use super::fixture::{FORMATS, block_on, message, until};
 use crate::reader::Direction;
 
 #[test]
 fn each_message_is_one_object() {
-    let rig = TestArchive::start();
-    let mut flow = rig.open(Protocol::Hl7);
-    for number in 0..100 {
-        flow.taps.to_service.record(&message(number));
-        flow.taps.to_device.record(b"\x0bMSA|AA\r\x1c\r");
-    }
-    rig.close(flow);
-    rig.flush();
-    let objects = rig.objects();
-    let sent: Vec<_> = objects
-        .iter()
-        .filter(|o| o.direction == Direction::ToService)
-        .collect();
-    assert_eq!((objects.len(), sent.len()), (200, 100));
-    for (number, object) in sent.iter().enumerate() {
-        assert_eq!(rig.get(object).unwrap(), message(number));
-        assert_eq!(object.bytes, message(number).len() as u64);
-        assert!(object.complete && !object.truncated);
-        assert_eq!(
-            (object.device.as_str(), object.protocol.as_str()),
-            ("mon-1", "hl7")
+    for format in FORMATS {
+        let rig = TestArchive::start_in(format);
+        let mut flow = rig.open(Protocol::Hl7);
+        for number in 0..100 {
+            flow.taps.to_service.record(&message(number));
+            flow.taps.to_device.record(b"\x0bMSA|AA\r\x1c\r");
+        }
+        rig.close(flow);
+        rig.flush();
+        let objects = rig.objects();
+        let sent: Vec<_> = objects
+            .iter()
+            .filter(|o| o.direction == Direction::ToService)
+            .collect();
+        assert_eq!((objects.len(), sent.len()), (200, 100));
+        for (number, object) in sent.iter().enumerate() {
+            assert_eq!(rig.get(object).unwrap(), message(number));
+            assert_eq!(object.bytes, message(number).len() as u64);
+            assert!(object.complete && !object.truncated);
+            assert_eq!(
+                (object.device.as_str(), object.protocol.as_str()),
+                ("mon-1", "hl7")
+            );
+            assert_eq!(object.key_version.unwrap().0, 1);
+        }
+        assert!(
+            objects.is_sorted_by_key(|object| object.time.clone()),
+            "oldest first"
         );
-        assert_eq!(object.key_version.unwrap().0, 1);
+        assert!(rig.gaps().is_empty());
+        assert!(rig.reader().verify_structure().unwrap().is_sound());
     }
-    assert!(
-        objects.is_sorted_by_key(|object| object.time.clone()),
-        "oldest first"
-    );
-    assert!(rig.gaps().is_empty());
-    assert!(rig.reader().verify_structure().unwrap().is_sound());
 }
 
 #[test]
@@ -86,16 +88,18 @@ fn an_object_is_listed_within_a_second_after_its_last_byte() {
 
 #[test]
 fn the_tail_of_a_flow_is_an_object_that_is_not_complete() {
-    let rig = TestArchive::start();
-    let mut flow = rig.open(Protocol::Hl7);
-    flow.taps.to_service.record(&message(1));
-    flow.taps.to_service.record(b"\x0bMSH|half");
-    rig.close(flow);
-    rig.flush();
-    let objects = rig.objects();
-    let complete: Vec<_> = objects.iter().map(|object| object.complete).collect();
-    assert_eq!(complete, [true, false]);
-    assert_eq!(rig.get(&objects[1]).unwrap(), b"\x0bMSH|half");
+    for format in FORMATS {
+        let rig = TestArchive::start_in(format);
+        let mut flow = rig.open(Protocol::Hl7);
+        flow.taps.to_service.record(&message(1));
+        flow.taps.to_service.record(b"\x0bMSH|half");
+        rig.close(flow);
+        rig.flush();
+        let objects = rig.objects();
+        let complete: Vec<_> = objects.iter().map(|object| object.complete).collect();
+        assert_eq!(complete, [true, false]);
+        assert_eq!(rig.get(&objects[1]).unwrap(), b"\x0bMSH|half");
+    }
 }
 
 #[test]
@@ -157,7 +161,7 @@ fn stream() -> impl Strategy<Value = Vec<u8>> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random::cases(24))]
+    #![proptest_config(testkit::random::cases(48))]
 
     #[test]
     fn the_objects_of_a_stream_make_up_all_of_it(
@@ -166,8 +170,12 @@ proptest! {
         sizes in proptest::collection::vec(1_usize..20_000, 1..8),
         protocol in prop::sample::select(Protocol::ALL.to_vec()),
         segment_bytes in 1_000_u64..200_000,
+        format in prop::sample::select(FORMATS.to_vec()),
     ) {
-        let rig = TestArchive::start_with(|settings| settings.segment_bytes = segment_bytes);
+        let rig = TestArchive::start_with(|settings| {
+            settings.format = format;
+            settings.segment_bytes = segment_bytes;
+        });
         let mut flow = rig.open(protocol);
         for (tap, stream) in
             [(&mut flow.taps.to_service, &sent), (&mut flow.taps.to_device, &answered)]

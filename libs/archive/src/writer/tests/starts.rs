@@ -2,11 +2,11 @@
 
 use std::fs;
 
-use envelope::segment::{Gap, segment_name};
+use envelope::segment::{Gap, SegmentFormat, segment_name};
 use protocols::protocol::Protocol;
 
 use super::TestArchive;
-use super::fixture::{message, until};
+use super::fixture::{FORMATS, message, until};
 
 fn send(rig: &TestArchive) {
     let mut flow = rig.open(Protocol::Hl7);
@@ -14,8 +14,8 @@ fn send(rig: &TestArchive) {
     rig.close(flow);
 }
 
-fn stopped() -> TestArchive {
-    let mut rig = TestArchive::start();
+fn stopped(format: SegmentFormat) -> TestArchive {
+    let mut rig = TestArchive::start_in(format);
     send(&rig);
     rig.flush();
     rig.stop();
@@ -45,61 +45,71 @@ fn check_one_gap(mut rig: TestArchive, repair: impl FnOnce()) {
 
 #[test]
 fn a_run_that_could_not_write_its_archive_is_a_gap() {
-    let rig = stopped();
-    let syncs = testkit::Syncs::of(&rig.path());
-    syncs.fail("");
-    check_one_gap(rig, || syncs.mend());
+    for format in FORMATS {
+        let rig = stopped(format);
+        let syncs = testkit::Syncs::of(&rig.path());
+        syncs.fail("");
+        check_one_gap(rig, || syncs.mend());
+    }
 }
 
 #[test]
 fn a_run_that_could_not_reach_its_archive_is_a_gap() {
-    let mut rig = stopped();
-    let state = tempfile::tempdir().unwrap();
-    rig.settings.state_dir = Some(state.path().to_owned());
-    let dir = rig.path();
-    let away = rig.path().with_extension("away");
-    fs::rename(&dir, &away).unwrap();
-    fs::write(&dir, "no folder").unwrap();
-    check_one_gap(rig, || {
-        fs::remove_file(&dir).unwrap();
-        fs::rename(&away, &dir).unwrap();
-    });
+    for format in FORMATS {
+        let mut rig = stopped(format);
+        let state = tempfile::tempdir().unwrap();
+        rig.settings.state_dir = Some(state.path().to_owned());
+        let dir = rig.path();
+        let away = rig.path().with_extension("away");
+        fs::rename(&dir, &away).unwrap();
+        fs::write(&dir, "no folder").unwrap();
+        check_one_gap(rig, || {
+            fs::remove_file(&dir).unwrap();
+            fs::rename(&away, &dir).unwrap();
+        });
+    }
 }
 
 // Mutation: a run takes its own mark for that of an earlier one.
 #[test]
 fn a_run_whose_disk_is_repaired_in_time_has_no_gap() {
-    let mut rig = stopped();
-    let syncs = testkit::Syncs::of(&rig.path());
-    syncs.fail("");
-    rig.restart();
-    send(&rig);
-    let mark = rig.path().join("archive-start-failed");
-    until("the start to fail", || mark.exists().then_some(()));
-    syncs.mend();
-    rig.flush();
-    assert!(restart_and_list_gaps_of_all_devices(&mut rig).is_empty());
-    assert_eq!(rig.objects().len(), 2);
+    for format in FORMATS {
+        let mut rig = stopped(format);
+        let syncs = testkit::Syncs::of(&rig.path());
+        syncs.fail("");
+        rig.restart();
+        send(&rig);
+        let mark = rig.path().join("archive-start-failed");
+        until("the start to fail", || mark.exists().then_some(()));
+        syncs.mend();
+        rig.flush();
+        assert!(restart_and_list_gaps_of_all_devices(&mut rig).is_empty());
+        assert_eq!(rig.objects().len(), 2);
+    }
 }
 
 #[test]
 fn a_last_segment_without_a_whole_header_is_left_and_archiving_continues() {
-    let mut rig = stopped();
-    let empty = rig.path().join(segment_name(2));
-    fs::write(&empty, "").unwrap();
-    rig.restart();
-    send(&rig);
-    rig.stop();
-    assert!(fs::read(&empty).unwrap().is_empty());
-    let next = fs::read(rig.path().join(segment_name(3))).unwrap();
-    assert!(next.len() > message(1).len());
+    for format in FORMATS {
+        let mut rig = stopped(format);
+        let empty = rig.path().join(segment_name(2));
+        fs::write(&empty, "").unwrap();
+        rig.restart();
+        send(&rig);
+        rig.stop();
+        assert!(fs::read(&empty).unwrap().is_empty());
+        let next = fs::read(rig.path().join(segment_name(3))).unwrap();
+        assert!(next.len() > message(1).len());
+    }
 }
 
 #[test]
 fn a_segment_that_was_cut_after_a_clean_stop_is_a_gap_of_all_devices() {
-    let mut rig = stopped();
-    let path = rig.path().join(segment_name(1));
-    let bytes = fs::read(&path).unwrap();
-    fs::write(&path, &bytes[..bytes.len() - 1]).unwrap();
-    assert_eq!(restart_and_list_gaps_of_all_devices(&mut rig).len(), 1);
+    for format in FORMATS {
+        let mut rig = stopped(format);
+        let path = rig.path().join(segment_name(1));
+        let bytes = fs::read(&path).unwrap();
+        fs::write(&path, &bytes[..bytes.len() - 1]).unwrap();
+        assert_eq!(restart_and_list_gaps_of_all_devices(&mut rig).len(), 1);
+    }
 }

@@ -117,8 +117,8 @@ impl Worker {
                 return false;
             }
 
-            if self.writer.is_full() && !self.stalled {
-                self.commit();
+            if self.writers.is_full() && !self.stalled {
+                self.commit_all();
             }
             // A large backlog is no sign of a disk that hangs.
             if !self.stalled {
