@@ -8,12 +8,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use http::StatusCode;
 use http::header::CONTENT_LENGTH;
+use http::{HeaderMap, HeaderValue, StatusCode};
 use http_body_util::{BodyExt, StreamBody};
 use hyper::body::Frame;
 use kms_client::archive::{Archive, ArchiveReader, Direction, ObjectInfo, Query};
-use kms_client::internal::time;
 use kms_client::model::{ArchiveRead, ObjectId, Purpose};
 use kms_client::reason::Reason;
 use kms_client::{Client, Error};
@@ -94,11 +93,10 @@ async fn list(client: &Client, source: &dyn ArchiveSource, fields: &Fields) -> R
     // One archive may be a copy of another.
     let mut objects = Vec::new();
     let mut listed = HashSet::new();
-    let mut gaps = HashSet::new();
     for archive in &archives {
         for object in archive.query(query.clone())? {
             let object = object?;
-            if listed.insert(object.object_id) {
+            if listed.insert((object.object_id, object.time_ms())) {
                 objects.push((object.time.clone(), line(&object)));
             }
             if objects.len() > LISTED_OBJECTS_MAX {
@@ -108,20 +106,34 @@ async fn list(client: &Client, source: &dyn ArchiveSource, fields: &Fields) -> R
                 )));
             }
         }
-        for found in archive.gaps_in(query.clone())? {
-            let found = found?;
-            gaps.insert((found.flow, found.gap.from_ms, found.gap.to_ms));
-        }
     }
     if archives.len() > 1 {
         objects.sort_by(|one, other| one.0.cmp(&other.0));
     }
     let lines = String::from_iter(objects.into_iter().map(|(_, line)| line));
     let mut response = with_body(StatusCode::OK, "application/x-ndjson", full(lines));
-    response
-        .headers_mut()
-        .insert("x-ward-gaps", gaps.len().into());
+    describe_absent(&archives, &query, response.headers_mut())?;
     Ok(response)
+}
+
+/// Adds the headers about what a list lacks.
+fn describe_absent(archives: &[Archive], query: &Query, headers: &mut HeaderMap) -> Result<()> {
+    let mut gaps = HashSet::new();
+    for archive in archives {
+        if archive.is_in_store() {
+            headers.insert("x-ward-only-uploaded", HeaderValue::from_static("true"));
+        }
+        for found in archive.gaps_in(query.clone())? {
+            let found = found?;
+            if found.gap.is_omission() {
+                headers.insert("x-ward-no-payloads", HeaderValue::from_static("true"));
+            } else {
+                gaps.insert((found.flow, found.gap.from_ms, found.gap.to_ms));
+            }
+        }
+    }
+    headers.insert("x-ward-gaps", gaps.len().into());
+    Ok(())
 }
 
 fn query(source: &dyn ArchiveSource, fields: &Fields) -> Result<Query> {
@@ -189,10 +201,7 @@ async fn get(
     let headers = response.headers_mut();
     headers.insert(CONTENT_LENGTH, proven.bytes.into());
     let is_complete = if proven.complete { "true" } else { "false" };
-    headers.insert(
-        "x-ward-complete",
-        http::HeaderValue::from_static(is_complete),
-    );
+    headers.insert("x-ward-complete", HeaderValue::from_static(is_complete));
     if sender.send(Ok(response)).is_ok()
         && let Err(error) = opener.open(&object, &mut Pieces(pieces)).await
     {
@@ -215,7 +224,7 @@ fn locate(
             Err(error) if error.reason() == Reason::ObjectNotFound => continue,
             object => object?,
         };
-        let time_ms = time::parse_rfc3339(&object.time).unwrap_or(0);
+        let time_ms = object.time_ms();
         let read = ArchiveRead {
             id: ObjectId::random().to_string(),
             purpose: Purpose::Get,

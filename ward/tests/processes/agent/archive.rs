@@ -114,6 +114,7 @@ fn check_list(stack: &Stack, agent: &Agent, objects: &[Value]) {
         let body = answer.text();
         assert_eq!(answer.status, 200, "{query}: {body}");
         assert_eq!(answer.header("x-ward-gaps"), Some("0"));
+        assert_eq!(answer.header("x-ward-no-payloads"), None);
         let lines = body.lines().map(|it| serde_json::from_str(it).unwrap());
         let lines: Vec<Value> = lines.collect();
         let list = format!("archive list --output json --device mon-1{options}");
